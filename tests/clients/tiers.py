@@ -32,6 +32,7 @@ TESTS = {
     "test_cluster_move.py": "full cluster",
     "test_cluster_spread.py": "full cluster",
     "test_cluster_upkeep.py": "full cluster",
+    "test_credentials.py": "default three_nodes five_nodes any_driver",
     "test_delivery.py": "default any_driver",
     "test_delivery.py::test_an_unanswered_lookup_defers": "full any_driver",
     "test_delivery_hostile.py": "full any_driver",

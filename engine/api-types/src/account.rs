@@ -145,6 +145,8 @@ pub struct NewAccount {
     pub password: Option<Option<String>>,
     /// The role. The default is `owner`.
     pub role: Option<Role>,
+    /// The invitation and the welcome mail. By default nothing is sent.
+    pub onboarding: Option<crate::Onboarding>,
 }
 
 /// The response to `POST /accounts`.
@@ -154,6 +156,10 @@ pub struct CreatedAccount {
     pub account: AccountDetails,
     /// The password, if it was generated. It cannot be retrieved later.
     pub password: Option<String>,
+    /// What came of `onboarding`, if it was requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub onboarding: Option<crate::OnboardingResult>,
 }
 
 /// The body of `PATCH /accounts/{account}`. Omitted fields are unchanged.
@@ -180,6 +186,10 @@ pub struct AccountUpdate {
 pub struct NewPassword {
     /// The password. If omitted or `null`, one is generated.
     pub password: Option<String>,
+    /// The caller's password, for a change of their own account in a web session.
+    pub current_password: Option<String>,
+    /// Whether the next sign-in must replace the password. Not for the caller's own account.
+    pub must_change: bool,
 }
 
 /// A login whose password has just been set.

@@ -86,6 +86,10 @@ pub struct CreatedDomain {
     pub details: DomainDetails,
     /// The login of its administrator.
     pub administrator: Credentials,
+    /// What came of `onboarding`, if it was requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub onboarding: Option<crate::OnboardingResult>,
 }
 
 /// The body of `POST /domains`. Exactly one of `plan` and `subdomain_of` is required.
@@ -112,6 +116,8 @@ pub struct NewDomain {
     pub new_administrator: NewAdministrator,
     /// An existing account of the parent domain to use as administrator.
     pub administrator: Option<String>,
+    /// The invitation and the welcome mail for the administrator. By default nothing is sent.
+    pub onboarding: Option<crate::Onboarding>,
 }
 
 /// The administrator account that is created together with a domain.

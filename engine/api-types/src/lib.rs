@@ -28,6 +28,7 @@ mod audit;
 pub mod batch;
 mod certificate;
 mod cluster;
+mod credential;
 mod dns;
 mod domain;
 mod error;
@@ -75,6 +76,12 @@ pub use cluster::{
     AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, GroupComparison,
     JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeState, NodeUpdate, PlannedMigration,
     RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
+};
+pub use credential::{
+    AppPassword, AppProtocol, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, NewAppPassword,
+    NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink,
+    PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate,
+    RecoveryCodes, SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUsePurpose, SingleUseToken,
 };
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DnsStatus, DomainDns};
 pub use domain::{

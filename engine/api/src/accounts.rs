@@ -1,6 +1,7 @@
-//! Handlers for `/accounts`, account passwords and `/me`.
+//! Handlers for `/accounts` and `/me`.
 
 use super::caller::Caller;
+use super::credentials::Onboarding;
 use super::extract::{self, JsonBody, PathParams, QueryParams};
 use super::passwords::Names;
 use super::{Api, ApiError, convert, purge};
@@ -21,7 +22,6 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(me))
         .routes(routes!(create))
         .routes(routes!(show, change, delete))
-        .routes(routes!(set_password, remove_password))
 }
 
 /// Returns an account with its current storage use.
@@ -99,7 +99,8 @@ pub(super) async fn create(
         (domain, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
     let names = Names { username: None, prefix: Some(&domain.prefix), addresses: vec![address.to_string()] };
-    let password = api.password(input.password, names).await?;
+    let onboarding = Onboarding::parse(input.onboarding)?;
+    let password = api.password(onboarding.password(input.password), names).await?;
     let account = NewAccount {
         local: address.local,
         real_name: input.real_name,
@@ -112,8 +113,12 @@ pub(super) async fn create(
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
     let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
     ensure_mailboxes(&api, id).await;
+    let onboarding = onboarding.finish(&api, caller, id).await;
     let account = details(&api, id).await?;
-    Ok((StatusCode::CREATED, Json(wire::CreatedAccount { account, password: password.generated })))
+    Ok((
+        StatusCode::CREATED,
+        Json(wire::CreatedAccount { account, password: password.generated, onboarding }),
+    ))
 }
 
 /// Creates the default mailboxes of a new account. The first delivery would also create them, so a
@@ -177,49 +182,4 @@ pub(super) async fn delete(
     let Reply::Removed(removed) = reply else { return Err(ApiError::Unexpected) };
     let purged = purge::mailboxes(&api.mail, removed).await;
     Ok(Json(wire::Deletion { accounts: 1, purged }))
-}
-
-/// Sets a password, or generates one.
-#[utoipa::path(
-    put, path = "/accounts/{account}/password", operation_id = "set_password", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
-    request_body = wire::NewPassword,
-    responses((status = 200, description = "Success.", body = wire::Credentials)),
-)]
-pub(super) async fn set_password(
-    State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
-    JsonBody(input): JsonBody<wire::NewPassword>,
-) -> Result<Json<wire::Credentials>, ApiError> {
-    let (account, addresses) = {
-        let directory = api.directory();
-        let account = caller.account(&directory, &name)?;
-        let change = Change::SetPassword { account: account.id, password_hash: None };
-        caller.require_permission(&directory, &change)?;
-        let addresses = directory.account_info(&account).addresses;
-        (account, addresses.into_iter().map(|address| address.address).collect())
-    };
-    let names = Names { username: Some(&account.username), prefix: None, addresses };
-    let password = api.password(input.password.map(Some), names).await?;
-    let change = Change::SetPassword { account: account.id, password_hash: password.hash };
-    api.peers.change(caller.actor, caller.origin, change).await?;
-    Ok(Json(wire::Credentials { username: account.username.to_string(), password: password.generated }))
-}
-
-/// Removes the password, which prevents logins.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/password", operation_id = "remove_password", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(super) async fn remove_password(
-    State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
-) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
-    let change = Change::SetPassword { account, password_hash: None };
-    api.peers.change(caller.actor, caller.origin, change).await?;
-    details(&api, account).await.map(Json)
 }

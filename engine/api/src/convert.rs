@@ -70,11 +70,7 @@ pub(super) fn account(account: AccountInfo) -> wire::Account {
         addresses: addresses.collect(),
         real_name: account.real_name,
         quota_bytes: account.quota_bytes,
-        role: match account.role {
-            Role::Owner => wire::Role::Owner,
-            Role::DomainAdministrator => wire::Role::DomainAdministrator,
-            Role::Operator => wire::Role::Operator,
-        },
+        role: wire_role(account.role),
         services: wire::Services {
             mailbox: account.services.mailbox,
             forward: account.services.redirect,
@@ -107,6 +103,14 @@ pub(super) fn alias(alias: AliasInfo) -> wire::Alias {
         },
         default: alias.default,
         created_ms: alias.created_ms,
+    }
+}
+
+pub(super) fn wire_role(role: Role) -> wire::Role {
+    match role {
+        Role::Owner => wire::Role::Owner,
+        Role::DomainAdministrator => wire::Role::DomainAdministrator,
+        Role::Operator => wire::Role::Operator,
     }
 }
 

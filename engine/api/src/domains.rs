@@ -1,6 +1,7 @@
 //! Handlers for `/domains`, including domain aliases and the catch-all address.
 
 use super::caller::Caller;
+use super::credentials::Onboarding;
 use super::extract::{self, JsonBody, PathParams, QueryParams};
 use super::passwords::Names;
 use super::{Api, ApiError, accounts, convert, purge};
@@ -129,11 +130,14 @@ pub(super) async fn create(
         }
         (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
+    let onboarding = Onboarding::parse(input.onboarding)?;
     let (administrator, password) = match &input.administrator {
         Some(account) => (Administrator::Existing(caller.account(&api.directory(), account)?.id), None),
         None => {
             let prefix = input.prefix.as_deref();
-            new_administrator(&api, caller, &name, prefix, input.new_administrator, shard).await?
+            let mut new = input.new_administrator;
+            new.password = onboarding.password(new.password);
+            new_administrator(&api, caller, &name, prefix, new, shard).await?
         }
     };
     let new = NewDomain {
@@ -148,9 +152,10 @@ pub(super) async fn create(
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
     let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
     accounts::ensure_mailboxes(&api, administrator).await;
+    let onboarding = onboarding.finish(&api, caller, administrator).await;
     let details = details(&api.directory(), id)?;
     let administrator = wire::Credentials { username: username.to_string(), password };
-    Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator })))
+    Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator, onboarding })))
 }
 
 /// Changes a domain.

@@ -202,6 +202,11 @@ impl ApiError {
         self.into_coded().value(name, value).into()
     }
 
+    /// The code of the error body.
+    pub(super) fn code(&self) -> &'static str {
+        self.status_and_code().1
+    }
+
     fn status_and_code(&self) -> (StatusCode, &'static str) {
         match self {
             ApiError::Coded(error) => (error.status, error.code),

@@ -33,6 +33,7 @@ mod caller;
 mod certificates;
 mod cluster;
 mod convert;
+mod credentials;
 mod domain_dns;
 mod domains;
 mod drain;
@@ -79,6 +80,7 @@ mod user_rules;
 mod tests;
 
 pub use convert::explanation;
+pub use credentials::first_setup_link;
 pub use listen::{serve_local, serve_network};
 pub use lists::{Lists, refresh_lists};
 pub use monitoring::{recorder, sample_metrics};
@@ -185,6 +187,7 @@ pub(crate) struct Shared {
     captcha_rendering: Semaphore,
     attempts: release::Attempts,
     recent_activity: audit::Recent,
+    throttles: credentials::Throttles,
 }
 
 impl std::ops::Deref for Api {
@@ -221,6 +224,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         captcha_rendering: Semaphore::new(1),
         attempts: release::Attempts::default(),
         recent_activity: audit::Recent::default(),
+        throttles: credentials::Throttles::default(),
     }));
     let Routes { directory, mailbox, node, root, .. } = ROUTES.clone();
     let mailbox = mailbox
@@ -278,6 +282,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(aliases::routes())
         .merge(audit::routes())
         .merge(certificates::routes())
+        .merge(credentials::routes())
         .merge(domain_dns::routes())
         .merge(domains::routes())
         .merge(filter::routes())

@@ -38,6 +38,20 @@ impl Authenticator {
         guarded
     }
 
+    /// Checks the account's own password under the same limits as [`Authenticator::guard`].
+    pub async fn guard_password(
+        &self,
+        account: &std::sync::Arc<Account>,
+        password: &str,
+        client: IpAddr,
+    ) -> Guarded {
+        let (name, check) = (account.username.as_str(), self.verify_password(account, password));
+        let guarded =
+            self.limit(crate::WEB_LISTENER, name, Subject::Account(account.id), client, check).await;
+        self.record_guarded(account.id, client, guarded, SignInResult::WrongPassword);
+        guarded
+    }
+
     /// Checks the password of the shared sign-in `name`, whose holder and hash are `found`. This
     /// costs one hash even if there is no such sign-in.
     pub async fn check_shared_password(

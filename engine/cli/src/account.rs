@@ -3,6 +3,7 @@
 use crate::account_settings::{AddressCommand, Forward, Members, Services};
 use crate::client::{Client, escape, with_query};
 use crate::lists::{AccountState, ListOptions, accounts_path};
+use crate::credentials::{CredentialCommand, OnboardingOptions, onboarding_lines};
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
 use crate::send_as::SendAsCommand;
 use crate::user_rules::{AutoReplyCommand, Bcc, FileCommand, Sieve};
@@ -62,7 +63,7 @@ pub enum AccountCommand {
         #[arg(long, value_name = "USERNAME")]
         confirm: Option<String>,
     },
-    /// Set a password and end the account's sessions; by default one is generated and shown
+    /// Set a password, and end the account's sessions and app passwords; by default one is generated and shown
     Password {
         #[command(flatten)]
         account: AccountArgument,
@@ -72,7 +73,12 @@ pub enum AccountCommand {
         /// Remove the password, which prevents logins
         #[arg(long, conflicts_with = "stdin")]
         none: bool,
+        /// Require a new password at the next sign-in
+        #[arg(long, conflicts_with = "none")]
+        must_change: bool,
     },
+    #[command(flatten)]
+    Credential(CredentialCommand),
     /// Reject logins and end the account's sessions; mail is still accepted
     Disable(AccountArgument),
     /// Allow logins again
@@ -148,6 +154,8 @@ pub struct Create {
     /// Set no password, which prevents logins
     #[arg(long, conflicts_with = "password_stdin")]
     no_password: bool,
+    #[command(flatten)]
+    onboarding: OnboardingOptions,
 }
 
 #[derive(Args, Debug)]
@@ -252,9 +260,10 @@ impl AccountCommand {
             }
             AccountCommand::Change(change) => change.run(context, client).await,
             AccountCommand::Delete { account, confirm } => delete(context, client, &account, confirm).await,
-            AccountCommand::Password { account, stdin, none } => {
-                password(context, client, &account, stdin, none).await
+            AccountCommand::Password { account, stdin, none, must_change } => {
+                password(context, client, &account, stdin, none, must_change).await
             }
+            AccountCommand::Credential(command) => command.run(context, client).await,
             AccountCommand::Disable(one) => patch(context, client, &one, disabled(true), "is disabled").await,
             AccountCommand::Enable(one) => patch(context, client, &one, disabled(false), "is enabled").await,
             AccountCommand::Lock(one) => {
@@ -299,11 +308,15 @@ impl Create {
             quota: Some(self.quota),
             password: if self.no_password { Some(None) } else { given.map(Some) },
             role: Some(self.role.into()),
+            onboarding: self.onboarding.body(),
         };
         let created: wire::CreatedAccount = client.post("/accounts", &body).await?;
         let (username, password) =
             (&created.account.account.username, with_password(created.password.as_deref()));
-        context.output.done(&created, &format!("account {username} created for {}{password}", body.address))
+        let more = onboarding_lines(created.onboarding.as_ref());
+        context
+            .output
+            .done(&created, &format!("account {username} created for {}{password}{more}", body.address))
     }
 }
 
@@ -346,13 +359,15 @@ async fn password(
     one: &AccountArgument,
     stdin: bool,
     none: bool,
+    must_change: bool,
 ) -> Result<(), CliError> {
     let path = format!("{}/password", one.path());
     if none {
         let details: wire::AccountDetails = client.delete(&path).await?;
         return context.output.done(&details, &format!("{} has no password now", details.account.username));
     }
-    let body = wire::NewPassword { password: password_from_stdin(stdin)? };
+    let body =
+        wire::NewPassword { password: password_from_stdin(stdin)?, current_password: None, must_change };
     let login: wire::Credentials = client.put(&path, &body).await?;
     let sentence = match &login.password {
         Some(generated) => format!("{} has the new password {generated}", login.username),

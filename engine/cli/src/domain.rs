@@ -2,6 +2,7 @@
 
 use crate::client::{Client, escape, with_query};
 use crate::lists::ListOptions;
+use crate::credentials::{OnboardingOptions, onboarding_lines};
 use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, confirm, password_from_stdin, units, with_password};
 use clap::{Args, Subcommand};
@@ -128,6 +129,8 @@ pub struct Create {
     /// Read the administrator's password from standard input instead of generating one
     #[arg(long)]
     password_stdin: bool,
+    #[command(flatten)]
+    onboarding: OnboardingOptions,
 }
 
 #[derive(Args, Debug)]
@@ -300,14 +303,17 @@ impl Create {
             contact: self.contact,
             default_quota_bytes: self.default_quota,
             new_administrator,
+            onboarding: self.onboarding.body(),
             administrator: self.administrator,
         };
         let created: wire::CreatedDomain = client.post("/domains", &body).await?;
         let wire::Credentials { username, password } = &created.administrator;
         let (name, password) = (&body.name, with_password(password.as_deref()));
-        context
-            .output
-            .done(&created, &format!("domain {name} created; its administrator is {username}{password}"))
+        let more = onboarding_lines(created.onboarding.as_ref());
+        context.output.done(
+            &created,
+            &format!("domain {name} created; its administrator is {username}{password}{more}"),
+        )
     }
 }
 

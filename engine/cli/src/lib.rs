@@ -25,6 +25,7 @@ mod certificate;
 mod client;
 mod cluster;
 mod confirm;
+mod credentials;
 mod domain;
 mod domain_dns;
 mod error;

@@ -1,6 +1,7 @@
 //! `estafette operator`: manages operators.
 
 use crate::lists::ListOptions;
+use crate::credentials::{PolicyArguments, print_link};
 use crate::output::{Column, optional, yes_no};
 use crate::{CliError, Context, password_from_stdin, with_password};
 use clap::Subcommand;
@@ -19,6 +20,10 @@ pub enum OperatorCommand {
         #[arg(long)]
         password_stdin: bool,
     },
+    /// Print a single-use link with which an operator is created in a browser
+    SetupLink,
+    /// Show or set the roles that must use a second factor
+    RequireSecondFactor(PolicyArguments),
     /// List all operators
     ///
     /// The sort keys are username and name.
@@ -48,6 +53,10 @@ impl OperatorCommand {
             OperatorCommand::List(options) => {
                 context.output.list(&client.list("/operators", options.query(None)).await?, &COLUMNS)
             }
+            OperatorCommand::SetupLink => {
+                print_link(context, &client.call(hyper::Method::POST, "/setup-link").await?)
+            }
+            OperatorCommand::RequireSecondFactor(arguments) => arguments.run(context, &mut client).await,
         }
     }
 }

@@ -373,9 +373,18 @@ impl Directory {
         &self.credentials.cluster.second_factor_roles
     }
 
-    /// Whether the account's role must use a second factor.
+    /// Whether the account must use a second factor. A delegate counts as an administrator, and
+    /// everyone with a mailbox as an owner.
     pub fn second_factor_required(&self, account: AccountId) -> bool {
-        self.account(account).is_some_and(|account| self.second_factor_roles().contains(&account.role))
+        let Some(account) = self.account(account) else { return false };
+        self.second_factor_roles().iter().any(|role| match role {
+            Role::Operator => account.role == Role::Operator,
+            Role::DomainAdministrator => {
+                account.role != Role::Operator
+                    && (self.is_administrator(account.id) || self.is_delegate(account.id))
+            }
+            Role::Owner => account.domain.is_some(),
+        })
     }
 
     /// Whether the account must use a second factor, and has none yet.

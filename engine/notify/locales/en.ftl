@@ -49,3 +49,57 @@ ticket-escalated-body =
     { $text }
 
     { $url }
+
+welcome-subject = Your mail account { $login }
+welcome-body =
+    Welcome to your mail account { $login }.
+
+    { account-settings }
+
+    If you do not know your password, ask your administrator for an
+    invitation.
+invitation-subject = Choose the password of { $login }
+invitation-body =
+    You are invited to use the account { $login }.
+    Choose your password with this link. It works once, for seven days:
+
+    { $link }
+
+    { account-settings }
+account-settings =
+    { $role ->
+        [operator] You manage the server here:
+        [administrator]
+            You manage the domain's accounts, aliases and spam filter here, and
+            find the DNS records that the domain needs:
+       *[owner] You manage your password, forwarding, auto-replies and spam here:
+    }
+    { $pages }
+
+    { $role ->
+        [operator] Your login is { $username }.
+       *[other]
+            Most mail apps need only your address and your password. If yours asks
+            for more, your login is { $login } or { $username },
+            and these are the servers:
+
+            { $servers }
+    }
+
+reset-subject = A new password for { $login }
+reset-body =
+    Someone, probably you, has asked for a new password for { $login }.
+    Choose it with this link. It works once, for one hour:
+
+    { $link }
+
+    If you did not ask for this, ignore this message. Your password stays as
+    it is.
+recovery-address-subject = Confirm the recovery address of { $login }
+recovery-address-body =
+    This address is to receive a link whenever the password of { $login }
+    is forgotten. Confirm it with this link, within one day:
+
+    { $link }
+
+    If you do not know this account, ignore this message.

@@ -46,13 +46,19 @@ pub(crate) struct DemoAccount {
     pub(crate) password: String,
 }
 
-/// Creates the shards, the built-in plans and the first operator if they are missing, and copies
-/// `smtp.recipient_delimiter` to the directory. Returns the operator if this call created it.
+/// Creates the built-in plans and the shards in a new directory, and copies
+/// `smtp.recipient_delimiter` to it. An unattended start also creates and returns the first operator.
 pub(crate) async fn initialize(
     services: &Services,
     config: &Config,
+    unattended: bool,
 ) -> Result<Option<FirstOperator>, StartError> {
     if services.peers.directory().read().shards().is_empty() {
+        for fields in Plan::shipped() {
+            if services.peers.directory().read().plan_named(&fields.name).is_none() {
+                services.peers.system_change(Change::CreatePlan(fields)).await?;
+            }
+        }
         let shards = (1..=config.node.shards()).map(ShardId).collect();
         services.peers.system_change(Change::SetShards { shards }).await?;
     }
@@ -62,13 +68,8 @@ pub(crate) async fn initialize(
         settings.detail_separator = separator;
         services.peers.system_change(Change::SetSettings(settings)).await?;
     }
-    if services.peers.directory().read().has_operator() {
+    if !unattended || services.peers.directory().read().has_operator() {
         return Ok(None);
-    }
-    for fields in Plan::shipped() {
-        if services.peers.directory().read().plan_named(&fields.name).is_none() {
-            services.peers.system_change(Change::CreatePlan(fields)).await?;
-        }
     }
     let secret = password::random()?;
     let operator = Change::CreateOperator {

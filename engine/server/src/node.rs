@@ -164,9 +164,13 @@ impl Node {
         let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, limits.streams)?);
         let services = Arc::new(services::open(&config, data, store, &network).await?);
         let peers = &services.peers;
+        let unattended = options.ready_file.is_some() || options.demo_accounts.is_some();
         // A cluster member receives the directory by replication.
-        let first_operator =
-            if peers.is_joined() { None } else { bootstrap::initialize(&services, &config).await? };
+        let first_operator = if peers.is_joined() {
+            None
+        } else {
+            bootstrap::initialize(&services, &config, unattended).await?
+        };
         services::open_shards(&services.cluster, &services.mail).await?;
         let demo = match options.demo_accounts {
             Some(accounts) if peers.id() == FIRST_NODE => {
@@ -189,7 +193,8 @@ impl Node {
         let sender = background::start(&services, &config, data, Arc::clone(&certificates), &mut tasks)?;
         let (queue, sender) = (sender.handle(), tokio::spawn(sender.run(stopping)));
         let shutdown = Shutdown::new(Arc::clone(peers));
-        let ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
+        let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
+        ready.setup_link = estafette_api::first_setup_link(&services).await;
         let drain_timeout = config.sessions.drain_timeout.get();
         let data = data.clone();
         let reloader = Some(Reloader {

@@ -21,6 +21,9 @@ pub(crate) struct Ready {
     ca: Option<PathBuf>,
     io: &'static str,
     pid: u32,
+    /// The link that creates the first operator, if there is none.
+    #[serde(skip)]
+    pub(crate) setup_link: Option<String>,
 }
 
 impl Ready {
@@ -43,6 +46,7 @@ impl Ready {
             ca,
             io: io.name(),
             pid: std::process::id(),
+            setup_link: None,
         }
     }
 
@@ -70,6 +74,9 @@ impl Ready {
         }
         if let Some(password) = self.admin.get("password").and_then(Value::as_str) {
             writeln!(out, "The first operator is 'admin' with the password {password}")?;
+        }
+        if let Some(link) = &self.setup_link {
+            writeln!(out, "To create the first operator, open this link within a day:\n  {link}")?;
         }
         let accounts = self.demo.as_ref().and_then(|demo| demo.get("accounts")).and_then(Value::as_array);
         if let Some(accounts) = accounts {

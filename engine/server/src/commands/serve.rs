@@ -9,8 +9,9 @@ use clap::Args;
 use estafette_cli::CliError;
 use std::path::{Path, PathBuf};
 
-/// Runs a node. An empty data directory is initialized, and the first operator's password is
-/// printed. SIGHUP reloads the settings and the certificates.
+/// Runs a node. An empty data directory is initialized, and a link that creates the first
+/// operator is printed. With --demo or --ready-file, the operator `admin` is created instead, and its
+/// password is printed. SIGHUP reloads the settings and the certificates.
 #[derive(Args, Clone, Debug)]
 pub(super) struct ServeArguments {
     /// The settings file; without it, all settings have their defaults

@@ -1,0 +1,283 @@
+//! Second factors, app passwords, recovery addresses, single-use links and welcome mail.
+//!
+//! A member `current_password` is required of a caller who changes their own account in a web
+//! session. It is ignored otherwise: HTTP Basic authentication has just proved the password.
+
+use crate::Role;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The state of an account's credentials, without any secret.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CredentialStatus {
+    /// When the password was set, in milliseconds since the Unix epoch; `null` if there is none.
+    pub password_ms: Option<u64>,
+    /// Whether the next sign-in must replace the password.
+    pub must_change_password: bool,
+    /// When the second factor was switched on; `null` if it is off.
+    pub second_factor_ms: Option<u64>,
+    /// Whether the account's role must use a second factor.
+    pub second_factor_required: bool,
+    /// The number of unused recovery codes.
+    pub recovery_codes: usize,
+    /// The number of app passwords.
+    pub app_passwords: usize,
+    /// The confirmed address that receives the link when the password is forgotten.
+    pub recovery_address: Option<String>,
+    /// A new recovery address that has not been confirmed yet.
+    pub pending_recovery_address: Option<PendingLink>,
+    /// An invitation that has not been used yet.
+    pub invitation: Option<PendingLink>,
+}
+
+/// A single-use link that is still valid.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct PendingLink {
+    /// The address that it was sent to; `null` if it was handed to its creator.
+    pub sent_to: Option<String>,
+    /// When it expires, in milliseconds since the Unix epoch.
+    pub expires_ms: u64,
+}
+
+/// A request that needs nothing but the caller's password.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PasswordConfirmation {
+    /// The caller's password, for a change of their own account in a web session.
+    pub current_password: Option<String>,
+}
+
+/// The body of `PATCH /accounts/{account}/password`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PasswordUpdate {
+    /// Whether the next sign-in must replace the password.
+    pub must_change: bool,
+}
+
+/// A new TOTP secret (RFC 6238: SHA-1, 6 digits, 30 seconds). The server has not stored it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SecondFactorSecret {
+    /// The secret in Base32.
+    pub secret: String,
+    /// The `otpauth:` URI, for a QR code.
+    pub uri: String,
+}
+
+/// The body of `PUT /accounts/{account}/second-factor`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewSecondFactor {
+    /// A secret of 160 bits, in Base32.
+    pub secret: String,
+    /// The code that the authenticator app shows for this secret.
+    pub code: String,
+    /// The caller's password, in a web session.
+    pub current_password: Option<String>,
+}
+
+/// New recovery codes, which cannot be retrieved later.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct RecoveryCodes {
+    /// Each replaces a TOTP code once.
+    pub recovery_codes: Vec<String>,
+}
+
+/// The roles that must use a second factor.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SecondFactorPolicy {
+    /// `domain-administrator` includes delegates, and `owner` includes everyone with a mailbox.
+    pub roles: Vec<Role>,
+}
+
+/// A protocol that accepts app passwords.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum AppProtocol {
+    /// IMAP.
+    Imap,
+    /// POP3.
+    Pop3,
+    /// SMTP submission.
+    Submission,
+    /// HTTP Basic authentication, without administration and credentials.
+    Http,
+}
+
+impl AppProtocol {
+    /// The name in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            AppProtocol::Imap => "imap",
+            AppProtocol::Pop3 => "pop3",
+            AppProtocol::Submission => "submission",
+            AppProtocol::Http => "http",
+        }
+    }
+}
+
+/// An app password, without its secret.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AppPassword {
+    /// Unique within the account.
+    pub id: u32,
+    /// The name of the device or application.
+    pub name: String,
+    /// The protocols that accept it.
+    pub protocols: Vec<AppProtocol>,
+    /// The time of creation, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+    /// The time of a login within a day of the last one; `null` if it was never used.
+    pub last_used_ms: Option<u64>,
+}
+
+/// The body of `POST /accounts/{account}/app-passwords`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewAppPassword {
+    /// The name of the device or application, of at most 100 characters.
+    pub name: String,
+    /// The protocols that accept it. The default is IMAP, POP3 and submission.
+    pub protocols: Option<Vec<AppProtocol>>,
+    /// The caller's password, in a web session.
+    pub current_password: Option<String>,
+}
+
+/// The response to `POST /accounts/{account}/app-passwords`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CreatedAppPassword {
+    /// The new app password.
+    pub app_password: AppPassword,
+    /// The secret, which cannot be retrieved later.
+    pub password: String,
+}
+
+/// The body of `PUT /accounts/{account}/recovery-address`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecoveryAddressUpdate {
+    /// The new address, which receives a link to confirm it. `null` removes the address.
+    pub address: Option<String>,
+    /// The caller's password, for a change of their own account in a web session.
+    pub current_password: Option<String>,
+}
+
+/// The recipient of an invitation or of the settings for mail clients.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NoticeRecipient {
+    /// The address. Without one, an invitation is returned, and settings go to the account itself.
+    pub to: Option<String>,
+}
+
+/// A new single-use link.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CreatedSingleUseLink {
+    /// The link, unless it was sent by mail. It cannot be retrieved later.
+    pub url: Option<String>,
+    /// When it expires, in milliseconds since the Unix epoch.
+    pub expires_ms: u64,
+}
+
+/// How the owner of a new account learns of it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Onboarding {
+    /// Create a link with which the owner sets the password. No password is then generated.
+    pub invite: bool,
+    /// Put the welcome mail, with the settings for mail clients, into the new mailbox.
+    pub welcome: bool,
+    /// Send the welcome mail to this address, with the link if there is one.
+    pub send_to: Option<String>,
+    /// The first sign-in must replace the password.
+    pub must_change_password: bool,
+}
+
+/// What came of an [`Onboarding`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct OnboardingResult {
+    /// The addresses for which mail was queued.
+    pub sent_to: Vec<String>,
+    /// The invitation, unless it was sent by mail. It cannot be retrieved later.
+    pub invitation_url: Option<String>,
+    /// When the invitation expires, in milliseconds since the Unix epoch.
+    pub expires_ms: Option<u64>,
+    /// The error code of the first step that failed. The account exists all the same.
+    pub error: Option<String>,
+}
+
+/// The body of `POST /password-reset`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PasswordResetRequest {
+    /// The username or an address of the account.
+    pub login: String,
+}
+
+/// Names a single-use link.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SingleUseToken {
+    /// The part of the link after `#`.
+    pub token: String,
+}
+
+/// What a single-use link allows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum SingleUsePurpose {
+    /// Replacing a forgotten password.
+    Reset,
+    /// Setting a password on an administrator's invitation.
+    Invitation,
+    /// Confirming a recovery address.
+    RecoveryAddress,
+    /// Creating an operator.
+    Setup,
+}
+
+/// A valid single-use link, as its holder sees it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SingleUseLink {
+    /// What the link allows.
+    pub purpose: SingleUsePurpose,
+    /// The account's primary address, or else its username; `null` for the set-up link.
+    pub login: Option<String>,
+    /// The address that the link was sent to.
+    pub sent_to: Option<String>,
+    /// Whether setting the password needs a code of the second factor.
+    pub second_factor: bool,
+    /// When the link expires, in milliseconds since the Unix epoch.
+    pub expires_ms: u64,
+}
+
+/// The body of `POST /single-use-links/password`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PasswordByLink {
+    /// The part of the link after `#`.
+    pub token: String,
+    /// The new password.
+    pub password: String,
+    /// A TOTP code or a recovery code, if the account has a second factor.
+    pub code: Option<String>,
+    /// Whether the address that received the link becomes the recovery address.
+    #[serde(default)]
+    pub keep_address: bool,
+}
+
+/// The body of `POST /single-use-links/setup`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OperatorByLink {
+    /// The part of the link after `#`.
+    pub token: String,
+    /// The login name. It must not end with a digit.
+    pub username: String,
+    /// The person's name.
+    #[serde(default)]
+    pub real_name: String,
+    /// The password.
+    pub password: String,
+}

@@ -1,0 +1,331 @@
+//! The commands for second factors, app passwords, recovery addresses, invitations and welcome mail.
+
+use crate::account::{AccountArgument, Role};
+use crate::client::Client;
+use crate::output::{Column, joined, optional, timestamp, yes_no};
+use crate::{CliError, Context, password_from_stdin};
+use clap::{Args, Subcommand, ValueEnum};
+use estafette_api_types as wire;
+use hyper::Method;
+
+/// The subcommands of `estafette account` that concern credentials.
+#[derive(Debug, Subcommand)]
+pub enum CredentialCommand {
+    /// Show the state of the password, the second factor and the recovery address
+    Credentials(AccountArgument),
+    /// Require a new password at the next sign-in
+    MustChangePassword {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// Withdraw the requirement
+        #[arg(long)]
+        no: bool,
+    },
+    /// Create a link with which the owner sets a password; it is valid for a week
+    Invite {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// Mail the link to this address instead of showing it
+        #[arg(long, value_name = "ADDRESS")]
+        to: Option<String>,
+        /// Revoke the invitation
+        #[arg(long, conflicts_with = "to")]
+        revoke: bool,
+    },
+    /// Mail the login, the servers and ports, and the address of the pages
+    SendSettings {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The recipient [default: the account itself]
+        #[arg(long, value_name = "ADDRESS")]
+        to: Option<String>,
+    },
+    /// Mail a link for a new password to the recovery address
+    ForgotPassword(AccountArgument),
+    /// Manage the address that receives the link for a forgotten password
+    #[command(subcommand)]
+    RecoveryAddress(RecoveryCommand),
+    /// Manage the second factor (TOTP)
+    #[command(subcommand)]
+    SecondFactor(SecondFactorCommand),
+    /// Manage app passwords, which mail clients need once the second factor is on
+    #[command(subcommand)]
+    AppPassword(AppPasswordCommand),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum RecoveryCommand {
+    /// Mail a link that confirms a new recovery address
+    Set {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The new recovery address
+        address: String,
+    },
+    /// Confirm an address with the link from that mail, which is read from standard input
+    Confirm,
+    /// Remove the recovery address
+    Remove(AccountArgument),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum SecondFactorCommand {
+    /// Generate a secret for an authenticator app; nothing changes until `enable`
+    Secret(AccountArgument),
+    /// Switch the second factor on with the secret from standard input, and show the recovery codes
+    Enable {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The code that the authenticator app shows
+        code: String,
+    },
+    /// Replace the recovery codes, and show the new ones
+    RecoveryCodes(AccountArgument),
+    /// Switch the second factor off
+    Reset(AccountArgument),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum AppPasswordCommand {
+    /// List the app passwords of an account
+    List(AccountArgument),
+    /// Create an app password, which is shown once
+    Create {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The name of the device or application
+        name: String,
+        /// The protocols that accept it
+        #[arg(long, value_enum, value_delimiter = ',', default_value = "imap,pop3,submission")]
+        protocols: Vec<Protocol>,
+    },
+    /// Revoke an app password and end its sessions
+    Revoke {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The ID that `list` shows
+        id: u32,
+    },
+}
+
+/// A protocol that accepts app passwords.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Protocol {
+    Imap,
+    Pop3,
+    Submission,
+    Http,
+}
+
+/// How the owner of a new account learns of it.
+#[derive(Args, Debug)]
+pub(crate) struct OnboardingOptions {
+    /// Create a link with which the owner sets the password, instead of generating one
+    #[arg(long)]
+    invite: bool,
+    /// Put the welcome mail, with the settings for mail clients, into the new mailbox
+    #[arg(long)]
+    welcome: bool,
+    /// Send the welcome mail to this address, with the link of --invite
+    #[arg(long, value_name = "ADDRESS")]
+    send_to: Option<String>,
+    /// Require a new password at the first sign-in
+    #[arg(long)]
+    must_change_password: bool,
+}
+
+/// The arguments of `estafette operator require-second-factor`.
+#[derive(Args, Debug)]
+pub struct PolicyArguments {
+    /// The roles; without any, the present ones are shown
+    #[arg(value_enum)]
+    roles: Vec<Role>,
+    /// Require it of no role
+    #[arg(long, conflicts_with = "roles")]
+    none: bool,
+}
+
+const FIELDS: [Column<wire::CredentialStatus>; 9] = [
+    ("password set", |v| optional(v.password_ms.map(timestamp))),
+    ("must change", |v| yes_no(v.must_change_password)),
+    ("second factor since", |v| optional(v.second_factor_ms.map(timestamp))),
+    ("second factor required", |v| yes_no(v.second_factor_required)),
+    ("recovery codes", |v| v.recovery_codes.to_string()),
+    ("app passwords", |v| v.app_passwords.to_string()),
+    ("recovery address", |v| optional(v.recovery_address.as_ref())),
+    ("awaits confirmation", |v| {
+        optional(v.pending_recovery_address.as_ref().and_then(|link| link.sent_to.as_ref()))
+    }),
+    ("invited until", |v| optional(v.invitation.as_ref().map(|link| timestamp(link.expires_ms)))),
+];
+
+const APP_PASSWORDS: [Column<wire::AppPassword>; 5] = [
+    ("ID", |v| v.id.to_string()),
+    ("NAME", |v| v.name.clone()),
+    ("PROTOCOLS", |v| joined(v.protocols.iter().map(|protocol| protocol.as_str()))),
+    ("CREATED", |v| timestamp(v.created_ms)),
+    ("LAST USED", |v| optional(v.last_used_ms.map(timestamp))),
+];
+
+impl CredentialCommand {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let output = context.output;
+        match self {
+            CredentialCommand::Credentials(one) => {
+                output.fields(&client.get(&format!("{}/credentials", one.path())).await?, &FIELDS)
+            }
+            CredentialCommand::MustChangePassword { account, no } => {
+                let body = wire::PasswordUpdate { must_change: !no };
+                output.fields(&client.patch(&format!("{}/password", account.path()), &body).await?, &FIELDS)
+            }
+            CredentialCommand::Invite { account, revoke: true, .. } => {
+                output.fields(&client.delete(&format!("{}/invitation", account.path())).await?, &FIELDS)
+            }
+            CredentialCommand::Invite { account, to, .. } => {
+                let path = format!("{}/invitation", account.path());
+                print_link(context, &client.post(&path, &wire::NoticeRecipient { to }).await?)
+            }
+            CredentialCommand::SendSettings { account, to } => {
+                let path = format!("{}/welcome", account.path());
+                let sent: wire::NoticeRecipient = client.post(&path, &wire::NoticeRecipient { to }).await?;
+                output.done(&sent, &format!("the settings are queued for {}", optional(sent.to.as_ref())))
+            }
+            CredentialCommand::ForgotPassword(one) => {
+                let body = wire::PasswordResetRequest { login: one.account };
+                let done: wire::Empty = client.post("/password-reset", &body).await?;
+                output.done(&done, "if the account has a recovery address, a link is sent to it")
+            }
+            CredentialCommand::RecoveryAddress(command) => command.run(context, client).await,
+            CredentialCommand::SecondFactor(command) => command.run(context, client).await,
+            CredentialCommand::AppPassword(command) => command.run(context, client).await,
+        }
+    }
+}
+
+pub(super) fn print_link(context: &Context, link: &wire::CreatedSingleUseLink) -> Result<(), CliError> {
+    let until = timestamp(link.expires_ms);
+    let sentence = match &link.url {
+        Some(url) => format!("this link works once, until {until}:\n{url}"),
+        None => format!("the link is queued for delivery; it works once, until {until}"),
+    };
+    context.output.done(link, &sentence)
+}
+
+/// Reads a secret from standard input, which keeps it out of the process list.
+fn secret_from_stdin() -> Result<String, CliError> {
+    Ok(password_from_stdin(true)?.unwrap_or_default().trim().to_owned())
+}
+
+impl RecoveryCommand {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let (account, address) = match self {
+            RecoveryCommand::Set { account, address } => (account, Some(address)),
+            RecoveryCommand::Remove(account) => (account, None),
+            RecoveryCommand::Confirm => {
+                let token = secret_from_stdin()?.rsplit('#').next().unwrap_or_default().to_owned();
+                let path = "/single-use-links/recovery-address";
+                let done: wire::Empty = client.post(path, &wire::SingleUseToken { token }).await?;
+                return context.output.done(&done, "the recovery address is confirmed");
+            }
+        };
+        let body = wire::RecoveryAddressUpdate { address, current_password: None };
+        context
+            .output
+            .fields(&client.put(&format!("{}/recovery-address", account.path()), &body).await?, &FIELDS)
+    }
+}
+
+impl SecondFactorCommand {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let path = |one: &AccountArgument, rest: &str| format!("{}/second-factor{rest}", one.path());
+        let confirmation = wire::PasswordConfirmation::default();
+        let codes: wire::RecoveryCodes = match self {
+            SecondFactorCommand::Secret(one) => {
+                let new: wire::SecondFactorSecret = client.call(Method::POST, &path(&one, "/secret")).await?;
+                return context
+                    .output
+                    .fields(&new, &[("secret", |v| v.secret.clone()), ("URI", |v| v.uri.clone())]);
+            }
+            SecondFactorCommand::Reset(one) => {
+                return context
+                    .output
+                    .fields(&client.post(&path(&one, "/reset"), &confirmation).await?, &FIELDS);
+            }
+            SecondFactorCommand::Enable { account, code } => {
+                let body =
+                    wire::NewSecondFactor { secret: secret_from_stdin()?, code, current_password: None };
+                client.put(&path(&account, ""), &body).await?
+            }
+            SecondFactorCommand::RecoveryCodes(one) => {
+                client.post(&path(&one, "/recovery-codes"), &confirmation).await?
+            }
+        };
+        let lines = codes.recovery_codes.join("\n");
+        context.output.done(&codes, &format!("each of these recovery codes works once:\n{lines}"))
+    }
+}
+
+impl AppPasswordCommand {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let path = |one: &AccountArgument| format!("{}/app-passwords", one.path());
+        match self {
+            AppPasswordCommand::List(one) => {
+                let all: wire::Page<wire::AppPassword> = client.get(&path(&one)).await?;
+                context.output.list(&all.items, &APP_PASSWORDS)
+            }
+            AppPasswordCommand::Create { account, name, protocols } => {
+                let protocols = Some(protocols.into_iter().map(Into::into).collect());
+                let body = wire::NewAppPassword { name, protocols, current_password: None };
+                let created: wire::CreatedAppPassword = client.post(&path(&account), &body).await?;
+                let sentence =
+                    format!("app password {} created: {}", created.app_password.id, created.password);
+                context.output.done(&created, &sentence)
+            }
+            AppPasswordCommand::Revoke { account, id } => {
+                let done: wire::Empty = client.delete(&format!("{}/{id}", path(&account))).await?;
+                context.output.done(&done, &format!("app password {id} revoked"))
+            }
+        }
+    }
+}
+
+impl From<Protocol> for wire::AppProtocol {
+    fn from(protocol: Protocol) -> wire::AppProtocol {
+        match protocol {
+            Protocol::Imap => wire::AppProtocol::Imap,
+            Protocol::Pop3 => wire::AppProtocol::Pop3,
+            Protocol::Submission => wire::AppProtocol::Submission,
+            Protocol::Http => wire::AppProtocol::Http,
+        }
+    }
+}
+
+impl OnboardingOptions {
+    /// The member `onboarding` of a request; `None` if no option was given.
+    pub(super) fn body(self) -> Option<wire::Onboarding> {
+        let OnboardingOptions { invite, welcome, send_to, must_change_password } = self;
+        let wanted = wire::Onboarding { invite, welcome, send_to, must_change_password };
+        (wanted != wire::Onboarding::default()).then_some(wanted)
+    }
+}
+
+/// Returns further lines for the sentence that reports a new account.
+pub(super) fn onboarding_lines(result: Option<&wire::OnboardingResult>) -> String {
+    let Some(result) = result else { return String::new() };
+    let sent = result.sent_to.iter().map(|to| format!("\nthe welcome mail is queued for {to}"));
+    let link = result.invitation_url.iter().map(|url| format!("\nthe owner sets the password at {url}"));
+    let error =
+        result.error.iter().map(|code| format!("\nthe invitation or the welcome mail failed: {code}"));
+    sent.chain(link).chain(error).collect()
+}
+
+impl PolicyArguments {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let wanted = wire::SecondFactorPolicy { roles: self.roles.into_iter().map(Into::into).collect() };
+        let policy: wire::SecondFactorPolicy = match wanted.roles.is_empty() && !self.none {
+            true => client.get("/second-factor-policy").await?,
+            false => client.put("/second-factor-policy", &wanted).await?,
+        };
+        context.output.fields(&policy, &[("roles", |v| joined(v.roles.iter().map(|role| role.as_str())))])
+    }
+}

@@ -1,0 +1,48 @@
+import { useGet } from '@/api';
+import { useAccess, useAccount, useIsOwner } from '@/app';
+import HistoryPanel from '@/features/session/HistoryPanel';
+import SessionsPanel from '@/features/session/SessionsPanel';
+import { useT } from '@/i18n';
+import { Alert, Button, Loaded, Page, Stack, Tabs } from '@/ui';
+import { AppPasswords } from './AppPasswords';
+import { of, type AccountProps } from './fields';
+import PasswordPanel from './PasswordPanel';
+import { PasswordCard, RecoveryCard, SecondFactorCard } from './SignInCards';
+
+function OwnSignIn({ account }: AccountProps) {
+  const [t, access] = [useT(), useAccess()];
+  const query = useGet('/accounts/{account}/credentials', of(account));
+  const show = <Button small to={`${location.pathname}?tab=apps`}>{t('creds-app-title')}</Button>;
+  return (
+    <Loaded query={query}>
+      {(status) => (
+        <Stack>
+          {status.second_factor_ms !== null && status.app_passwords === 0 && access.address && (
+            <Alert tone="warning" action={show}>{t('creds-app-needed')}</Alert>
+          )}
+          <PasswordCard account={account} status={status} />
+          <SecondFactorCard account={account} status={status} />
+          <RecoveryCard account={account} status={status} />
+        </Stack>
+      )}
+    </Loaded>
+  );
+}
+
+export default function Security() {
+  const [t, account, own] = [useT(), useAccount(), useIsOwner()];
+  const signIn = own ? <OwnSignIn account={account} /> : <PasswordPanel account={account} />;
+  return (
+    <Page title={t('creds-security-title')} help={t(own ? 'creds-security-help' : 'creds-security-help-other')}>
+      <Tabs
+        label={t('creds-security-title')}
+        tabs={[
+          { id: 'sign-in', label: t('creds-tab-sign-in'), content: signIn },
+          { id: 'apps', label: t('creds-app-title'), content: <AppPasswords account={account} own={own} /> },
+          { id: 'sessions', label: t('creds-tab-sessions'), content: <SessionsPanel account={account} /> },
+          { id: 'history', label: t('creds-tab-history'), content: <HistoryPanel account={account} /> },
+        ]}
+      />
+    </Page>
+  );
+}

@@ -1,0 +1,211 @@
+## Passwords
+
+creds-password = Password
+creds-current-password = Current password
+creds-new-password = New password
+creds-new-password-again = Repeat the password
+creds-password-rules = At least 8 characters with a letter and a digit, or a phrase of 15 characters or more.
+creds-mismatch = The two passwords differ. Type the same one twice.
+creds-change-password = Change password
+creds-change-password-help = You will be signed out everywhere else. Mail apps that use this password will ask for the new one.
+creds-password-changed = Your password is changed, and your other sessions have ended.
+creds-password-not-permitted = Only your administrator can change your password.
+creds-last-changed = Last changed
+creds-username = Username
+creds-login = Username or address
+creds-continue = Continue
+
+## The Security screen
+
+creds-security-title = Security
+creds-security-help = How you sign in, which devices have access, and what has happened in your account.
+creds-security-help-other = You can replace the password and revoke other credentials. Only the owner can add them.
+creds-tab-sign-in = Sign-in
+creds-tab-sessions = Sessions
+creds-tab-history = History
+creds-factor = Second factor
+creds-factor-help = Signing in also asks for a code from an app on your phone, so a stolen password is not enough.
+creds-factor-off = Off
+creds-factor-due = Required, but not set up yet
+creds-factor-on-since = On since { $date }
+creds-factor-set-up = Set up
+creds-factor-set-up-title = Set up a second factor
+creds-factor-scan = Scan this code with an authenticator app, such as Aegis, FreeOTP or Google Authenticator.
+creds-factor-qr = QR code for the authenticator app
+creds-factor-manual = Or enter this key in the app:
+creds-factor-copy = Copy the key
+creds-factor-code = Six-digit code from the app
+creds-factor-mail-apps = Your password will stop working in mail apps. Each of them will need an app password, which you create under Security.
+creds-factor-enable = Switch on
+creds-factor-disable = Switch off
+creds-factor-disable-title = Switch off the second factor
+creds-factor-disable-help = Your password alone will open the account again. Your recovery codes will be deleted.
+creds-factor-disable-required = Your role must use a second factor, so you will have to set up a new one straight away. Your recovery codes will be deleted.
+creds-factor-disabled = The second factor is off.
+creds-codes = Recovery codes
+creds-codes-help = If you lose your phone, each of these codes lets you in once. Keep them somewhere safe: they will not be shown again.
+creds-codes-file = Recovery codes of { $account } at { $host }. Each works once.
+creds-codes-copy = Copy the codes
+creds-codes-saved = I have saved them
+creds-codes-left = { $count ->
+    [one] { $count } unused code
+   *[other] { $count } unused codes
+}
+creds-codes-few = You are running out of recovery codes. Create new ones.
+creds-codes-replace = New recovery codes
+creds-codes-replace-action = Replace the codes
+creds-codes-replace-help = Your present recovery codes will stop working.
+creds-recovery = Recovery address
+creds-recovery-help = If you forget your password, a link to set a new one is sent there.
+creds-recovery-confirmed = Confirmed address
+creds-recovery-none = None
+creds-recovery-add = Add an address
+creds-recovery-change = Change the address
+creds-recovery-field-help = An address that you can read without this account.
+creds-recovery-send = Send a confirmation link
+creds-recovery-pending = A link was sent to { $address }. Open it before { $date } to confirm the address.
+creds-recovery-remove = Remove the recovery address
+creds-recovery-remove-help = If you forget your password, only an administrator will be able to help you.
+creds-recovery-removed = The recovery address is removed.
+creds-app-title = App passwords
+creds-app-help = A separate password for each mail app, which can be revoked on its own. With a second factor, mail apps accept no other.
+creds-app-needed = Your mail apps cannot connect until you create an app password for them.
+creds-app-new = New app password
+creds-app-name-help = The device or app that will use it, such as “Phone”.
+creds-app-protocols = Protocols
+creds-protocol-imap = Read mail (IMAP)
+creds-protocol-submission = Send mail (SMTP)
+creds-protocol-pop3 = Download mail (POP3)
+creds-protocol-http = Use the API, without administration (HTTP)
+creds-app-created = In the app, sign in as { $login } with this password.
+creds-app-created-on = Created
+creds-app-last-used = Last used
+creds-app-empty = No app passwords
+creds-app-empty-own = Create one for each phone or computer that reads your mail.
+creds-app-empty-other = The owner can create them on this page.
+creds-revoke = Revoke
+creds-app-revoke-title = { $count ->
+    [one] Revoke this app password?
+   *[other] Revoke { $count } app passwords?
+}
+creds-app-revoke-help = { $names } will be disconnected at once. This cannot be undone.
+creds-app-revoked = The app password is revoked.
+
+## What an administrator does
+
+creds-panel-title = Password and sign-in
+creds-no-password = No password yet
+creds-way = How the password is chosen
+creds-way-invite = Invite the owner
+creds-way-invite-help = The owner chooses the password through a link that works once.
+creds-way-generate = Generate a password
+creds-way-generate-help = It is shown to you once.
+creds-way-type = Type a password
+creds-way-type-help = You pass it on yourself.
+creds-invite-to = Send the invitation to
+creds-invite-to-help = An address that the owner can already read. Leave it empty to get the link yourself.
+creds-must-change = Must change the password at the next sign-in
+creds-welcome = Put a welcome mail with the settings into the mailbox
+creds-invite = Create the invitation
+creds-set-password = Set the password
+creds-password-set = The password is set.
+creds-invite-effect = The present password keeps working until the link is used.
+creds-set-effect = All sessions of the account will end, and its app passwords will be revoked.
+creds-invitation = Invitation
+creds-invitation-link = Invitation link
+creds-invitation-until = The invitation works once, until { $date }.
+creds-invited = Valid until { $date }
+creds-invited-by-mail = Sent to { $address }, valid until { $date }
+creds-mail-sent = Mail is on its way to { $addresses }.
+creds-mail-failed = The account exists, but its mail was not sent
+creds-send-settings = Send the settings
+creds-send-settings-help = The mail names the login, the servers and their ports, and the address of these pages. It contains no password.
+creds-send-to = Send to
+creds-send-to-help = Leave it empty to send to the account itself.
+creds-send = Send
+creds-revoke-invitation = Revoke the invitation
+creds-revoke-invitation-help = The link will stop working. You can create a new one at any time.
+creds-revoke-factor = Reset the second factor
+creds-revoke-factor-help = The password alone will open the account, and the recovery codes will be deleted. Make sure that the request really comes from the owner.
+creds-revoke-recovery = Remove the address
+creds-revoke-recovery-help = Links for a forgotten password will no longer be sent there. Only the owner can add an address again.
+creds-policy-title = Sign-in policy
+creds-policy-help = What this server requires of those who sign in.
+creds-policy-effect = Whoever has none yet must set it up before doing anything else in these pages or in the API.
+creds-policy-roles = Roles that must use a second factor
+creds-policy-operator = Operators
+creds-policy-domain-administrator = Domain administrators and delegates
+creds-policy-owner = Everyone with a mailbox
+creds-policy-owner-help = Once they have set it up, their mail apps need app passwords.
+creds-policy-self = This applies to you too. Set up your own second factor first.
+
+## Single-use links
+
+creds-to-sign-in = Back to the sign-in
+creds-forgot-title = Forgotten password
+creds-forgot-help = A link to set a new password will be sent to the recovery address of your account.
+creds-forgot-send = Send the link
+creds-forgot-sent-title = Check your other mailbox
+creds-forgot-sent = If { $login } exists and has a recovery address, a link is on its way there. It is valid for one hour.
+creds-forgot-nothing = Nothing after a few minutes? Look in the spam folder, or ask your administrator for a new password.
+creds-link-invalid = This link has expired or was already used
+creds-link-new = Ask for a new link
+creds-reset-title = Choose a new password
+creds-invited-title = Welcome
+creds-reset-help = Choose the password for { $login }.
+creds-reset-advice = If it was an invitation, ask your administrator for a new one.
+creds-code = Code
+creds-code-help = From your authenticator app, or one of your recovery codes.
+creds-keep-address = Send a link to { $address } if I forget my password
+creds-reset-done-title = Your password is set
+creds-reset-done = Use it with { $login }, here and in your mail apps.
+creds-reset-done-factor = Signing in will ask for another code. The app passwords of { $login } were revoked: create new ones for your mail apps.
+creds-confirm-title = Confirm the recovery address
+creds-confirm-help = If the password of { $login } is forgotten, a link to set a new one will be sent to { $address }.
+creds-confirm = Confirm
+creds-confirm-done = { $address } is now the recovery address of { $login }.
+creds-confirm-advice = Sign in and enter the address again under Security to get a new link.
+
+## The first start
+
+creds-setup-title = Set up Estafette
+creds-setup-help = Step 1 of 3. Create the operator: the account that manages the whole server.
+creds-setup-username-help = It must not end with a digit.
+creds-setup-name = Your name
+creds-setup-create = Create the operator
+creds-setup-advice = Run “estafette operator setup-link” on the server to get a new one.
+creds-first-title = The first domain
+creds-first-help = Step 2 of 3. Name a domain whose mail this server will receive. You must be able to edit its DNS records.
+creds-first-plan = Plan
+creds-first-plan-help = Mailboxes: { $mailboxes }. Storage: { $storage }. You can change this later.
+creds-first-administrator = The domain’s administrator
+creds-first-administrator-help = The first mailbox. It also receives the mail for postmaster and abuse.
+creds-first-create = Create the domain
+creds-first-skip = Later
+creds-first-dns-title = DNS records of { $domain }
+creds-first-dns-help = Step 3 of 3. Publish these records at your DNS provider, then check them. You can return to them from the domain’s pages.
+creds-first-finish = Go to the domain
+creds-first-secure = Protect my account
+
+## Errors
+
+error-password-too-short = The password needs at least 8 characters.
+error-password-too-long = The password is longer than 256 bytes. Shorten it.
+error-password-no-letter = Add a letter, or use at least 15 characters.
+error-password-no-digit = Add a digit, or use at least 15 characters.
+error-password-control-character = The password contains a tab or another control character. Remove it.
+error-password-is-username = The password must not be the username or the address.
+error-password-common = This password is among the most common ones. Choose another.
+error-password-predictable = A repetition or a row of keys is easy to guess. Try a few unrelated words.
+error-password-unchanged = Choose a password that differs from the current one.
+error-current-password-required = Enter your current password.
+error-invalid-link = This link has expired or was already used. Ask for a new one.
+error-too-many-reset-links = Several links were sent already. Use one of them, or try again in an hour.
+error-too-many-mails = Too many mails were requested. Try again in an hour.
+error-second-factor-exists = The account already has a second factor. Switch it off first.
+error-no-second-factor = The account has no second factor.
+error-unknown-app-password = This app password no longer exists.
+error-no-protocols = Choose at least one protocol.
+error-own-address = This address cannot be read without the account’s password. Choose another one.
+error-unsafe-address = Someone with fewer rights manages this address and could take over the account. Choose an address elsewhere.
+error-undeliverable-address = This address does not accept mail. Check its spelling.

@@ -1,0 +1,211 @@
+## Passwords
+
+creds-password = Mot de passe
+creds-current-password = Mot de passe actuel
+creds-new-password = Nouveau mot de passe
+creds-new-password-again = Répétez le mot de passe
+creds-password-rules = Au moins 8 caractères dont une lettre et un chiffre, ou une phrase d’au moins 15 caractères.
+creds-mismatch = Les deux mots de passe diffèrent. Saisissez deux fois le même.
+creds-change-password = Changer le mot de passe
+creds-change-password-help = Vos autres sessions seront fermées. Les applications de messagerie qui utilisent ce mot de passe demanderont le nouveau.
+creds-password-changed = Votre mot de passe est changé et vos autres sessions sont fermées.
+creds-password-not-permitted = Seul votre administrateur peut changer votre mot de passe.
+creds-last-changed = Dernière modification
+creds-username = Identifiant
+creds-login = Identifiant ou adresse
+creds-continue = Continuer
+
+## The Security screen
+
+creds-security-title = Sécurité
+creds-security-help = Votre façon de vous connecter, les appareils qui ont accès à votre compte et ce qui s’y est passé.
+creds-security-help-other = Vous pouvez remplacer le mot de passe et révoquer les autres moyens d’accès. Seul le titulaire peut en ajouter.
+creds-tab-sign-in = Connexion
+creds-tab-sessions = Sessions
+creds-tab-history = Historique
+creds-factor = Second facteur
+creds-factor-help = La connexion demande aussi un code fourni par une application de votre téléphone : un mot de passe volé ne suffit plus.
+creds-factor-off = Désactivé
+creds-factor-due = Obligatoire, mais pas encore configuré
+creds-factor-on-since = Activé depuis le { $date }
+creds-factor-set-up = Configurer
+creds-factor-set-up-title = Configurer un second facteur
+creds-factor-scan = Scannez ce code avec une application d’authentification, comme Aegis, FreeOTP ou Google Authenticator.
+creds-factor-qr = Code QR pour l’application d’authentification
+creds-factor-manual = Ou saisissez cette clé dans l’application :
+creds-factor-copy = Copier la clé
+creds-factor-code = Code à six chiffres de l’application
+creds-factor-mail-apps = Votre mot de passe ne fonctionnera plus dans les applications de messagerie. Chacune aura besoin d’un mot de passe d’application, à créer dans Sécurité.
+creds-factor-enable = Activer
+creds-factor-disable = Désactiver
+creds-factor-disable-title = Désactiver le second facteur
+creds-factor-disable-help = Votre mot de passe suffira de nouveau à ouvrir le compte. Vos codes de secours seront supprimés.
+creds-factor-disable-required = Votre rôle exige un second facteur : vous devrez en configurer un nouveau aussitôt. Vos codes de secours seront supprimés.
+creds-factor-disabled = Le second facteur est désactivé.
+creds-codes = Codes de secours
+creds-codes-help = Si vous perdez votre téléphone, chacun de ces codes permet une connexion. Gardez-les en lieu sûr : ils ne seront plus affichés.
+creds-codes-file = Codes de secours de { $account } sur { $host }. Chacun ne sert qu’une fois.
+creds-codes-copy = Copier les codes
+creds-codes-saved = Je les ai conservés
+creds-codes-left = { $count ->
+    [one] { $count } code inutilisé
+   *[other] { $count } codes inutilisés
+}
+creds-codes-few = Vos codes de secours s’épuisent. Créez-en de nouveaux.
+creds-codes-replace = Nouveaux codes de secours
+creds-codes-replace-action = Remplacer les codes
+creds-codes-replace-help = Vos codes de secours actuels ne fonctionneront plus.
+creds-recovery = Adresse de secours
+creds-recovery-help = Si vous oubliez votre mot de passe, un lien pour en choisir un nouveau y est envoyé.
+creds-recovery-confirmed = Adresse confirmée
+creds-recovery-none = Aucune
+creds-recovery-add = Ajouter une adresse
+creds-recovery-change = Changer d’adresse
+creds-recovery-field-help = Une adresse que vous pouvez consulter sans ce compte.
+creds-recovery-send = Envoyer un lien de confirmation
+creds-recovery-pending = Un lien a été envoyé à { $address }. Ouvrez-le avant le { $date } pour confirmer l’adresse.
+creds-recovery-remove = Retirer l’adresse de secours
+creds-recovery-remove-help = Si vous oubliez votre mot de passe, seul un administrateur pourra vous aider.
+creds-recovery-removed = L’adresse de secours est retirée.
+creds-app-title = Mots de passe d’application
+creds-app-help = Un mot de passe par application de messagerie, révocable séparément. Avec un second facteur, ces applications n’en acceptent pas d’autre.
+creds-app-needed = Vos applications de messagerie ne peuvent pas se connecter tant que vous ne leur avez pas créé un mot de passe d’application.
+creds-app-new = Nouveau mot de passe d’application
+creds-app-name-help = L’appareil ou l’application qui l’utilisera, par exemple « Téléphone ».
+creds-app-protocols = Protocoles
+creds-protocol-imap = Lire le courrier (IMAP)
+creds-protocol-submission = Envoyer du courrier (SMTP)
+creds-protocol-pop3 = Relever le courrier (POP3)
+creds-protocol-http = Utiliser l’API, sans administration (HTTP)
+creds-app-created = Dans l’application, connectez-vous en tant que { $login } avec ce mot de passe.
+creds-app-created-on = Création
+creds-app-last-used = Dernière utilisation
+creds-app-empty = Aucun mot de passe d’application
+creds-app-empty-own = Créez-en un pour chaque téléphone ou ordinateur qui lit votre courrier.
+creds-app-empty-other = Le titulaire peut en créer sur cette page.
+creds-revoke = Révoquer
+creds-app-revoke-title = { $count ->
+    [one] Révoquer ce mot de passe d’application ?
+   *[other] Révoquer { $count } mots de passe d’application ?
+}
+creds-app-revoke-help = La connexion sera coupée aussitôt pour : { $names }. Cette action est irréversible.
+creds-app-revoked = Le mot de passe d’application est révoqué.
+
+## What an administrator does
+
+creds-panel-title = Mot de passe et connexion
+creds-no-password = Pas encore de mot de passe
+creds-way = Choix du mot de passe
+creds-way-invite = Inviter le titulaire
+creds-way-invite-help = Le titulaire choisit le mot de passe grâce à un lien à usage unique.
+creds-way-generate = Générer un mot de passe
+creds-way-generate-help = Il ne vous est montré qu’une fois.
+creds-way-type = Saisir un mot de passe
+creds-way-type-help = Vous le transmettez vous-même.
+creds-invite-to = Envoyer l’invitation à
+creds-invite-to-help = Une adresse que le titulaire consulte déjà. Laissez vide pour obtenir le lien vous-même.
+creds-must-change = Doit changer de mot de passe à la prochaine connexion
+creds-welcome = Déposer dans la boîte un message de bienvenue avec les réglages
+creds-invite = Créer l’invitation
+creds-set-password = Définir le mot de passe
+creds-password-set = Le mot de passe est défini.
+creds-invite-effect = Le mot de passe actuel reste valable jusqu’à l’utilisation du lien.
+creds-set-effect = Toutes les sessions du compte seront fermées et ses mots de passe d’application révoqués.
+creds-invitation = Invitation
+creds-invitation-link = Lien d’invitation
+creds-invitation-until = L’invitation ne sert qu’une fois, jusqu’au { $date }.
+creds-invited = Valable jusqu’au { $date }
+creds-invited-by-mail = Envoyée à { $address }, valable jusqu’au { $date }
+creds-mail-sent = Un message est en route vers { $addresses }.
+creds-mail-failed = Le compte existe, mais son message n’a pas été envoyé
+creds-send-settings = Envoyer les réglages
+creds-send-settings-help = Le message indique l’identifiant, les serveurs et leurs ports, ainsi que l’adresse de ces pages. Il ne contient aucun mot de passe.
+creds-send-to = Destinataire
+creds-send-to-help = Laissez vide pour écrire au compte lui-même.
+creds-send = Envoyer
+creds-revoke-invitation = Révoquer l’invitation
+creds-revoke-invitation-help = Le lien ne fonctionnera plus. Vous pourrez en créer un nouveau à tout moment.
+creds-revoke-factor = Réinitialiser le second facteur
+creds-revoke-factor-help = Le mot de passe suffira à ouvrir le compte et les codes de secours seront supprimés. Assurez-vous que la demande vient bien du titulaire.
+creds-revoke-recovery = Retirer l’adresse
+creds-revoke-recovery-help = Les liens de mot de passe oublié n’y seront plus envoyés. Seul le titulaire pourra ajouter une adresse.
+creds-policy-title = Règles de connexion
+creds-policy-help = Ce que ce serveur exige des personnes qui se connectent.
+creds-policy-effect = Qui n’en a pas encore doit le configurer avant toute autre action dans ces pages ou dans l’API.
+creds-policy-roles = Rôles tenus d’utiliser un second facteur
+creds-policy-operator = Opérateurs
+creds-policy-domain-administrator = Administrateurs de domaine et délégués
+creds-policy-owner = Tous les titulaires d’une boîte
+creds-policy-owner-help = Une fois celui-ci configuré, leurs applications de messagerie auront besoin de mots de passe d’application.
+creds-policy-self = Cette règle vous concerne aussi. Configurez d’abord votre propre second facteur.
+
+## Single-use links
+
+creds-to-sign-in = Retour à la connexion
+creds-forgot-title = Mot de passe oublié
+creds-forgot-help = Un lien pour choisir un nouveau mot de passe sera envoyé à l’adresse de secours de votre compte.
+creds-forgot-send = Envoyer le lien
+creds-forgot-sent-title = Consultez votre autre boîte
+creds-forgot-sent = Si { $login } existe et possède une adresse de secours, un lien vient d’y être envoyé. Il est valable une heure.
+creds-forgot-nothing = Rien après quelques minutes ? Regardez dans les indésirables, ou demandez un nouveau mot de passe à votre administrateur.
+creds-link-invalid = Ce lien a expiré ou a déjà servi
+creds-link-new = Demander un nouveau lien
+creds-reset-title = Choisissez un nouveau mot de passe
+creds-invited-title = Bienvenue
+creds-reset-help = Choisissez le mot de passe de { $login }.
+creds-reset-advice = S’il s’agissait d’une invitation, demandez-en une nouvelle à votre administrateur.
+creds-code = Code
+creds-code-help = Celui de votre application d’authentification, ou l’un de vos codes de secours.
+creds-keep-address = Envoyer un lien à { $address } si j’oublie mon mot de passe
+creds-reset-done-title = Votre mot de passe est défini
+creds-reset-done = Utilisez-le avec { $login }, ici et dans vos applications de messagerie.
+creds-reset-done-factor = La connexion demandera un autre code. Les mots de passe d’application de { $login } ont été révoqués : créez-en de nouveaux pour vos applications de messagerie.
+creds-confirm-title = Confirmer l’adresse de secours
+creds-confirm-help = En cas d’oubli du mot de passe de { $login }, un lien pour en choisir un nouveau sera envoyé à { $address }.
+creds-confirm = Confirmer
+creds-confirm-done = { $address } est désormais l’adresse de secours de { $login }.
+creds-confirm-advice = Connectez-vous et saisissez de nouveau l’adresse dans Sécurité pour recevoir un nouveau lien.
+
+## The first start
+
+creds-setup-title = Configurer Estafette
+creds-setup-help = Étape 1 sur 3. Créez l’opérateur : le compte qui gère tout le serveur.
+creds-setup-username-help = Il ne doit pas se terminer par un chiffre.
+creds-setup-name = Votre nom
+creds-setup-create = Créer l’opérateur
+creds-setup-advice = Exécutez « estafette operator setup-link » sur le serveur pour en obtenir un nouveau.
+creds-first-title = Le premier domaine
+creds-first-help = Étape 2 sur 3. Indiquez un domaine dont ce serveur recevra le courrier. Vous devez pouvoir modifier ses enregistrements DNS.
+creds-first-plan = Offre
+creds-first-plan-help = Boîtes : { $mailboxes }. Stockage : { $storage }. Vous pourrez en changer plus tard.
+creds-first-administrator = L’administrateur du domaine
+creds-first-administrator-help = La première boîte. Elle reçoit aussi le courrier de postmaster et d’abuse.
+creds-first-create = Créer le domaine
+creds-first-skip = Plus tard
+creds-first-dns-title = Enregistrements DNS de { $domain }
+creds-first-dns-help = Étape 3 sur 3. Publiez ces enregistrements chez votre hébergeur DNS, puis vérifiez-les. Vous les retrouverez dans les pages du domaine.
+creds-first-finish = Aller au domaine
+creds-first-secure = Protéger mon compte
+
+## Errors
+
+error-password-too-short = Le mot de passe doit compter au moins 8 caractères.
+error-password-too-long = Le mot de passe dépasse 256 octets. Raccourcissez-le.
+error-password-no-letter = Ajoutez une lettre, ou utilisez au moins 15 caractères.
+error-password-no-digit = Ajoutez un chiffre, ou utilisez au moins 15 caractères.
+error-password-control-character = Le mot de passe contient une tabulation ou un autre caractère de contrôle. Retirez-le.
+error-password-is-username = Le mot de passe ne doit être ni l’identifiant ni l’adresse.
+error-password-common = Ce mot de passe figure parmi les plus courants. Choisissez-en un autre.
+error-password-predictable = Une répétition ou une suite de touches se devine facilement. Essayez quelques mots sans rapport entre eux.
+error-password-unchanged = Choisissez un mot de passe différent de l’actuel.
+error-current-password-required = Saisissez votre mot de passe actuel.
+error-invalid-link = Ce lien a expiré ou a déjà servi. Demandez-en un nouveau.
+error-too-many-reset-links = Plusieurs liens ont déjà été envoyés. Utilisez-en un, ou réessayez dans une heure.
+error-too-many-mails = Trop de messages ont été demandés. Réessayez dans une heure.
+error-second-factor-exists = Le compte a déjà un second facteur. Désactivez-le d’abord.
+error-no-second-factor = Le compte n’a pas de second facteur.
+error-unknown-app-password = Ce mot de passe d’application n’existe plus.
+error-no-protocols = Choisissez au moins un protocole.
+error-own-address = Cette adresse ne peut pas être consultée sans le mot de passe du compte. Choisissez-en une autre.
+error-unsafe-address = Cette adresse est gérée par une personne aux droits moindres, qui pourrait s’emparer du compte. Choisissez une adresse hébergée ailleurs.
+error-undeliverable-address = Cette adresse n’accepte pas de courrier. Vérifiez son orthographe.
