@@ -18,10 +18,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(me))
-        .routes(routes!(create))
-        .routes(routes!(show, change, delete))
+    OpenApiRouter::new().routes(routes!(me)).routes(routes!(create)).routes(routes!(show, change, delete))
 }
 
 /// Returns an account with its current storage use.

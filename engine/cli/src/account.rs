@@ -2,8 +2,8 @@
 
 use crate::account_settings::{AddressCommand, Forward, Members, Services};
 use crate::client::{Client, escape, with_query};
-use crate::lists::{AccountState, ListOptions, accounts_path};
 use crate::credentials::{CredentialCommand, OnboardingOptions, onboarding_lines};
+use crate::lists::{AccountState, ListOptions, accounts_path};
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
 use crate::send_as::SendAsCommand;
 use crate::user_rules::{AutoReplyCommand, Bcc, FileCommand, Sieve};

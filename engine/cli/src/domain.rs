@@ -1,8 +1,8 @@
 //! `estafette domain`: manages domains.
 
 use crate::client::{Client, escape, with_query};
-use crate::lists::ListOptions;
 use crate::credentials::{OnboardingOptions, onboarding_lines};
+use crate::lists::ListOptions;
 use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, confirm, password_from_stdin, units, with_password};
 use clap::{Args, Subcommand};

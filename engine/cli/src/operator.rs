@@ -1,7 +1,7 @@
 //! `estafette operator`: manages operators.
 
-use crate::lists::ListOptions;
 use crate::credentials::{PolicyArguments, print_link};
+use crate::lists::ListOptions;
 use crate::output::{Column, optional, yes_no};
 use crate::{CliError, Context, password_from_stdin, with_password};
 use clap::Subcommand;
