@@ -24,7 +24,7 @@ function load(key) {
   manifest[key].imports?.forEach(load);
 }
 // The sign-in, in the language with the longer messages.
-const FIRST_SCREEN = ['index.html', 'src/locales/fr.ts', 'src/ui/OverlayHost.tsx'];
+const FIRST_SCREEN = ['index.html', 'src/locales/fr-public.ts', 'src/ui/OverlayHost.tsx'];
 FIRST_SCREEN.forEach(load);
 Object.keys(manifest)
   .filter((key) => key.endsWith('/SignIn.tsx'))

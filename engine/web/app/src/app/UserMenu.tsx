@@ -27,9 +27,7 @@ export function UserMenu() {
   const name = address ?? account;
   const trigger = (
     <>
-      <span className="avatar" aria-hidden>
-        {[...name][0]}
-      </span>
+      <span className="avatar" data-initial={[...name][0]} aria-hidden />
       <span className="user-name">{name}</span>
       <ChevronDown aria-hidden />
     </>

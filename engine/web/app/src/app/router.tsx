@@ -1,3 +1,4 @@
+import { loadAllMessages } from '@/i18n';
 import { Loaded, Skeleton } from '@/ui';
 import {
   createRootRoute,
@@ -20,7 +21,7 @@ declare module '@tanstack/react-router' {
   }
 }
 
-const Layout = lazy(() => import('./Layout'));
+const Layout = lazy(async () => (await Promise.all([import('./Layout'), loadAllMessages()]))[0]);
 const OverlayHost = lazy(() => import('@/ui/OverlayHost'));
 
 function Redirect({ to }: { to: string }) {

@@ -8,7 +8,9 @@ export const LANGUAGES = { en: 'English', fr: 'Français' };
 export type Language = keyof typeof LANGUAGES;
 export type Translate = (id: string, values?: Record<string, FluentVariable>) => string;
 
-const SOURCES = { en: () => import('@/locales/en'), fr: () => import('@/locales/fr') };
+const PUBLIC = { en: () => import('@/locales/en-public'), fr: () => import('@/locales/fr-public') };
+const ALL = { en: () => import('@/locales/en'), fr: () => import('@/locales/fr') };
+let loaders = PUBLIC;
 
 function translator(language: Language, sources: string[]) {
   const bundle = new FluentBundle(language, { useIsolating: false });
@@ -39,10 +41,16 @@ export function preferredLanguage(): Language {
 }
 
 export async function setLanguage(language: Language) {
-  const { default: sources } = await SOURCES[language]();
+  const { default: sources } = await loaders[language]();
   document.documentElement.lang = language;
   remember('language', language);
   current.set(translator(language, Object.values(sources)));
+}
+
+/** Adds the messages of the screens that need a sign-in. */
+export function loadAllMessages() {
+  loaders = ALL;
+  return setLanguage(current.get().language);
 }
 
 export const useLanguage = () => current.use().language;
