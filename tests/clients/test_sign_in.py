@@ -119,6 +119,8 @@ def test_each_refusal_of_a_sign_in_has_its_code(server, tenant):
     assert wrong[0] == 401 and "Basic" not in browser.headers["www-authenticate"]
     for name in ("nobody@nowhere.test", f"{tenant.ann['username']}+all"):
         assert browser.ask("POST", "/session", login(tenant.ann, username=name)) == wrong
+    console(server, "PATCH", path_of(tenant.ann, "/permissions"), {"manager": False})
+    assert browser.refusal("POST", "/session", login(tenant.ann)) == (403, "not-permitted")
     console(server, "PATCH", path_of(tenant.ann), {"disabled": True})
     assert browser.refusal("POST", "/session", login(tenant.ann)) == (403, "account-disabled")
     console(server, "PATCH", f"/domains/{tenant.name}", {"suspended": True})
@@ -241,6 +243,7 @@ def test_a_token_stays_within_its_scope(server, tenant):
         assert stranger.name not in json.dumps(response), path
     assert [bearer(server, secret)("POST", "/accounts", {"address": f"new@{of.name}"})
             for of in (tenant, stranger)] == [201, 403]
+    assert bearer(server, secret)("PATCH", f"/domains/{tenant.name}", {"plan": "large"}) == 403
 
     everything = token()
     for request in [("POST", "/api-tokens", {"name": "more"}), ("PUT", path_of(tenant.ann, "/password"), {}),

@@ -32,14 +32,14 @@ const ROLE_SEGMENTS: [&str; 4] = ["operators", "administrators", "delegates", "s
 /// The segments that determine the area of a route. The last such segment of a template wins.
 const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Accounts, &["accounts", "operators", "sessions", "login-blocks", "account-imports"]),
-    (TokenArea::Aliases, &["aliases", "catch-all"]),
+    (TokenArea::Aliases, &["aliases", "catch-all", "address-test"]),
     (TokenArea::Domains, &["domains", "plans", "srs"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
     (TokenArea::Mail, &["mailboxes", "messages", "files", "storage"]),
     (TokenArea::Queue, &["queue", "senders", "sending"]),
     (TokenArea::Cluster, &["cluster", "status", "limits", "certificates", "certificate-requests"]),
-    (TokenArea::Tickets, &["tickets"]),
+    (TokenArea::Tickets, &["tickets", "support"]),
     (TokenArea::Metrics, &["metrics"]),
 ];
 
@@ -47,6 +47,18 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
 /// caller's rights, which a token for one domain narrows.
 const DOMAIN_FROM_INPUT: [&str; 7] =
     ["/accounts", "/aliases", "/domains", "/sessions", "/traces", "/statistics", "/audit"];
+
+/// A token for one domain only reads these routes. The directory would judge a change by the rights
+/// of the token's account, and so let an operator's token raise the domain's own limits.
+const DOMAIN_TERMS: [&str; 7] = [
+    "/domains",
+    "/domains/{domain}",
+    "/domains/{domain}/aliases/{alias}",
+    "/domains/{domain}/sending",
+    "/senders/{account}",
+    "/senders/{account}/hold",
+    "/cluster/migrations/{account}",
+];
 
 /// The route of a request.
 pub(crate) struct Route {
@@ -92,9 +104,10 @@ impl Route {
     }
 
     fn area(&self) -> Option<TokenArea> {
-        // Domain aliases belong to the domain.
-        if self.template.starts_with("/domains/{domain}/aliases") {
-            return Some(TokenArea::Domains);
+        match self.template.as_str() {
+            "/domains/{domain}/aliases/{alias}" => return Some(TokenArea::Domains),
+            "/domains/{domain}/quarantine/accounts" => return Some(TokenArea::Filter),
+            _ => {}
         }
         // Running a rule reads and changes stored mail.
         if self.template.ends_with("/rules/preview") || self.template.ends_with("/rules/apply") {
@@ -150,16 +163,15 @@ impl Route {
 
     /// Whether the object that the route names belongs to a domain or to one of its subdomains.
     fn stays_in(&self, directory: &Directory, domain: DomainId) -> bool {
+        if !self.is_read && DOMAIN_TERMS.contains(&self.template.as_str()) {
+            return false;
+        }
         let named = |name: &Domain| directory.domain_named(name).map(|domain| domain.id);
         let found = match ["domain", "account", "alias"].map(|key| self.names.get(key)) {
             [Some(name), ..] => Domain::parse(name).ok().and_then(|name| named(&name)),
             [_, Some(name), _] => directory.login(name).and_then(|login| login.account.domain),
             [.., Some(name)] => Address::parse(name).ok().and_then(|address| named(&address.domain)),
-            // Only an operator's rights create a domain, and the directory does not know the token.
-            _ => {
-                return DOMAIN_FROM_INPUT.contains(&&*self.template)
-                    && (self.is_read || self.template != "/domains");
-            }
+            _ => return DOMAIN_FROM_INPUT.contains(&self.template.as_str()),
         };
         found.is_some_and(|found| covers(directory, domain, found))
     }

@@ -15,7 +15,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use estafette_api_types as wire;
 use estafette_auth::{Guarded, Stage, TokenHash, WebSession};
 use estafette_directory::password::PasswordHash;
-use estafette_directory::{Account, Directory, Refusal};
+use estafette_directory::{Account, Directory, Permission, Refusal};
 use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Username};
@@ -167,6 +167,7 @@ fn begin(
     if let Some(block) = directory.block(account) {
         return Err(blocked(block));
     }
+    directory.permit(home, Permission::Manager)?;
     let user_agent = browser.headers.get(header::USER_AGENT).and_then(|value| value.to_str().ok());
     let session = WebSession {
         id: now_ms() << ID_RANDOM_BITS | u64::from_be_bytes(token::random()?) >> (64 - ID_RANDOM_BITS),
@@ -275,6 +276,7 @@ async fn choose(
         let named = directory.login(&input.account).map(|login| login.account.id);
         let account = choices(&directory, &old).find(|account| Some(account.id) == named);
         let account = account.cloned().ok_or(Refusal::NotAllowed)?;
+        directory.permit(account.id, Permission::Manager)?;
         let session = WebSession { account: account.id, stage: Stage::SignedIn, ..WebSession::clone(&old) };
         let stamp = session.current_stamp(&directory).ok_or(Refusal::NotAllowed)?;
         let is_code_due = needs_code(&directory, &old, account.id);
