@@ -109,6 +109,10 @@ pub struct DnsCheck {
 pub struct DnsProblem {
     /// The severity.
     pub status: DnsStatus,
+    /// A stable name of the fault, such as `mx-foreign`, for translations.
+    pub code: String,
+    /// The names and values that `message` and `fix` mention.
+    pub values: std::collections::BTreeMap<String, String>,
     /// What is wrong.
     pub message: String,
     /// What to do about it.

@@ -2,7 +2,7 @@
 //!
 //! Another name for the server is accepted if it has only the server's addresses.
 
-use super::{Checker, RECORDS_MAX, Report, joined};
+use super::{Checker, RECORDS_MAX, Report, joined, kind};
 use crate::syntax::policy_fields;
 use estafette_api_types::{DnsRecord, DnsStatus};
 use estafette_net::{DnsError, Mx};
@@ -23,7 +23,7 @@ impl Checker<'_> {
             return Ok(());
         }
         if found.iter().any(Mx::is_null) {
-            report.wrong("A null MX declares that the domain accepts no mail.", REPLACE);
+            report.wrong(kind("mx-null"), "A null MX declares that the domain accepts no mail.", REPLACE);
             return Ok(());
         }
         let answers = try_join_all(found.iter().map(|mx| self.net.resolver().ips(&mx.host))).await?;
@@ -31,15 +31,24 @@ impl Checker<'_> {
         let mut best = None;
         for (Mx { preference, host }, answer) in found.iter().zip(&answers) {
             if host.parse::<IpAddr>().is_ok() {
-                report.wrong(format!("The MX host {host} is an address, but must be a name."), REPLACE);
+                report.wrong(
+                    kind("mx-address").with("host", host),
+                    format!("The MX host {host} is an address, but must be a name."),
+                    REPLACE,
+                );
             } else if answer.records.is_empty() {
                 report.wrong(
+                    kind("mx-unresolved").with("host", host),
                     format!("The MX host {host} has no A or AAAA record."),
                     "Correct the name, or publish its address.",
                 );
             } else if answer.name != *host {
                 let message = format!("The MX host {host} is a CNAME, which RFC 2181 §10.3 forbids.");
-                report.wrong(message, "Name a host that has its own A or AAAA records.");
+                report.wrong(
+                    kind("mx-cname").with("host", host),
+                    message,
+                    "Name a host that has its own A or AAAA records.",
+                );
             } else if self.setup.mx_hosts.contains(host) {
                 best = best.or(Some(*preference));
             } else if self.are_ours(&answer.records)? {
@@ -47,10 +56,18 @@ impl Checker<'_> {
                 self.outside_policy(host, report).await?;
             } else if best.is_some_and(|best| best < *preference) {
                 let message = format!("The backup MX host {host} is not this server.");
-                report.warn(message, "Remove it, unless it relays the domain's mail here.");
+                report.warn(
+                    kind("mx-backup").with("host", host),
+                    message,
+                    "Remove it, unless it relays the domain's mail here.",
+                );
                 self.outside_policy(host, report).await?;
             } else {
-                report.wrong(format!("Mail goes to {host}, which is not this server."), REPLACE);
+                report.wrong(
+                    kind("mx-foreign").with("host", host),
+                    format!("Mail goes to {host}, which is not this server."),
+                    REPLACE,
+                );
             }
         }
         let is_listed = |own: &&String| {
@@ -60,10 +77,9 @@ impl Checker<'_> {
                 .any(|answer| answer.name == **own || answer.records.iter().any(|a| addresses.contains(a)))
         };
         for host in self.setup.mx_hosts.iter().filter(|own| best.is_some() && !is_listed(own)) {
-            report.warn(
-                format!("{host} is not among the MX hosts."),
-                "Add it, so that mail arrives when a node is down.",
-            );
+            let fix = "Add it, so that mail arrives when a node is down.";
+            let message = format!("{host} is not among the MX hosts.");
+            report.warn(kind("mx-omitted").with("host", host), message, fix);
         }
         Ok(())
     }
@@ -80,6 +96,7 @@ impl Checker<'_> {
             let message = format!("The MTA-STS policy does not allow the MX host {host}.");
             report.add(
                 status,
+                kind("mx-policy").with("host", host),
                 message,
                 "Use the expected host names, or add this one to the setting public.mx.",
             );
@@ -107,7 +124,7 @@ impl Checker<'_> {
         match self.follow(&record.name, report).await? {
             None => report.absent(record),
             Some(addresses) if report.0.found == record.values || self.are_ours(&addresses)? => {}
-            Some(_) => report.wrong("The name does not lead to this server.", REPLACE),
+            Some(_) => report.wrong(kind("foreign"), "The name does not lead to this server.", REPLACE),
         }
         Ok(())
     }
@@ -128,9 +145,17 @@ impl Checker<'_> {
             if *target != self.setup.client_host
                 && !self.are_ours(&self.net.resolver().ips(target).await?.records)?
             {
-                report.wrong(format!("Clients are sent to {target}, which is not this server."), REPLACE);
+                report.wrong(
+                    kind("srv-target").with("host", target),
+                    format!("Clients are sent to {target}, which is not this server."),
+                    REPLACE,
+                );
             } else if srv.port.to_string() != port {
-                report.wrong(format!("Clients are sent to port {} instead of {port}.", srv.port), REPLACE);
+                report.wrong(
+                    kind("srv-port").with("port", srv.port).with("expected", port),
+                    format!("Clients are sent to port {} instead of {port}.", srv.port),
+                    REPLACE,
+                );
             }
         }
         Ok(())
@@ -152,6 +177,7 @@ impl Checker<'_> {
     pub(super) async fn own_host(&self, name: &str, report: &mut Report) -> Result<(), DnsError> {
         if !name.contains('.') {
             report.wrong(
+                kind("host-unqualified"),
                 "The host name is not fully qualified.",
                 "Set node.hostname to the server's public name.",
             );
@@ -162,6 +188,7 @@ impl Checker<'_> {
         if addresses.is_empty() {
             report.add(
                 DnsStatus::Missing,
+                kind("host-unresolved"),
                 "The host has no A or AAAA record.",
                 "Publish its public addresses.",
             );
@@ -171,8 +198,11 @@ impl Checker<'_> {
             addresses.iter().copied().filter(|a| self.net.guard().check(*a).is_err()).collect();
         if !private.is_empty() {
             let message = format!("The internet cannot reach {}.", joined(&private));
-            report
-                .warn(message, "Publish public addresses, unless only the local resolver gives this answer.");
+            report.warn(
+                kind("host-private").with("addresses", joined(&private)),
+                message,
+                "Publish public addresses, unless only the local resolver gives this answer.",
+            );
         }
         for address in self.sending_addresses(name)? {
             self.reverse(name, address, report).await?;
@@ -185,17 +215,30 @@ impl Checker<'_> {
         let names = self.net.resolver().ptr(address).await?.records;
         let fix = format!("Ask the provider of the address to set its reverse DNS to {ehlo}.");
         let Some(name) = names.iter().find(|name| *name == ehlo).or(names.first()) else {
-            report.add(DnsStatus::Missing, format!("{address} has no reverse DNS (PTR record)."), fix);
+            report.add(
+                DnsStatus::Missing,
+                kind("ptr-absent").with("address", address).with("host", ehlo),
+                format!("{address} has no reverse DNS (PTR record)."),
+                fix,
+            );
             return Ok(());
         };
         let is_confirmed = self.net.resolver().ips(name).await?.records.contains(&address);
         let message = format!("The reverse DNS of {address} is {name}");
         match (is_confirmed, name == ehlo) {
             (true, true) => {}
-            (true, false) => report.warn(format!("{message}, which differs from the name in EHLO."), fix),
+            (true, false) => report.warn(
+                kind("ptr-differs").with("address", address).with("name", name).with("host", ehlo),
+                format!("{message}, which differs from the name in EHLO."),
+                fix,
+            ),
             (false, same) => {
                 let fix = if same { format!("Add {address} to the addresses of {ehlo}.") } else { fix };
-                report.wrong(format!("{message}, which does not resolve to that address."), fix);
+                report.wrong(
+                    kind("ptr-unconfirmed").with("address", address).with("name", name).with("host", ehlo),
+                    format!("{message}, which does not resolve to that address."),
+                    fix,
+                );
             }
         }
         Ok(())

@@ -31,30 +31,59 @@ struct Checker<'a> {
 #[derive(Default)]
 struct Report(DnsCheck);
 
+/// The code and the values of a problem, from which a client can translate its message and fix.
+struct Kind(&'static str, BTreeMap<String, String>);
+
+fn kind(code: &'static str) -> Kind {
+    Kind(code, BTreeMap::new())
+}
+
+impl Kind {
+    fn with(mut self, name: &str, value: impl std::fmt::Display) -> Kind {
+        self.1.insert(name.to_owned(), value.to_string());
+        self
+    }
+}
+
 impl Report {
-    fn add(&mut self, status: DnsStatus, message: impl Into<String>, fix: impl Into<String>) {
+    fn add(&mut self, status: DnsStatus, kind: Kind, message: impl Into<String>, fix: impl Into<String>) {
+        let (code, values) = (kind.0.to_owned(), kind.1);
         self.0.status = self.0.status.max(status);
-        self.0.problems.push(DnsProblem { status, message: message.into(), fix: fix.into() });
+        self.0.problems.push(DnsProblem { status, code, values, message: message.into(), fix: fix.into() });
     }
 
-    fn wrong(&mut self, message: impl Into<String>, fix: impl Into<String>) {
-        self.add(DnsStatus::Wrong, message, fix);
+    fn wrong(&mut self, kind: Kind, message: impl Into<String>, fix: impl Into<String>) {
+        self.add(DnsStatus::Wrong, kind, message, fix);
     }
 
-    fn warn(&mut self, message: impl Into<String>, fix: impl Into<String>) {
-        self.add(DnsStatus::Warning, message, fix);
+    fn warn(&mut self, kind: Kind, message: impl Into<String>, fix: impl Into<String>) {
+        self.add(DnsStatus::Warning, kind, message, fix);
     }
 
     fn absent(&mut self, record: &DnsRecord) {
-        self.add(absence(record), "The record is not published.", "Publish the expected value.");
+        self.add(
+            absence(record),
+            kind("absent"),
+            "The record is not published.",
+            "Publish the expected value.",
+        );
     }
 
     fn finish(mut self, outcome: Result<Result<(), DnsError>, tokio::time::error::Elapsed>) -> DnsCheck {
         match outcome {
             Ok(Ok(())) => {}
-            Ok(Err(error @ DnsError::InvalidName(_))) => self.wrong(format!("{error}."), "Correct the name."),
-            Ok(Err(error)) => self.add(DnsStatus::Unknown, format!("{error}."), RETRY),
-            Err(_) => self.add(DnsStatus::Unknown, "The DNS look-ups took too long.", RETRY),
+            Ok(Err(error @ DnsError::InvalidName(_))) => self.wrong(
+                kind("invalid-name").with("detail", &error),
+                format!("{error}."),
+                "Correct the name.",
+            ),
+            Ok(Err(error)) => self.add(
+                DnsStatus::Unknown,
+                kind("lookup-failed").with("detail", &error),
+                format!("{error}."),
+                RETRY,
+            ),
+            Err(_) => self.add(DnsStatus::Unknown, kind("timeout"), "The DNS look-ups took too long.", RETRY),
         }
         self.0
     }
@@ -139,13 +168,17 @@ impl Checker<'_> {
         if own.len() > 1 {
             let (count, title) = (own.len(), record.purpose.title());
             let message = format!("There are {count} {title} records, so that none of them is valid.");
-            report.wrong(message, "Merge them into one record.");
+            report.wrong(kind("several").with("title", title), message, "Merge them into one record.");
         } else if let Some(text) = own.into_iter().next() {
             return Ok(Some(text));
         } else if let Some(text) = others.into_iter().find(resembles) {
             report.0.found.push(text);
             let message = format!("The record is ignored, because it does not begin with exactly {version}.");
-            report.wrong(message, "Check its case and separators, and remove quotes and spaces before it.");
+            report.wrong(
+                kind("ignored").with("version", version),
+                message,
+                "Check its case and separators, and remove quotes and spaces before it.",
+            );
         } else {
             self.absent_text(record, report).await;
         }
@@ -158,7 +191,12 @@ impl Checker<'_> {
         let found = self.net.resolver().txt(&doubled).await;
         if found.is_ok_and(|found| found.records.iter().any(|text| record.values.contains(text))) {
             let message = format!("The record is published under the wrong name, {doubled}.");
-            report.add(absence(record), message, "Enter the name without the domain, or with a final dot.");
+            report.add(
+                absence(record),
+                kind("doubled").with("name", &doubled),
+                message,
+                "Enter the name without the domain, or with a final dot.",
+            );
         } else {
             report.absent(record);
         }

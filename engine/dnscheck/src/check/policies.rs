@@ -1,6 +1,6 @@
 //! Checks DKIM keys, and the policies of DMARC, MTA-STS and TLS-RPT.
 
-use super::{Checker, RECORDS_MAX, Report};
+use super::{Checker, RECORDS_MAX, Report, kind};
 use crate::KeyState;
 use crate::syntax::{has_version, policy_fields, tag};
 use estafette_api_types::DnsRecord;
@@ -20,9 +20,9 @@ impl Checker<'_> {
         } else if let Err(problem) = (key.check)(&report.0.found) {
             let message = format!("Signatures cannot be verified: {problem}.");
             if key.state == KeyState::Retired {
-                report.warn(message, REPLACE)
+                report.warn(kind("dkim-invalid").with("detail", &problem), message, REPLACE)
             } else {
-                report.wrong(message, REPLACE)
+                report.wrong(kind("dkim-invalid").with("detail", &problem), message, REPLACE)
             }
         }
         Ok(())
@@ -59,13 +59,21 @@ impl Checker<'_> {
                 tag(&text, name).filter(|value| !allowed.contains(&&*value.to_ascii_lowercase()))
             {
                 report.wrong(
+                    kind("dmarc-tag")
+                        .with("tag", name)
+                        .with("value", value)
+                        .with("allowed", allowed.join(", ")),
                     format!("{name}={value} is not valid."),
                     format!("Use one of: {}.", allowed.join(", ")),
                 );
             }
         }
         if tag(&text, "p").is_none() {
-            report.wrong("The record has no policy.", "Add p=none, p=quarantine or p=reject after v=DMARC1.");
+            report.wrong(
+                kind("dmarc-no-policy"),
+                "The record has no policy.",
+                "Add p=none, p=quarantine or p=reject after v=DMARC1.",
+            );
         }
         for uri in tag(&text, "rua").into_iter().flat_map(|list| list.split(',')).take(RECORDS_MAX) {
             self.report_address(domain, uri.trim(), report).await?;
@@ -78,8 +86,11 @@ impl Checker<'_> {
         let uri = uri.to_ascii_lowercase();
         let address = uri.strip_prefix("mailto:").and_then(|address| address.split('!').next());
         let Some((_, host)) = address.and_then(|address| address.rsplit_once('@')) else {
-            report
-                .warn(format!("No reports are sent to '{uri}'."), "Write the address as mailto:NAME@DOMAIN.");
+            report.warn(
+                kind("dmarc-address").with("uri", &uri),
+                format!("No reports are sent to '{uri}'."),
+                "Write the address as mailto:NAME@DOMAIN.",
+            );
             return Ok(());
         };
         let is_within = |inner: &str, outer: &str| format!(".{inner}").ends_with(&format!(".{outer}"));
@@ -89,7 +100,11 @@ impl Checker<'_> {
             && self.has_record(&consent, "DMARC1").await?.is_none()
         {
             let message = format!("{host} has not agreed to receive the reports of {domain}.");
-            report.warn(message, format!("Publish the TXT record v=DMARC1 at {consent}."));
+            report.warn(
+                kind("dmarc-consent").with("host", host).with("name", &consent),
+                message,
+                format!("Publish the TXT record v=DMARC1 at {consent}."),
+            );
         }
         Ok(())
     }
@@ -101,7 +116,7 @@ impl Checker<'_> {
         let has_addresses =
             |text: &str| tag(text, "rua").is_some_and(|list| list.split(',').map(str::trim).all(is_uri));
         if found.is_some_and(|text| !has_addresses(&text)) {
-            report.wrong("rua= must list mailto: or https: addresses.", REPLACE);
+            report.wrong(kind("tls-rpt-address"), "rua= must list mailto: or https: addresses.", REPLACE);
         }
         Ok(())
     }
@@ -116,10 +131,11 @@ impl Checker<'_> {
         match tag(&text, "id") {
             Some(id) if id == policy.id => {}
             Some(id) => report.wrong(
+                kind("mta-sts-stale").with("id", id).with("expected", &policy.id),
                 format!("The id {id} is stale, so senders may keep an earlier policy."),
                 format!("Change it to {}.", policy.id),
             ),
-            None => report.wrong("The record has no id.", REPLACE),
+            None => report.wrong(kind("mta-sts-no-id"), "The record has no id.", REPLACE),
         }
         Ok(())
     }
@@ -128,6 +144,7 @@ impl Checker<'_> {
     pub(super) async fn policy_host(&self, record: &DnsRecord, report: &mut Report) -> Result<(), DnsError> {
         match (self.follow(&record.name, report).await?, self.announces_policy().await?) {
             (None, true) => report.wrong(
+                kind("mta-sts-no-host"),
                 "A policy is announced, but its host is not published.",
                 "Publish the expected value.",
             ),
@@ -136,22 +153,28 @@ impl Checker<'_> {
             (Some(_), false) => {}
             (Some(addresses), true) => {
                 let url = format!("https://{}/.well-known/mta-sts.txt", record.name);
-                if let Some((problem, fix)) = self.fetch_policy(&url).await? {
+                if let Some((code, problem, fix)) = self.fetch_policy(&url).await? {
                     let is_ours = report.0.found == record.values || self.are_ours(&addresses)?;
                     let fix = if is_ours {
                         fix
                     } else {
                         format!("The name does not lead to this server. {REPLACE}")
                     };
-                    report.wrong(format!("The policy at {url} {problem}."), fix);
+                    report.wrong(
+                        kind(if is_ours { code } else { "foreign" })
+                            .with("url", &url)
+                            .with("detail", &problem),
+                        format!("The policy at {url} {problem}."),
+                        fix,
+                    );
                 }
             }
         }
         Ok(())
     }
 
-    /// Returns what is wrong with the served policy, and the fix if this server serves it.
-    async fn fetch_policy(&self, url: &str) -> Result<Option<(String, String)>, DnsError> {
+    /// Returns the code of the served policy's fault, what is wrong, and the fix if this server serves it.
+    async fn fetch_policy(&self, url: &str) -> Result<Option<(&'static str, String, String)>, DnsError> {
         let listener = "Check that port 443 is open and reaches the https listener.".to_owned();
         let response = match self.net.http().get(url, POLICY_LIMITS).await {
             Ok(response) => response,
@@ -161,19 +184,25 @@ impl Checker<'_> {
                     "Run `estafette certificate request {}`, or install a certificate.",
                     self.setup.domain
                 );
-                return Ok(Some((format!("has no valid certificate: {error}"), fix)));
+                return Ok(Some(("mta-sts-certificate", format!("has no valid certificate: {error}"), fix)));
             }
-            Err(error) => return Ok(Some((format!("is unreachable: {error}"), listener))),
+            Err(error) => {
+                return Ok(Some(("mta-sts-unreachable", format!("is unreachable: {error}"), listener)));
+            }
         };
         let media_type = response.headers().get("content-type").and_then(|value| value.to_str().ok());
         let expected = self.setup.policy.as_ref().map(|policy| policy_fields(&policy.text));
         Ok(if response.status() != 200 {
-            Some((format!("is not served: HTTP status {}", response.status()), listener))
+            Some((
+                "mta-sts-unreachable",
+                format!("is not served: HTTP status {}", response.status()),
+                listener,
+            ))
         } else if !media_type.is_some_and(|value| value.to_ascii_lowercase().starts_with("text/plain")) {
-            Some(("is not served as text/plain".to_owned(), listener))
+            Some(("mta-sts-unreachable", "is not served as text/plain".to_owned(), listener))
         } else if Some(policy_fields(&String::from_utf8_lossy(response.body()))) != expected {
             let fix = "Give all nodes the same [public] settings.".to_owned();
-            Some(("differs from this server's policy".to_owned(), fix))
+            Some(("mta-sts-differs", "differs from this server's policy".to_owned(), fix))
         } else {
             None
         })

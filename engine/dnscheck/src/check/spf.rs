@@ -3,7 +3,7 @@
 //! A verifier stops at the first match. This check expands every term instead, so that it also
 //! finds the faults that would hit only the domain's other senders.
 
-use super::{Checker, Report, joined};
+use super::{Checker, Kind, Report, joined, kind};
 use crate::records::spf_term;
 use crate::syntax::{Mechanism, Term, is_spf, spf_terms};
 use estafette_api_types::DnsRecord;
@@ -40,7 +40,7 @@ fn authorizes(rules: &[Rule], address: IpAddr) -> bool {
 enum Fault {
     Dns(DnsError),
     /// Verifiers return `permerror`. The strings are the message and the fix.
-    Invalid(String, &'static str),
+    Invalid(Kind, String, &'static str),
 }
 
 impl From<DnsError> for Fault {
@@ -63,8 +63,9 @@ impl Expansion<'_> {
     /// The limit on look-ups also bounds the recursion.
     fn record<'a>(&'a mut self, domain: &'a str, text: &'a str) -> BoxFuture<'a, Result<Vec<Rule>, Fault>> {
         Box::pin(async move {
-            let malformed = |term| {
+            let malformed = |term: &str| {
                 Fault::Invalid(
+                    kind("spf-malformed").with("term", term).with("name", domain),
                     format!("The term '{term}' in the SPF record of {domain} is malformed."),
                     "Correct or remove it.",
                 )
@@ -85,6 +86,7 @@ impl Expansion<'_> {
                 term.text
             );
             return Err(Fault::Invalid(
+                kind("spf-lookups").with("term", term.text),
                 message,
                 "Remove unused includes, or replace a and mx terms with ip4 and ip6.",
             ));
@@ -116,7 +118,11 @@ impl Expansion<'_> {
                         term.text,
                         texts.len()
                     );
-                    return Err(Fault::Invalid(message, "Correct or remove the term."));
+                    return Err(Fault::Invalid(
+                        kind("spf-target").with("term", term.text).with("name", name),
+                        message,
+                        "Correct or remove the term.",
+                    ));
                 };
                 Matcher::Include(self.record(name, text).await?)
             }
@@ -131,7 +137,11 @@ impl Expansion<'_> {
         if hosts.len() > MX_HOSTS_MAX {
             let message =
                 format!("{name} has more than {MX_HOSTS_MAX} MX hosts, which the term mx does not allow.");
-            return Err(Fault::Invalid(message, "Replace the term with ip4 and ip6 terms."));
+            return Err(Fault::Invalid(
+                kind("spf-mx").with("name", name),
+                message,
+                "Replace the term with ip4 and ip6 terms.",
+            ));
         }
         let lookups = hosts.iter().filter(|mx| !mx.is_null()).map(|mx| self.resolver.ips(&mx.host));
         Ok(try_join_all(lookups).await?.into_iter().flat_map(|answer| answer.records).collect())
@@ -147,18 +157,26 @@ impl Checker<'_> {
         let rules = match expansion.record(&record.name, &text).await {
             Ok(rules) => rules,
             Err(Fault::Dns(error)) => return Err(error),
-            Err(Fault::Invalid(message, fix)) => {
-                report.wrong(message, fix);
+            Err(Fault::Invalid(kind, message, fix)) => {
+                report.wrong(kind, message, fix);
                 return Ok(());
             }
         };
         if expansion.void.len() > VOID_LOOKUPS_MAX {
             let message =
                 format!("More than two terms name hosts that do not exist: {}.", expansion.void.join(" "));
-            report.wrong(message, "Remove them, or publish the addresses of these hosts.");
+            report.wrong(
+                kind("spf-void").with("terms", expansion.void.join(" ")),
+                message,
+                "Remove them, or publish the addresses of these hosts.",
+            );
         }
         if rules.iter().any(|rule| matches!(rule, Rule(Matcher::All, true))) {
-            report.wrong("The record lets every host on the internet send.", "End it with ~all or -all.");
+            report.wrong(
+                kind("spf-all"),
+                "The record lets every host on the internet send.",
+                "End it with ~all or -all.",
+            );
         }
         self.coverage(&rules, &expansion, report)
     }
@@ -187,18 +205,33 @@ impl Checker<'_> {
         let message =
             format!("The record does not authorize {}, from which this server sends", joined(&left_out));
         if !left_out.is_empty() && expansion.dynamic.is_empty() {
-            report.wrong(format!("{message}."), fix);
+            report.wrong(
+                kind("spf-omitted").with("addresses", joined(&left_out)).with("terms", &terms),
+                format!("{message}."),
+                fix,
+            );
         } else if !left_out.is_empty() {
-            report.warn(format!("{message}, unless {} matches.", expansion.dynamic.join(" or ")), fix);
+            report.warn(
+                kind("spf-uncertain").with("addresses", joined(&left_out)).with("terms", &terms),
+                format!("{message}, unless {} matches.", expansion.dynamic.join(" or ")),
+                fix,
+            );
         } else if own.is_empty()
             && let Some(name) = not_included
         {
-            report.wrong(format!("The record does not include {name}."), fix);
+            report.wrong(
+                kind("spf-include").with("name", name),
+                format!("The record does not include {name}."),
+                fix,
+            );
         } else if own.is_empty() && self.setup.spf_include.is_none() {
             let message =
                 "The addresses from which mail is sent are not known, so only the syntax was checked.";
-            report
-                .warn(message, "Publish the server's addresses. With a relay host, set public.spf_include.");
+            report.warn(
+                kind("spf-unchecked"),
+                message,
+                "Publish the server's addresses. With a relay host, set public.spf_include.",
+            );
         }
         Ok(())
     }

@@ -58,6 +58,12 @@ export const useT = () => current.use().t;
 /** Translates outside a component. */
 export const translate: Translate = (id, values) => current.get().t(id, values);
 
+/** Translates a code of the server, which may be newer than these pages. */
+export function translateOr(id: string, fallback: string, values: Record<string, string> = {}) {
+  const { text, complete } = current.get().attempt(id, values);
+  return complete ? text : fallback;
+}
+
 /** Explains an error in the user's language, or else in the server's words. */
 export function errorText(error: unknown): string {
   if (!(error instanceof ApiError)) {

@@ -1,0 +1,33 @@
+import { administers, isOperator, type Screen } from '@/app';
+import { Globe, History, UserCog } from 'lucide-react';
+
+export default [
+  {
+    path: '/domains/$domain/dns',
+    title: 'dns-title',
+    load: () => import('./Dns'),
+    allow: administers,
+    nav: { icon: Globe, order: 30 },
+  },
+  {
+    path: '/domains/$domain/delegates',
+    title: 'delegates-title',
+    load: () => import('./Delegates'),
+    allow: administers,
+    nav: { icon: UserCog, order: 120 },
+  },
+  {
+    path: '/domains/$domain/audit',
+    title: 'audit-title',
+    load: () => import('./Audit'),
+    allow: administers,
+    nav: { icon: History, order: 140 },
+  },
+  {
+    path: '/operator/audit',
+    title: 'audit-title',
+    load: () => import('./Audit'),
+    allow: isOperator,
+    nav: { icon: History, order: 140 },
+  },
+] satisfies Screen[];
