@@ -110,6 +110,7 @@ TESTS = {
     "test_message_log.py": "default three_nodes any_driver",
     "test_message_log.py::test_any_node_answers_for_the_cluster": "full cluster",
     "test_monitoring.py": "full cluster",
+    "test_notices.py": "full any_driver",
     "test_operation.py": "default any_driver",
     "test_pages.py": "default three_nodes any_driver",
     "test_postfix.py": "full",

@@ -35,6 +35,7 @@ const EDGES: &[(&str, &str)] = &[
     ("directory", "raft sieve storage types"),
     ("mailbox", "mime storage types"),
     ("msglog", "storage types"),
+    ("tickets", "storage types"),
     ("filter", "message mime"),
     ("reactor", "machine proxy types"),
     ("mesh", ""),
@@ -47,7 +48,7 @@ const EDGES: &[(&str, &str)] = &[
     ("dnscheck", "api-types net"),
     ("lists", "directory types"),
     // Layer 3.
-    ("mailstore", "directory mailbox mesh mime peers queue msglog raft storage types"),
+    ("mailstore", "directory mailbox mesh mime peers queue msglog raft storage tickets types"),
     ("acme", "api-types directory net peers raft reactor types"),
     // Layer 4.
     ("auth", "directory mailbox mailstore peers raft reactor storage types"),
@@ -83,7 +84,7 @@ const EDGES: &[(&str, &str)] = &[
         "api",
         "acme proxy reactor web \
         antispam api-types auth cluster delivery directory dnscheck filter limits lists mailbox \
-        mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage types",
+        mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage tickets types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),

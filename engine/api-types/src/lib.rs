@@ -52,6 +52,7 @@ mod sign_in;
 mod signing;
 pub mod socket;
 mod status;
+mod ticket;
 mod user_rules;
 
 #[cfg(test)]
@@ -148,6 +149,7 @@ pub use status::{
     ClassifierStatus, DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad,
     StoreHealth, TrainingProgress,
 };
+pub use ticket::{NewTicket, NewTicketComment, SupportSettings, TICKET_CATEGORIES, Ticket, TicketAction, TicketComment, TicketState, TicketSummary};
 pub use user_rules::{Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript};
 
 use serde::{Deserialize, Deserializer};

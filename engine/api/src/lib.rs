@@ -73,6 +73,7 @@ mod signing;
 mod socket;
 mod statistics;
 mod status;
+mod tickets;
 mod traces;
 mod user_rules;
 
@@ -300,6 +301,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(sign_in::routes())
         .merge(signing::routes())
         .merge(statistics::routes())
+        .merge(tickets::routes())
         .merge(traces::routes())
         .merge(user_rules::routes())
 }

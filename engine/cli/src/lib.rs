@@ -51,6 +51,7 @@ mod sign_in;
 mod signing;
 mod stats;
 mod status;
+mod ticket;
 mod trace;
 mod units;
 mod user_rules;
@@ -96,6 +97,9 @@ pub enum Command {
     Alias(alias::AliasCommand),
     /// Search domains, accounts and aliases
     Search(lists::Search),
+    /// Read and answer support tickets
+    #[command(subcommand)]
+    Ticket(ticket::TicketCommand),
     /// Manage operators, who have all permissions
     #[command(subcommand)]
     Operator(operator::OperatorCommand),
@@ -163,6 +167,7 @@ impl Command {
                 Command::Account(command) => command.run(context).await,
                 Command::Alias(command) => command.run(context).await,
                 Command::Search(arguments) => arguments.run(context).await,
+                Command::Ticket(command) => command.run(context).await,
                 Command::Operator(command) => command.run(context).await,
                 Command::Certificate(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,

@@ -112,8 +112,8 @@ impl Pipeline<'_> {
                 self.log_refused(&replies::of_problem(problem), std::iter::once(index));
             }
         }
-        let accounts = recipients.accounts.iter().chain(&delivered.indirect);
-        self.inbound.notifier.received(accounts.copied().map(estafette_types::AccountId));
+        let targets = recipients.routes.iter().filter_map(|route| route.targets.as_ref().ok());
+        self.inbound.notifier.received(targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account));
         if let Some(scan) = scan {
             groups.iter().for_each(|group| self.challenge(&scan, group, &recipients, outcomes));
             let verdicts =

@@ -37,6 +37,9 @@ pub enum Error {
     /// Rows of the message log cannot be read.
     #[error(transparent)]
     MessageLog(#[from] estafette_msglog::Error),
+    /// Rows of support tickets cannot be read.
+    #[error(transparent)]
+    Tickets(#[from] estafette_tickets::Error),
     /// No replica of the shard is known or reachable.
     #[error("no replica of shard {0} is reachable")]
     NoShard(ShardId),
@@ -63,7 +66,7 @@ impl Error {
                 error.is_fatal()
             }
             Error::Queue(error) => error.is_fatal(),
-            Error::Mailbox(_) | Error::MessageLog(_) | Error::Unexpected => true,
+            Error::Mailbox(_) | Error::MessageLog(_) | Error::Tickets(_) | Error::Unexpected => true,
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
             Error::DiskFull | Error::NoShard(_) | Error::Migrating(_) | Error::NoQueue | Error::Random => {
                 false

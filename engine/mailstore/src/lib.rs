@@ -39,6 +39,7 @@ mod settings;
 mod shard;
 mod spool;
 mod store;
+mod tickets;
 pub mod verify;
 
 pub use blob_fetch::HEDGE_DELAY;

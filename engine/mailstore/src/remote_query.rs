@@ -105,6 +105,7 @@ enum Query {
     SignIns(AccountId),
     Quarantine(quarantine::Query),
     Activity(Vec<AccountId>),
+    Tickets(estafette_tickets::Query),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -129,6 +130,7 @@ enum Response {
     SignIns(SignInHistory),
     Quarantine(quarantine::Answer),
     Activity(Vec<AccountActivity>),
+    Tickets(estafette_tickets::Answer),
 }
 
 impl MailStore {
@@ -282,6 +284,14 @@ impl MailStore {
         }
     }
 
+    /// Queries the support tickets of a shard.
+    pub(crate) async fn query_tickets(&self, shard: ShardId, query: estafette_tickets::Query) -> Result<estafette_tickets::Answer, Error> {
+        match self.query(shard, Query::Tickets(query)).await? {
+            Response::Tickets(answer) => Ok(answer),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
     /// Runs a query locally, or on the first replica that responds.
     async fn query(&self, shard: ShardId, query: Query) -> Result<Response, Error> {
         let request = Request { shard, query };
@@ -341,6 +351,7 @@ impl MailStore {
                 Query::Quarantine(query) => {
                     Response::Quarantine(query.run(&store, &index, &directory, shard)?)
                 }
+                Query::Tickets(query) => Response::Tickets(query.run(&view, shard)?),
                 Query::QueueCount => Response::QueueCount(read::counters(&view, shard)?),
                 Query::QueuePage { after, limit } => {
                     let items =

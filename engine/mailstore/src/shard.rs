@@ -17,6 +17,7 @@ use estafette_raft::{
     References, RemoteGroup, Retry, Timeouts,
 };
 use estafette_storage::{BlobHash, Family, Read, Transaction};
+use estafette_tickets as tickets;
 use estafette_types::{AccountId, ShardId};
 use parking_lot::RwLock;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +35,8 @@ const MESSAGE_LOG: u8 = 4;
 /// The tag of a record of the message log, with its length. A batch of deliveries or a queue command
 /// follows, with its own tag. The record is stored as far as that command takes effect.
 const LOGGED: u8 = 5;
+/// The tag of a command about support tickets.
+const TICKETS: u8 = 6;
 /// The maximum number of commands in a batch.
 pub(crate) const MAILBOXES_MAX: usize = 256;
 
@@ -156,6 +159,8 @@ fn fatal(error: Error) -> MachineError {
         Error::MessageLog(msglog::Error::Damaged(key)) => {
             MachineError::BadRow { family: msglog::FAMILY, key }
         }
+        Error::Tickets(tickets::Error::Storage(error)) => MachineError::Storage(error),
+        Error::Tickets(tickets::Error::Undecodable) => MachineError::BadCommand { version: TICKETS },
         _ => MachineError::Inconsistent("mailbox rows are inconsistent"),
     }
 }
@@ -178,6 +183,10 @@ impl Machine for ShardMachine {
                     msglog::Command::decode(command).and_then(|one| Writer::new(self.shard, tx).apply(&one));
                 Ok(vec![u8::from(applied.map_err(|error| fatal(error.into()))?)].into())
             }
+            Some((&TICKETS, command)) => {
+                let applied = tickets::decode(command).and_then(|one| tickets::apply(self.shard, context.time_ms, one, tx));
+                Ok(tickets::encode(&applied.map_err(|error| fatal(error.into()))?).into())
+            }
             other => Err(MachineError::BadCommand { version: other.map_or(0, |(part, _)| *part) }),
         }
     }
@@ -194,6 +203,7 @@ impl Machine for ShardMachine {
             (Family::Row, estafette_mailbox::shard_range(self.shard)),
             (Family::Queue, queue::shard_range(self.shard)),
             (msglog::FAMILY, msglog::shard_range(self.shard)),
+            (tickets::FAMILY, tickets::shard_range(self.shard)),
         ]
     }
 
@@ -469,6 +479,12 @@ impl Shards {
     ) -> Result<bool, Error> {
         let proposal = proposal(MESSAGE_LOG, &command.encode(), Vec::new());
         Ok(self.propose(shard, proposal, Retry::Idempotent, deadline).await?.first() == Some(&1))
+    }
+
+    /// Executes a command about support tickets.
+    pub(crate) async fn ticket(&self, shard: ShardId, command: &tickets::Command) -> Result<tickets::Response, Error> {
+        let proposal = proposal(TICKETS, &tickets::encode(command), Vec::new());
+        Ok(tickets::decode(&self.propose(shard, proposal, Retry::Idempotent, self.deadline_in(shard)).await?)?)
     }
 
     async fn propose(

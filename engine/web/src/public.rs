@@ -52,6 +52,22 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// Adds `offset` to each port that has its default value, as is done to the listeners.
+    pub fn shift_default_ports(&mut self, offset: u16) {
+        let default = Settings::default();
+        for (port, default) in [
+            (&mut self.imaps_port, default.imaps_port),
+            (&mut self.pop3s_port, default.pop3s_port),
+            (&mut self.submissions_port, default.submissions_port),
+            (&mut self.submission_port, default.submission_port),
+            (&mut self.https_port, default.https_port),
+        ] {
+            if *port == default {
+                *port = default.saturating_add(offset);
+            }
+        }
+    }
+
     /// Checks the names.
     ///
     /// # Errors

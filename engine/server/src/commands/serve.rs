@@ -40,6 +40,7 @@ impl ServeArguments {
         let mut config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
         config.node.io = self.io.unwrap_or(config.node.io);
         config.listen.shift_default_ports(self.port_offset)?;
+        config.public.shift_default_ports(self.port_offset);
         if self.demo {
             config.listen.restrict_to_loopback();
             config.delivery.direct.get_or_insert(false);

@@ -1,0 +1,65 @@
+//! Reads and changes support tickets, which all lie in the first shard (decision 051).
+
+use crate::{Error, MailStore};
+use estafette_tickets::{Answer, Command, Query, Response};
+use estafette_types::{AccountId, ShardId};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The interval at which the tickets of purged accounts are deleted.
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(600);
+
+impl MailStore {
+    fn ticket_shard(&self) -> Result<ShardId, Error> {
+        self.directory().read().shards().iter().min().copied().ok_or(Error::NoShard(ShardId(0)))
+    }
+
+    /// Commits a command about tickets.
+    ///
+    /// # Errors
+    /// [`Error::Raft`] (see [`Error::is_uncertain`]); [`Error::NoShard`].
+    pub async fn change_ticket(&self, command: &Command) -> Result<Response, Error> {
+        self.shards().ticket(self.ticket_shard()?, command).await
+    }
+
+    /// Answers a query about tickets.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Tickets`].
+    pub async fn tickets(&self, query: Query) -> Result<Answer, Error> {
+        self.query_tickets(self.ticket_shard()?, query).await
+    }
+
+    /// Deletes the tickets of accounts that cannot be restored any more, until the task is aborted.
+    pub async fn clean_up_tickets(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(CLEANUP_INTERVAL).await;
+            let group = self.ticket_shard().and_then(|shard| self.shards().group(shard));
+            if group.is_ok_and(|group| group.status().leader == Some(self.peers().id()))
+                && let Err(error) = self.forget_purged_authors().await
+            {
+                tracing::warn!(%error, "cannot delete the tickets of purged accounts");
+            }
+        }
+    }
+
+    async fn forget_purged_authors(&self) -> Result<(), Error> {
+        let mut first = AccountId(0);
+        while let Answer::Accounts(mut accounts) = self.tickets(Query::Accounts(first)).await? {
+            let Some(last) = accounts.last() else { break };
+            first = AccountId(last.0.saturating_add(1));
+            // An account that is missing from a lagging directory may be new.
+            if self.peers().directory_barrier().await.is_err() {
+                break;
+            }
+            accounts.retain(|id| {
+                let directory = self.directory().read();
+                directory.account(*id).is_none() && directory.deleted_account(*id).is_none()
+            });
+            for account in accounts {
+                self.change_ticket(&Command::Forget(account)).await?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,117 @@
+//! The keys of tickets and their indexes, and the queries on them.
+//!
+//! A key is `t`, the shard, a kind and a suffix. Numbers are big-endian.
+
+use crate::{Error, LISTED_MAX, Settings, Summary, Ticket, decode};
+use estafette_storage::{Direction, Family, Read};
+use estafette_types::{AccountId, DomainId, ShardId};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+/// The column family of all rows, which the directory shares under another prefix.
+pub const FAMILY: Family = Family::Directory;
+
+pub(crate) const LAST_NUMBER: u8 = 1;
+pub(crate) const SETTINGS: u8 = 2;
+pub(crate) const TICKET: u8 = 3;
+const BY_ACCOUNT: u8 = 4;
+const BY_DOMAIN: u8 = 5;
+const ESCALATED: u8 = 6;
+
+/// The tickets of one list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Scope {
+    /// Those that an account opened.
+    Account(AccountId),
+    /// Those of a domain's accounts.
+    Domain(DomainId),
+    /// Those that were passed to the provider.
+    Provider,
+}
+
+impl Scope {
+    fn prefix(self, shard: ShardId) -> Vec<u8> {
+        match self {
+            Scope::Account(account) => key(shard, BY_ACCOUNT, &account.0.to_be_bytes()),
+            Scope::Domain(domain) => key(shard, BY_DOMAIN, &domain.0.to_be_bytes()),
+            Scope::Provider => key(shard, ESCALATED, &[]),
+        }
+    }
+}
+
+pub(crate) fn key(shard: ShardId, kind: u8, suffix: &[u8]) -> Vec<u8> {
+    [b"t", &shard.0.to_be_bytes()[..], &[kind], suffix].concat()
+}
+
+/// The keys of all rows of a shard in [`FAMILY`].
+pub fn shard_range(shard: ShardId) -> Range<Vec<u8>> {
+    key(shard, 0, &[])..key(shard, u8::MAX, &[])
+}
+
+/// The keys of a ticket's summaries.
+pub(crate) fn index_keys(shard: ShardId, summary: &Summary) -> impl Iterator<Item = Vec<u8>> + use<> {
+    let scopes = [Scope::Account(summary.account), Scope::Domain(summary.domain)];
+    let suffix = [&[u8::from(summary.is_open)][..], &summary.number.to_be_bytes()].concat();
+    let scopes = scopes.into_iter().chain(summary.is_escalated.then_some(Scope::Provider));
+    scopes.map(move |scope| [scope.prefix(shard), suffix.clone()].concat())
+}
+
+pub(crate) fn row<T: DeserializeOwned>(rows: &dyn Read, key: &[u8]) -> Result<Option<T>, Error> {
+    rows.read(FAMILY, key)?.map(|value| decode(&value)).transpose()
+}
+
+/// Lists the open tickets and then the closed ones, each from the newest.
+pub(crate) fn list(rows: &dyn Read, shard: ShardId, scope: Scope, limit: usize) -> Result<Vec<Summary>, Error> {
+    let range = scope.prefix(shard)..[scope.prefix(shard), vec![u8::MAX]].concat();
+    rows.scan(FAMILY, range, Direction::Backward)?.take(limit).map(|row| decode(&row?.value)).collect()
+}
+
+/// A request for rows.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Query {
+    /// At most [`LISTED_MAX`] summaries.
+    List(Scope),
+    /// One ticket by its number.
+    Ticket(u64),
+    /// The provider's settings.
+    Settings,
+    /// At most [`LISTED_MAX`] accounts that have tickets, in ascending order from this one.
+    Accounts(AccountId),
+}
+
+/// The result of the [`Query`] of the same name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Answer {
+    /// The open tickets and then the closed ones, each from the newest.
+    List(Vec<Summary>),
+    /// `None` if no ticket has the number.
+    Ticket(Option<Ticket>),
+    /// The provider's settings.
+    Settings(Settings),
+    /// The accounts.
+    Accounts(Vec<AccountId>),
+}
+
+impl Query {
+    /// Answers the query from the rows of a shard.
+    ///
+    /// # Errors
+    /// If the store fails or a row is damaged.
+    pub fn run(&self, rows: &dyn Read, shard: ShardId) -> Result<Answer, Error> {
+        Ok(match self {
+            Query::List(scope) => Answer::List(list(rows, shard, *scope, LISTED_MAX)?),
+            Query::Ticket(number) => Answer::Ticket(row(rows, &key(shard, TICKET, &number.to_be_bytes()))?),
+            Query::Settings => Answer::Settings(row(rows, &key(shard, SETTINGS, &[]))?.unwrap_or_default()),
+            Query::Accounts(first) => {
+                let range = Scope::Account(*first).prefix(shard)..key(shard, BY_ACCOUNT + 1, &[]);
+                let mut accounts = Vec::new();
+                for row in rows.scan(FAMILY, range, Direction::Forward)?.take(LISTED_MAX) {
+                    accounts.push(decode::<Summary>(&row?.value)?.account);
+                }
+                accounts.dedup();
+                Answer::Accounts(accounts)
+            }
+        })
+    }
+}

@@ -1,0 +1,29 @@
+import { type Screen, isOperator, mayInAccount, mayInDomain } from '@/app';
+import { LifeBuoy } from 'lucide-react';
+
+const nav = { icon: LifeBuoy, order: 300 };
+
+export default [
+  {
+    path: '/accounts/$account/support',
+    title: 'support-title',
+    load: () => import('./AccountTickets'),
+    allow: mayInAccount('tickets'),
+    nav,
+  },
+  {
+    path: '/domains/$domain/tickets',
+    title: 'support-tickets',
+    load: () => import('./DomainTickets'),
+    allow: mayInDomain('tickets'),
+    nav,
+  },
+  {
+    path: '/operator/tickets',
+    title: 'support-tickets',
+    load: () => import('./ProviderTickets'),
+    allow: isOperator,
+    nav,
+  },
+  { path: '/tickets/$number', title: 'support-ticket', load: () => import('./Ticket') },
+] satisfies Screen[];
