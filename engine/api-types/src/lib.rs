@@ -149,7 +149,10 @@ pub use status::{
     ClassifierStatus, DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad,
     StoreHealth, TrainingProgress,
 };
-pub use ticket::{NewTicket, NewTicketComment, SupportSettings, TICKET_CATEGORIES, Ticket, TicketAction, TicketComment, TicketState, TicketSummary};
+pub use ticket::{
+    NewTicket, NewTicketComment, SupportSettings, TICKET_CATEGORIES, Ticket, TicketAction, TicketComment,
+    TicketState, TicketSummary,
+};
 pub use user_rules::{Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript};
 
 use serde::{Deserialize, Deserializer};

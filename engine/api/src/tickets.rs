@@ -98,7 +98,9 @@ async fn list_escalated(
 }
 
 async fn list(api: &Api, scope: Scope, query: &wire::ListQuery) -> TicketPage {
-    let Answer::List(found) = api.mail.tickets(Query::List(scope)).await? else { return Err(ApiError::Unexpected) };
+    let Answer::List(found) = api.mail.tickets(Query::List(scope)).await? else {
+        return Err(ApiError::Unexpected);
+    };
     let directory = api.directory();
     LIST.page(found.into_iter().map(|ticket| summary(&directory, ticket)), query).map(Json)
 }
@@ -121,7 +123,8 @@ async fn open(
     let subject = text("subject", &input.subject.replace(char::is_control, " "), SUBJECT_MAX_CHARS, true)?;
     if !wire::TICKET_CATEGORIES.contains(&input.category.as_str()) {
         let choices = wire::TICKET_CATEGORIES.join(", ");
-        let error = Coded::invalid("category", "invalid-choice", format!("category: must be one of {choices}"));
+        let error =
+            Coded::invalid("category", "invalid-choice", format!("category: must be one of {choices}"));
         return Err(error.value("choices", choices).into());
     }
     let description = text("text", &input.text, TEXT_MAX_CHARS, true)?;
@@ -183,7 +186,10 @@ async fn comment(
     get, path = "/support", operation_id = "show_support_settings", tag = "support",
     responses((status = 200, description = "Success.", body = wire::SupportSettings)),
 )]
-async fn show_settings(State(api): State<Api>, caller: Caller) -> Result<Json<wire::SupportSettings>, ApiError> {
+async fn show_settings(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::SupportSettings>, ApiError> {
     let tickets::Settings { url, address } = settings(&api).await?;
     Ok(Json(wire::SupportSettings { url, address: address.filter(|_| caller.is_operator(&api.directory())) }))
 }

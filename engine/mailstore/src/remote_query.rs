@@ -285,7 +285,11 @@ impl MailStore {
     }
 
     /// Queries the support tickets of a shard.
-    pub(crate) async fn query_tickets(&self, shard: ShardId, query: estafette_tickets::Query) -> Result<estafette_tickets::Answer, Error> {
+    pub(crate) async fn query_tickets(
+        &self,
+        shard: ShardId,
+        query: estafette_tickets::Query,
+    ) -> Result<estafette_tickets::Answer, Error> {
         match self.query(shard, Query::Tickets(query)).await? {
             Response::Tickets(answer) => Ok(answer),
             _ => Err(Error::NoShard(shard)),

@@ -184,7 +184,8 @@ impl Machine for ShardMachine {
                 Ok(vec![u8::from(applied.map_err(|error| fatal(error.into()))?)].into())
             }
             Some((&TICKETS, command)) => {
-                let applied = tickets::decode(command).and_then(|one| tickets::apply(self.shard, context.time_ms, one, tx));
+                let applied = tickets::decode(command)
+                    .and_then(|one| tickets::apply(self.shard, context.time_ms, one, tx));
                 Ok(tickets::encode(&applied.map_err(|error| fatal(error.into()))?).into())
             }
             other => Err(MachineError::BadCommand { version: other.map_or(0, |(part, _)| *part) }),
@@ -482,9 +483,15 @@ impl Shards {
     }
 
     /// Executes a command about support tickets.
-    pub(crate) async fn ticket(&self, shard: ShardId, command: &tickets::Command) -> Result<tickets::Response, Error> {
+    pub(crate) async fn ticket(
+        &self,
+        shard: ShardId,
+        command: &tickets::Command,
+    ) -> Result<tickets::Response, Error> {
         let proposal = proposal(TICKETS, &tickets::encode(command), Vec::new());
-        Ok(tickets::decode(&self.propose(shard, proposal, Retry::Idempotent, self.deadline_in(shard)).await?)?)
+        Ok(tickets::decode(
+            &self.propose(shard, proposal, Retry::Idempotent, self.deadline_in(shard)).await?,
+        )?)
     }
 
     async fn propose(

@@ -1,7 +1,9 @@
 //! The commands, and their effect on the rows. A refused command changes nothing.
 
 use crate::rows::{self, FAMILY, LAST_NUMBER, SETTINGS, Scope, TICKET, index_keys, key, row};
-use crate::{COMMENTS_MAX, Comment, Error, LISTED_MAX, OPEN_MAX, Settings, Summary, Ticket, Transition, encode};
+use crate::{
+    COMMENTS_MAX, Comment, Error, LISTED_MAX, OPEN_MAX, Settings, Summary, Ticket, Transition, encode,
+};
 use estafette_storage::Transaction;
 use estafette_types::{AccountId, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -67,7 +69,12 @@ pub enum Refusal {
 ///
 /// # Errors
 /// If the store fails or a row is damaged. The Raft group must then stop.
-pub fn apply(shard: ShardId, time_ms: u64, command: Command, tx: &mut Transaction) -> Result<Response, Error> {
+pub fn apply(
+    shard: ShardId,
+    time_ms: u64,
+    command: Command,
+    tx: &mut Transaction,
+) -> Result<Response, Error> {
     match command {
         Command::Open { account, domain, subject, category, comment } => {
             let open = open_tickets(shard, account, tx)?;
@@ -143,7 +150,13 @@ fn add_comment(
 }
 
 /// Writes a ticket with one more comment, and its summaries.
-fn store(shard: ShardId, time_ms: u64, mut ticket: Ticket, comment: Comment, tx: &mut Transaction) -> Response {
+fn store(
+    shard: ShardId,
+    time_ms: u64,
+    mut ticket: Ticket,
+    comment: Comment,
+    tx: &mut Transaction,
+) -> Response {
     let summary = &mut ticket.summary;
     summary.is_open = comment.transition != Some(Transition::Close);
     summary.is_escalated |= comment.transition == Some(Transition::Escalate);

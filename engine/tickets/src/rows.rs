@@ -62,7 +62,12 @@ pub(crate) fn row<T: DeserializeOwned>(rows: &dyn Read, key: &[u8]) -> Result<Op
 }
 
 /// Lists the open tickets and then the closed ones, each from the newest.
-pub(crate) fn list(rows: &dyn Read, shard: ShardId, scope: Scope, limit: usize) -> Result<Vec<Summary>, Error> {
+pub(crate) fn list(
+    rows: &dyn Read,
+    shard: ShardId,
+    scope: Scope,
+    limit: usize,
+) -> Result<Vec<Summary>, Error> {
     let range = scope.prefix(shard)..[scope.prefix(shard), vec![u8::MAX]].concat();
     rows.scan(FAMILY, range, Direction::Backward)?.take(limit).map(|row| decode(&row?.value)).collect()
 }

@@ -7,12 +7,21 @@ use estafette_types::ShardId;
 const SHARD: ShardId = ShardId(1);
 
 fn comment(id: u8, transition: Option<Transition>) -> Comment {
-    Comment { id: [id; 16], author: "a".to_owned(), is_staff: false, time_ms: 0, transition, text: "b".to_owned() }
+    Comment {
+        id: [id; 16],
+        author: "a".to_owned(),
+        is_staff: false,
+        time_ms: 0,
+        transition,
+        text: "b".to_owned(),
+    }
 }
 
 fn open(tx: &mut Transaction, account: u64, id: u8) -> Response {
-    let (account, domain, subject, category) = (AccountId(account), DomainId(1), String::new(), String::new());
-    apply(SHARD, 1, Command::Open { account, domain, subject, category, comment: comment(id, None) }, tx).unwrap()
+    let (account, domain, subject, category) =
+        (AccountId(account), DomainId(1), String::new(), String::new());
+    apply(SHARD, 1, Command::Open { account, domain, subject, category, comment: comment(id, None) }, tx)
+        .unwrap()
 }
 
 fn add(tx: &mut Transaction, number: u64, id: u8, transition: Option<Transition>) -> Response {
@@ -39,10 +48,19 @@ fn indexes_follow_the_tickets_and_retries_change_nothing() {
         add(tx, 2, 3, Some(Transition::Escalate));
         assert_eq!(add(tx, 2, 4, Some(Transition::Close)), add(tx, 2, 4, Some(Transition::Close)));
         assert_eq!(add(tx, 2, 5, None), Response::Refused(Refusal::Closed));
-        assert_eq!((numbers(tx, Scope::Domain(DomainId(1))), numbers(tx, Scope::Provider)), (vec![1, 2], vec![2]));
+        assert_eq!(
+            (numbers(tx, Scope::Domain(DomainId(1))), numbers(tx, Scope::Provider)),
+            (vec![1, 2], vec![2])
+        );
         apply(SHARD, 3, Command::Forget(AccountId(8)), tx).unwrap();
-        assert_eq!((numbers(tx, Scope::Domain(DomainId(1))), numbers(tx, Scope::Provider)), (vec![1], vec![]));
-        assert_eq!(Query::Accounts(AccountId(0)).run(tx, SHARD).unwrap(), Answer::Accounts(vec![AccountId(7)]));
+        assert_eq!(
+            (numbers(tx, Scope::Domain(DomainId(1))), numbers(tx, Scope::Provider)),
+            (vec![1], vec![])
+        );
+        assert_eq!(
+            Query::Accounts(AccountId(0)).run(tx, SHARD).unwrap(),
+            Answer::Accounts(vec![AccountId(7)])
+        );
         assert_eq!(add(tx, 2, 6, None), Response::Refused(Refusal::Unknown));
     });
 }
