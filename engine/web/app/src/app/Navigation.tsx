@@ -25,7 +25,7 @@ export function usePlace(): Place {
     { params: { path: { account } } },
     { enabled: Boolean(account) },
   );
-  return { domain: domain ?? data?.domain ?? undefined, address: data?.address ?? undefined };
+  return { domain: domain ?? data?.domain ?? undefined, address: data?.addresses[0]?.address };
 }
 
 const sectionOf = (screen?: Screen) =>

@@ -49,8 +49,8 @@ test('every message that the code names exists', () => {
     const found = (pattern: RegExp) => [...source.matchAll(pattern)].map((match) => match[1]);
     const named = [
       ...found(/\b(?:t|translate)\(\s*'([\w-]+)'/g),
-      ...found(/\b(?:t|translate)\([^(),]*\?\s*'([\w-]+)'/g),
-      ...found(/\b(?:t|translate)\([^(),]*:\s*'([\w-]+)'\s*[,)]/g),
+      ...found(/\b(?:t|translate)\([^(),`]*\?\s*'([\w-]+)'/g),
+      ...found(/\b(?:t|translate)\([^(),`]*:\s*'([\w-]+)'\s*[,)]/g),
       ...(file.endsWith('routes.tsx') ? found(/title: '([\w-]+)'/g) : []),
     ];
     // Of a computed name, only the beginning is known.
