@@ -1,0 +1,195 @@
+"""Calls every operation of the API as every role, against its own and a foreign domain."""
+
+import base64
+import functools
+import http.client
+import itertools
+import json
+import re
+
+import pytest
+
+from nodes import Server
+from roles_table import PHRASE, TABLE
+from tenants import Tenant, call, console
+
+RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
+UNPREFIXED = ("/health/", "/metrics", "/release/")
+PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")
+CREDENTIALS = re.compile("password|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in")
+MAIL = re.compile("/(mailboxes|messages|files|storage|rules/preview|rules/apply)")
+# An answer with one of these codes says nothing about the caller's rights.
+MALFORMED = {"invalid-json", "invalid-query", "invalid-path", "no-such-path", "method-not-allowed"}
+NUMBERS = itertools.count()
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    made = Server(tmp_path_factory.mktemp("roles"), accounts=1, shards=1).start()
+    console(made, "PATCH", "/plans/large", {"storage_bytes": None, "mailboxes": None, "subdomains": None})
+    yield made
+    made.stop()
+
+
+def create(tenant, name):
+    return {**tenant.create(name, password=PHRASE), "password": PHRASE}
+
+
+def basic(login):
+    return "Basic " + base64.b64encode(f"{login['username']}:{login['password']}".encode()).decode()
+
+
+class Target:
+    """An account with its domain, and the objects that the table's names stand for. Those that a
+    request can use up are created anew once a request has succeeded."""
+
+    def __init__(self, tenant, account, visitor):
+        self.tenant, self.made = tenant, {}
+        self.fixed = {
+            "account": account["username"], "address": account["address"], "domain": tenant.name,
+            "colleague": tenant.ann["username"], "alias_name": f"alias-{tenant.name}", "visitor": visitor["username"],
+        }
+
+    def fill(self, text):
+        return PLACEHOLDER.sub(lambda match: self.value(match[1]), text)
+
+    def value(self, name):
+        if name.startswith("=") or name in self.fixed:
+            return self.fixed.get(name, name[1:])
+        if name not in self.made:
+            self.made[name] = str(getattr(self, name)())
+        return self.made[name]
+
+    def as_administrator(self, method, path, body=None):
+        status, response = call(self.tenant.server, self.tenant.admin, method, path, body)
+        assert status in (200, 201), response
+        return response
+
+    def new(self):
+        return f"new{next(NUMBERS)}"
+
+    def alias(self):
+        body = {"address": f"{self.new()}@{self.tenant.name}", "destinations": ["x@elsewhere.test"]}
+        return self.as_administrator("POST", "/aliases", body)["address"]
+
+    def token(self):
+        return self.as_administrator("POST", "/api-tokens", {"name": "n"})["token"]["id"]
+
+    def ticket(self):
+        body = {"subject": "s", "category": "other", "text": "t"}
+        ticket = console(self.tenant.server, "POST", f"/accounts/{self.fixed['account']}/tickets", body)
+        return ticket.get("summary", ticket)["number"]
+
+    def deleted_account(self):
+        body = {"address": f"{self.new()}@{self.tenant.name}", "password": None}
+        account = self.as_administrator("POST", "/accounts", body)["account"]
+        self.as_administrator("DELETE", "/accounts/{username}?confirm={username}".format(**account))
+        return account["id"]
+
+    def deleted_domain(self):
+        name, parent = f"{self.new()}.{self.tenant.name}", self.tenant.name
+        body = {"name": name, "subdomain_of": parent, "administrator": self.tenant.admin["username"]}
+        domain = self.as_administrator("POST", "/domains", body)["domain"]
+        self.as_administrator("DELETE", f"/domains/{name}?confirm={name}")
+        return domain["id"]
+
+
+class World:
+    """Two customers, and a caller of each role in the first."""
+
+    def __init__(self, server):
+        self.server, self.ours, theirs = server, Tenant(server), Tenant(server)
+        self.connection = http.client.HTTPConnection(*server.address("http"), timeout=60)
+        visitor, self.owner, boss = create(theirs, "visitor"), create(self.ours, "owner"), create(self.ours, "boss")
+        console(server, "PATCH", f"/accounts/{boss['username']}", {"locked": True})
+        phone = create(self.ours, "phone")
+        self.own, self.open, self.locked, self.phone = (
+            Target(self.ours, account, visitor) for account in (self.owner, self.ours.bob, boss, phone)
+        )
+        self.foreign = Target(theirs, theirs.bob, visitor)
+        body = {"name": "n", "current_password": PHRASE}
+        _, made = call(server, phone, "POST", f"/accounts/{phone['username']}/app-passwords", body)
+        self.app_password = basic({**phone, "password": made["password"]})
+        self.token = "Bearer " + self.open.as_administrator("POST", "/api-tokens", {"name": "n", "read_only": True})["secret"]
+        console(server, "POST", "/operators", {"username": "chief", "password": PHRASE})
+        self.operator = basic({"username": "chief", "password": PHRASE})
+
+    @functools.cache
+    def delegate(self, *rights):
+        account = create(self.ours, "-".join(("with", *rights)))
+        console(self.server, "PUT", f"/domains/{self.ours.name}/delegates/{account['username']}", {"rights": rights})
+        return basic(account)
+
+    def request(self, authorization, target, request, body):
+        method, path = target.fill(request).split()
+        kind, content = body if isinstance(body, tuple) else ("application/json", body is not None and target.fill(json.dumps(body)))
+        headers = {"Content-Type": kind, "X-Requested-With": "estafette", **({"Authorization": authorization} if authorization else {})}
+        self.connection.request(method, path if path.startswith(UNPREFIXED) else f"/api/v1{path}", content or None, headers)
+        response = self.connection.getresponse()
+        text = response.read()
+        if content and response.status >= 400:
+            # The server does not read the body of a request that it refuses, and may close the connection.
+            self.connection.close()
+        if response.status < 300 and method != "GET":
+            target.made.clear()
+        is_error = response.status >= 400 and "json" in response.getheader("Content-Type", "")
+        return response.status, json.loads(text).get("code") if is_error else None
+
+    def cases(self, request, who, body):
+        """Yields a description, the credentials, the target, and whether the request is allowed."""
+        who, text = set(who.split()), request + str(body)
+        if who & {"public", "cookie"}:
+            yield "anonymous", None, self.open, "public" in who
+            return
+        is_read, path = request.startswith("GET"), request.split()[1].split("?")[0]
+        is_personal = "{account}" in text or "{ticket}" in text
+        is_targeted = is_personal or bool(re.search(r"\{(domain|alias|token|deleted_\w+)\}", text))
+        rights = tuple(right for right in RIGHTS if right in who or who & {"staff", "user"})
+        others = tuple(right for right in RIGHTS if right not in rights)
+        by_owner = bool(who & {"user", "owner", "self"})
+        by_administrator = not who & {"operator", "self", "console"}
+        is_plain = not CREDENTIALS.search(path.replace("{token}", ""))
+        on_phone = path.startswith("/accounts/{account}") and by_owner and is_plain and (is_read or bool(MAIL.search(path)))
+        administrator, owner = basic(self.ours.admin), basic(self.owner)
+        yield "anonymous", None, self.open, False
+        if is_targeted:
+            yield "administrator elsewhere", administrator, self.foreign, False
+            yield "delegate elsewhere", self.delegate(*RIGHTS), self.foreign, False
+            yield "token elsewhere", self.token, self.foreign, False
+            yield "owner elsewhere", owner, self.foreign, False
+        if "{account}" in text:
+            yield "owner on a colleague", owner, self.open, False
+            yield "app password on a colleague", self.app_password, self.open, False
+            yield "delegate on a locked account", self.delegate(*RIGHTS), self.locked, False
+        if others:
+            yield "delegate without the right", self.delegate(*others), self.open, False
+        yield "app password", self.app_password, self.phone, on_phone or path in ("/me", "/me/access")
+        yield "read-only token", self.token, self.open, by_administrator and is_read and is_plain
+        yield "owner", owner, self.own, by_owner
+        for right in rights[:1] if who & {"staff", "user"} else rights:
+            yield f"delegate with {right}", self.delegate(right), self.open, True
+        yield "administrator", administrator, self.open, by_administrator
+        yield "operator", self.operator, self.foreign, not who & {"self", "console"}
+
+
+def operation(method, path):
+    return f"{method.upper()} {PLACEHOLDER.sub('{}', path.split('?')[0])}"
+
+
+def test_the_table_lists_every_operation(server):
+    paths = console(server, "GET", "/openapi.json")["paths"]
+    methods = ("get", "put", "post", "patch", "delete")
+    documented = {operation(method, path) for path, item in paths.items() for method in methods if method in item}
+    assert {operation(*row[0].split()) for row in TABLE} == documented
+
+
+def test_every_role_gets_what_the_table_says(server):
+    world, faults = World(server), []
+    for request, who, body, *_ in ((*row, None) for row in TABLE):
+        for name, authorization, target, is_allowed in world.cases(request, who, body):
+            status, code = world.request(authorization, target, request, body)
+            refusals = {401} if authorization is None else {403, 404} if "hidden" in who else {403}
+            served = status not in (401, 403, 500) and code not in MALFORMED
+            if not (served if is_allowed else status in refusals):
+                faults.append(f"{request} as {name}: {status} {code}")
+    assert not faults, "\n".join(faults)
