@@ -425,3 +425,4 @@ audit-field-time-zone = Time zone
 audit-field-to = To
 audit-field-token = Token
 audit-field-warning-text = Warning text
+permissions-page-help = What mailbox owners may do in this domain, and who administers it.

@@ -425,3 +425,4 @@ audit-field-time-zone = Fuseau horaire
 audit-field-to = Vers
 audit-field-token = Jeton
 audit-field-warning-text = Texte d’avertissement
+permissions-page-help = Ce que les titulaires de boîtes peuvent faire dans ce domaine, et qui l’administre.

@@ -1,5 +1,5 @@
 import { administers, isOperator, type Screen } from '@/app';
-import { Globe, History, UserCog } from 'lucide-react';
+import { Globe, History, ListChecks, UserCog } from 'lucide-react';
 
 export default [
   {
@@ -29,5 +29,12 @@ export default [
     load: () => import('./Audit'),
     allow: isOperator,
     nav: { icon: History, order: 140 },
+  },
+  {
+    path: '/domains/$domain/permissions',
+    title: 'permissions-title',
+    load: () => import('./DomainPermissions'),
+    allow: administers,
+    nav: { icon: ListChecks, order: 125 },
   },
 ] satisfies Screen[];
