@@ -67,6 +67,16 @@ def test_a_delegate_sees_neither_subjects_nor_forwards_of_a_locked_account(serve
     assert boss["address"] in listed and "home@" not in listed
 
 
+def test_an_invitation_does_not_lead_to_linked_accounts(server):
+    ours, theirs = Tenant(server), Tenant(server)
+    path = f"/accounts/{ours.ann['username']}"
+    assert call(server, ours.ann, "POST", f"{path}/links", theirs.admin)[0] in (200, 201)
+    assert theirs.admin["username"] in json.dumps(console(server, "GET", f"{path}/links"))
+    token = call(server, ours.admin, "POST", f"{path}/invitation", {})[1]["invitation_url"].split("#")[1]
+    console(server, "POST", "/single-use-links/password", {"token": token, "password": "a long enough passphrase"})
+    assert theirs.admin["username"] not in json.dumps(console(server, "GET", f"{path}/links"))
+
+
 def test_no_rule_passes_mail_outside_without_the_permission(server):
     ours, theirs = Tenant(server), Tenant(server)
     outside, carol = theirs.ann["address"], ours.create("carol")

@@ -155,7 +155,7 @@ impl Directory {
             draft.audit.account = Some(id);
         }
         draft.check_owner_limits(command)?;
-        draft.end_sign_ins(command.actor);
+        draft.end_sign_ins(command);
         Ok((draft, reply))
     }
 

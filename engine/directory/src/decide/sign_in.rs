@@ -1,7 +1,7 @@
 //! Decides changes to tokens and links, and derives the effects of other changes on them.
 
 use super::{Draft, Write, check_text};
-use crate::command::{Actor, Reply};
+use crate::command::{Actor, Change, Command, Reply};
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
@@ -157,7 +157,7 @@ impl Draft<'_> {
     }
 
     /// Adds the writes that end sessions and links. It must be the last step of a decision.
-    pub(super) fn end_sign_ins(&mut self, actor: Actor) {
+    pub(super) fn end_sign_ins(&mut self, command: &Command) {
         let (directory, events, epoch) = (self.directory, self.sign_in_events(), self.counters.audit);
         let mut changed: BTreeMap<AccountId, SignInRecord> = BTreeMap::new();
         if !events.unlinked.is_empty() {
@@ -172,8 +172,9 @@ impl Draft<'_> {
             let record = changed.entry(*id).or_insert_with(|| self.sign_in_record(*id));
             // Whoever knew the old password could have set the shared one.
             record.shared_password = None;
-            // An administrator who resets a password must not reach the accounts behind it.
-            if actor != Actor::Account(*id) {
+            // An administrator who resets a password must not reach the accounts behind it. An
+            // invitation or reset link acts as the account, but an administrator may hold it.
+            if command.actor != Actor::Account(*id) || !matches!(command.change, Change::SetPassword { .. }) {
                 record.links.clear();
             }
         }

@@ -43,6 +43,7 @@ function Item(props: {
     </div>
   ));
   const isAbsent = check?.problems.every(({ code }) => code === 'absent') && check.status !== 'ok';
+  const state = isAbsent ? 'missing' : check?.status;
   const published: [string, ReactNode][] = found
     ? [[t('dns-found'), found.length > 0 ? found : <Muted>{t('dns-nothing')}</Muted>]]
     : [];
@@ -51,11 +52,7 @@ function Item(props: {
       <Stack gap="s">
         <Row>
           <strong>{props.title}</strong>
-          {check && (
-            <Badge tone={TONES[check.status]}>
-              {t(`dns-status-${isAbsent ? 'missing' : check.status}`)}
-            </Badge>
-          )}
+          {check && <Badge tone={TONES[check.status]}>{t(`dns-status-${state}`)}</Badge>}
         </Row>
         <Muted>{props.help}</Muted>
         <Details items={[...props.details, ...published]} />
@@ -114,6 +111,7 @@ export default function DnsPanel({ domain }: { domain: string }) {
     enabled: (query) => query.state.dataUpdateCount + query.state.errorUpdateCount === 0,
   });
   const status = checked.isFetching ? undefined : checked.data?.status;
+  const summary = status ?? 'checking';
   const again = (
     <Button small icon={RefreshCw} disabled={checked.isFetching} onPress={() => checked.refetch()}>
       {t('dns-check')}
@@ -126,7 +124,7 @@ export default function DnsPanel({ domain }: { domain: string }) {
         return (
           <Stack gap="l">
             <Alert tone={status ? TONES[status] : 'info'} action={again}>
-              {checked.error ? errorText(checked.error) : t(`dns-summary-${status ?? 'checking'}`)}
+              {checked.error ? errorText(checked.error) : t(`dns-summary-${summary}`)}
             </Alert>
             <Records
               title={t('dns-required')}
