@@ -112,6 +112,7 @@ TESTS = {
     "test_monitoring.py": "full cluster",
     "test_notices.py": "full any_driver",
     "test_operation.py": "default any_driver",
+    "test_own_account.py": "default three_nodes any_driver",
     "test_pages.py": "default three_nodes any_driver",
     "test_postfix.py": "full",
     "test_programs.py": "default three_nodes",
