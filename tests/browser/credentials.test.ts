@@ -7,8 +7,10 @@ import { axe, screenshot, useSite, type Login, type Page } from './harness';
 const site = useSite();
 const PHRASE = 'violet otter on a ladder';
 
-const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click();
-const fill = (page: Page, label: string, text: string) => page.getByLabel(label, { exact: true }).fill(text);
+const press = (page: Page, name: string) =>
+  page.getByRole('button', { name, exact: true }).last().click();
+const fill = (page: Page, label: string, text: string) =>
+  page.getByLabel(label, { exact: true }).fill(text);
 const sees = (page: Page, text: string) => page.getByText(text).first().waitFor();
 const pathOf = (url: string) => url.replace(/^https:\/\/[^/]+/, '');
 const security = (login: Login) => `/accounts/${login.username}/security`;
@@ -39,7 +41,10 @@ async function enrol(page: Page, name: string) {
   await fill(page, 'Six-digit code from the app', new TOTP({ secret }).generate());
   await press(page, 'Switch on');
   await sees(page, 'each of these codes');
-  const codes = await page.getByRole('list', { name: 'Recovery codes' }).getByRole('listitem').allInnerTexts();
+  const codes = await page
+    .getByRole('list', { name: 'Recovery codes' })
+    .getByRole('listitem')
+    .allInnerTexts();
   await check(page, `${name}-codes`);
   await press(page, 'I have saved them');
   return codes;

@@ -12,15 +12,21 @@ function Question({ token, link }: LinkProps) {
   const values = { login: link.login ?? '', address: link.sent_to ?? '' };
   const form = useForm({
     initial: { token },
-    submit: (body) => call(api.POST('/single-use-links/recovery-address', { body }), { refresh: false }),
+    submit: (body) =>
+      call(api.POST('/single-use-links/recovery-address', { body }), { refresh: false }),
     onDone: () => setDone(true),
   });
   return (
-    <PublicPage title={t('creds-confirm-title')} help={done ? undefined : t('creds-confirm-help', values)}>
+    <PublicPage
+      title={t('creds-confirm-title')}
+      help={done ? undefined : t('creds-confirm-help', values)}
+    >
       {done ? (
         <>
           <Alert tone="success">{t('creds-confirm-done', values)}</Alert>
-          <Button variant="primary" to="/">{t('creds-continue')}</Button>
+          <Button variant="primary" to="/">
+            {t('creds-continue')}
+          </Button>
         </>
       ) : (
         <Form form={form} submit={t('creds-confirm')} />
@@ -32,7 +38,11 @@ function Question({ token, link }: LinkProps) {
 export default function Confirm() {
   const t = useT();
   return (
-    <WithLink title={t('creds-confirm-title')} purposes={['recovery-address']} advice={t('creds-confirm-advice')}>
+    <WithLink
+      title={t('creds-confirm-title')}
+      purposes={['recovery-address']}
+      advice={t('creds-confirm-advice')}
+    >
       {(props) => <Question {...props} />}
     </WithLink>
   );

@@ -2,7 +2,19 @@
 
 import { api, call } from '@/api';
 import { errorText, useT } from '@/i18n';
-import { Alert, Button, Copyable, CopyButton, download, Form, Row, Skeleton, Stack, TextField, useForm } from '@/ui';
+import {
+  Alert,
+  Button,
+  Copyable,
+  CopyButton,
+  download,
+  Form,
+  Row,
+  Skeleton,
+  Stack,
+  TextField,
+  useForm,
+} from '@/ui';
 import { Download } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { encode } from 'uqr';
@@ -14,9 +26,17 @@ const QUIET_ZONE = 4;
 
 function QrCode({ text, label }: { text: string; label: string }) {
   const { data, size } = encode(text, { border: QUIET_ZONE });
-  const modules = data.flatMap((row, y) => row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : '')));
+  const modules = data.flatMap((row, y) =>
+    row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : '')),
+  );
   return (
-    <svg className="creds-qr" role="img" aria-label={label} viewBox={`0 0 ${size} ${size}`} shapeRendering="crispEdges">
+    <svg
+      className="creds-qr"
+      role="img"
+      aria-label={label}
+      viewBox={`0 0 ${size} ${size}`}
+      shapeRendering="crispEdges"
+    >
       <path d={modules.join('')} />
     </svg>
   );
@@ -35,7 +55,13 @@ function useSecret(account: string) {
   return state;
 }
 
-export function Enrolment(props: AccountProps & { password?: string; onDone: (codes: string[]) => void; onCancel?: () => void }) {
+export function Enrolment(
+  props: AccountProps & {
+    password?: string;
+    onDone: (codes: string[]) => void;
+    onCancel?: () => void;
+  },
+) {
   const { account, password, onDone, onCancel } = props;
   const t = useT();
   const { secret = '', uri, error } = useSecret(account);
@@ -43,7 +69,13 @@ export function Enrolment(props: AccountProps & { password?: string; onDone: (co
     initial: { code: '', current_password: password ?? '' },
     guard: false,
     submit: (values) =>
-      call(api.PUT('/accounts/{account}/second-factor', { ...of(account), body: { ...values, secret } }), { refresh: false }),
+      call(
+        api.PUT('/accounts/{account}/second-factor', {
+          ...of(account),
+          body: { ...values, secret },
+        }),
+        { refresh: false },
+      ),
     onDone: (result) => onDone(result.recovery_codes),
   });
   if (error) return <Alert tone="danger">{errorText(error)}</Alert>;
@@ -56,18 +88,33 @@ export function Enrolment(props: AccountProps & { password?: string; onDone: (co
         <span>{t('creds-factor-manual')}</span>
         <Copyable text={secret.replace(/(.{4})(?=.)/g, '$1 ')} label={t('creds-factor-copy')} />
       </Stack>
-      <TextField {...form.field('code')} label={t('creds-factor-code')} inputMode="numeric" autoComplete="one-time-code" mono required />
+      <TextField
+        {...form.field('code')}
+        label={t('creds-factor-code')}
+        inputMode="numeric"
+        autoComplete="one-time-code"
+        mono
+        required
+      />
       {!password && <CurrentPassword form={form} />}
       <Alert tone="warning">{t('creds-factor-mail-apps')}</Alert>
     </Form>
   );
 }
 
-export function RecoveryCodes({ account, codes, onDone }: AccountProps & { codes: string[]; onDone: () => void }) {
+export function RecoveryCodes({
+  account,
+  codes,
+  onDone,
+}: AccountProps & { codes: string[]; onDone: () => void }) {
   const t = useT();
   const text = codes.join('\n');
   const save = () =>
-    download(`${account}-recovery-codes.txt`, `${t('creds-codes-file', { account, host: location.hostname })}\n\n${text}\n`, 'text/plain');
+    download(
+      `${account}-recovery-codes.txt`,
+      `${t('creds-codes-file', { account, host: location.hostname })}\n\n${text}\n`,
+      'text/plain',
+    );
   return (
     <Stack>
       <p>{t('creds-codes-help')}</p>
@@ -77,8 +124,12 @@ export function RecoveryCodes({ account, codes, onDone }: AccountProps & { codes
         ))}
       </ul>
       <Row>
-        <Button variant="primary" onPress={onDone}>{t('creds-codes-saved')}</Button>
-        <Button icon={Download} onPress={save}>{t('download')}</Button>
+        <Button variant="primary" onPress={onDone}>
+          {t('creds-codes-saved')}
+        </Button>
+        <Button icon={Download} onPress={save}>
+          {t('download')}
+        </Button>
         <CopyButton text={text} label={t('creds-codes-copy')} />
       </Row>
     </Stack>

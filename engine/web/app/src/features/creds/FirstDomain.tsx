@@ -4,24 +4,58 @@ import { api, call, useGet, type Schemas } from '@/api';
 import { path, useAccess, useSearchParam } from '@/app';
 import DnsPanel from '@/features/roles/DnsPanel';
 import { useFormat, useT } from '@/i18n';
-import { Button, Card, Details, Fieldset, Form, Loaded, Page, Row, Select, TextField, useForm } from '@/ui';
+import {
+  Button,
+  Card,
+  Details,
+  Fieldset,
+  Form,
+  Loaded,
+  Page,
+  Row,
+  Select,
+  TextField,
+  useForm,
+} from '@/ui';
 import { useState } from 'react';
 import { PASSWORD_ERRORS } from './fields';
-import { onboardingBody, OnboardingFields, onboardingInitial, OnboardingOutcome } from './Onboarding';
+import {
+  onboardingBody,
+  OnboardingFields,
+  onboardingInitial,
+  OnboardingOutcome,
+} from './Onboarding';
 
 type Created = Schemas['CreatedDomain'];
 
-function NewDomain({ plans, onDone }: { plans: Schemas['Plan'][]; onDone: (created: Created) => void }) {
+function NewDomain({
+  plans,
+  onDone,
+}: {
+  plans: Schemas['Plan'][];
+  onDone: (created: Created) => void;
+}) {
   const [t, f] = [useT(), useFormat()];
   const plan = (plans.find(({ name }) => name === 'recommended') ?? plans.at(0))?.name ?? '';
   const form = useForm({
     // No mail can leave before the DNS records exist, so an invitation is not the default here.
-    initial: { ...onboardingInitial, access: 'generate' as typeof onboardingInitial.access, must_change: false, name: '', plan, local: 'admin' },
+    initial: {
+      ...onboardingInitial,
+      access: 'generate' as typeof onboardingInitial.access,
+      must_change: false,
+      name: '',
+      plan,
+      local: 'admin',
+    },
     fields: { ...PASSWORD_ERRORS, 'name-taken': 'name', 'invalid-domain': 'name' },
     submit(values) {
       const { password, onboarding } = onboardingBody(values);
       const new_administrator = { local: values.local.trim(), password };
-      return call(api.POST('/domains', { body: { name: values.name.trim(), plan: values.plan, new_administrator, onboarding } }));
+      return call(
+        api.POST('/domains', {
+          body: { name: values.name.trim(), plan: values.plan, new_administrator, onboarding },
+        }),
+      );
     },
     onDone,
   });
@@ -34,11 +68,31 @@ function NewDomain({ plans, onDone }: { plans: Schemas['Plan'][]; onDone: (creat
     }),
   }));
   return (
-    <Form form={form} submit={t('creds-first-create')} actions={<Button variant="ghost" to="/operator">{t('creds-first-skip')}</Button>}>
-      <TextField {...form.field('name')} label={t('domain')} placeholder="example.org" autoFocus mono required />
+    <Form
+      form={form}
+      submit={t('creds-first-create')}
+      actions={
+        <Button variant="ghost" to="/operator">
+          {t('creds-first-skip')}
+        </Button>
+      }
+    >
+      <TextField
+        {...form.field('name')}
+        label={t('domain')}
+        placeholder="example.org"
+        autoFocus
+        mono
+        required
+      />
       <Select {...form.field('plan')} label={t('creds-first-plan')} options={options} required />
       <Fieldset legend={t('creds-first-administrator')} help={t('creds-first-administrator-help')}>
-        <TextField {...form.field('local')} label={t('address')} suffix={`@${form.values.name.trim() || 'example.org'}`} required />
+        <TextField
+          {...form.field('local')}
+          label={t('address')}
+          suffix={`@${form.values.name.trim() || 'example.org'}`}
+          required
+        />
         <OnboardingFields form={form} />
       </Fieldset>
     </Form>
@@ -68,12 +122,17 @@ export default function FirstDomain() {
       {created && (
         <Card title={t('creds-first-administrator')}>
           <Details items={[[t('creds-username'), created.administrator.username]]} />
-          <OnboardingOutcome password={created.administrator.password} result={created.onboarding} />
+          <OnboardingOutcome
+            password={created.administrator.password}
+            result={created.onboarding}
+          />
         </Card>
       )}
       <DnsPanel domain={domain} />
       <Row>
-        <Button variant="primary" to={path`/domains/${domain}`}>{t('creds-first-finish')}</Button>
+        <Button variant="primary" to={path`/domains/${domain}`}>
+          {t('creds-first-finish')}
+        </Button>
         <Button to={path`/accounts/${account}/security`}>{t('creds-first-secure')}</Button>
       </Row>
     </Page>

@@ -17,13 +17,21 @@ export default function Forgot() {
       {sent ? (
         <>
           <div role="status">
-            <Alert tone="success" title={t('creds-forgot-sent-title')}>{t('creds-forgot-sent', form.values)}</Alert>
+            <Alert tone="success" title={t('creds-forgot-sent-title')}>
+              {t('creds-forgot-sent', form.values)}
+            </Alert>
           </div>
           <p className="muted">{t('creds-forgot-nothing')}</p>
         </>
       ) : (
         <Form form={form} submit={t('creds-forgot-send')}>
-          <TextField {...form.field('login')} label={t('creds-login')} autoComplete="username" autoFocus required />
+          <TextField
+            {...form.field('login')}
+            label={t('creds-login')}
+            autoComplete="username"
+            autoFocus
+            required
+          />
         </Form>
       )}
       <Link to="/sign-in">{t('creds-to-sign-in')}</Link>

@@ -2,7 +2,17 @@
 
 import { ApiError, type Schemas } from '@/api';
 import { errorText, useFormat, useT } from '@/i18n';
-import { Alert, Checkbox, Muted, PasswordField, RadioGroup, Secret, Stack, TextField, type FormState } from '@/ui';
+import {
+  Alert,
+  Checkbox,
+  Muted,
+  PasswordField,
+  RadioGroup,
+  Secret,
+  Stack,
+  TextField,
+  type FormState,
+} from '@/ui';
 
 const WAYS = ['invite', 'generate', 'type'] as const;
 
@@ -20,41 +30,81 @@ export function onboardingBody({ access, password, send_to, must_change, welcome
   const invite = access === 'invite';
   return {
     ...(access === 'type' ? { password } : {}),
-    onboarding: { invite, welcome, send_to: (invite && send_to.trim()) || null, must_change_password: !invite && must_change },
+    onboarding: {
+      invite,
+      welcome,
+      send_to: (invite && send_to.trim()) || null,
+      must_change_password: !invite && must_change,
+    },
   };
 }
 
 /** With `existing`, the fields are for an account that exists already. */
-export function OnboardingFields({ form, existing }: { form: Pick<FormState<Values>, 'field' | 'values'>; existing?: boolean }) {
+export function OnboardingFields({
+  form,
+  existing,
+}: {
+  form: Pick<FormState<Values>, 'field' | 'values'>;
+  existing?: boolean;
+}) {
   const t = useT();
   const { access } = form.values;
-  const options = WAYS.map((value) => ({ value, label: t(`creds-way-${value}`), help: t(`creds-way-${value}-help`) }));
+  const options = WAYS.map((value) => ({
+    value,
+    label: t(`creds-way-${value}`),
+    help: t(`creds-way-${value}-help`),
+  }));
   return (
     <>
       <RadioGroup {...form.field('access')} label={t('creds-way')} options={options} />
       {access === 'invite' && (
-        <TextField {...form.field('send_to')} label={t('creds-invite-to')} help={t('creds-invite-to-help')} type="email" autoComplete="off" />
+        <TextField
+          {...form.field('send_to')}
+          label={t('creds-invite-to')}
+          help={t('creds-invite-to-help')}
+          type="email"
+          autoComplete="off"
+        />
       )}
       {access === 'type' && (
-        <PasswordField {...form.field('password')} label={t('creds-new-password')} help={t('creds-password-rules')} autoComplete="new-password" required />
+        <PasswordField
+          {...form.field('password')}
+          label={t('creds-new-password')}
+          help={t('creds-password-rules')}
+          autoComplete="new-password"
+          required
+        />
       )}
-      {access !== 'invite' && <Checkbox {...form.field('must_change')} label={t('creds-must-change')} />}
+      {access !== 'invite' && (
+        <Checkbox {...form.field('must_change')} label={t('creds-must-change')} />
+      )}
       {!existing && <Checkbox {...form.field('welcome')} label={t('creds-welcome')} />}
     </>
   );
 }
 
 /** Shows what the administrator must hand over, and which mail was sent. */
-export function OnboardingOutcome(props: { password?: string | null; result?: Partial<Schemas['OnboardingResult']> | null }) {
+export function OnboardingOutcome(props: {
+  password?: string | null;
+  result?: Partial<Schemas['OnboardingResult']> | null;
+}) {
   const [t, f] = [useT(), useFormat()];
   const { invitation_url, expires_ms, sent_to = [], error } = props.result ?? {};
   return (
     <Stack>
-      {error && <Alert tone="warning" title={t('creds-mail-failed')}>{errorText(new ApiError(422, { code: error }))}</Alert>}
+      {error && (
+        <Alert tone="warning" title={t('creds-mail-failed')}>
+          {errorText(new ApiError(422, { code: error }))}
+        </Alert>
+      )}
       {props.password && <Secret label={t('creds-password')} value={props.password} />}
       {invitation_url && <Secret label={t('creds-invitation-link')} value={invitation_url} />}
-      {sent_to.length > 0 && <Alert tone="success">{t('creds-mail-sent', { addresses: f.list(sent_to) })}</Alert>}
-      {expires_ms && <Muted>{t('creds-invitation-until', { date: f.dateTime(new Date(expires_ms)) })}</Muted>}
+      {sent_to.length > 0 && (
+        <Alert tone="success">{t('creds-mail-sent', { addresses: f.list(sent_to) })}</Alert>
+      )}
+      {expires_ms && (
+        <Muted>{t('creds-invitation-until', { date: f.dateTime(new Date(expires_ms)) })}</Muted>
+      )}
     </Stack>
   );
 }

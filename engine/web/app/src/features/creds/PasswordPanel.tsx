@@ -3,7 +3,24 @@
 import { api, call, useGet } from '@/api';
 import { isOwner, path, useAccess } from '@/app';
 import { useFormat, useT } from '@/i18n';
-import { Alert, Badge, Button, Card, confirm, Details, Dialog, Form, Loaded, Muted, Row, Switch, TextField, Time, toast, useForm } from '@/ui';
+import {
+  Alert,
+  Badge,
+  Button,
+  Card,
+  confirm,
+  Details,
+  Dialog,
+  Form,
+  Loaded,
+  Muted,
+  Row,
+  Switch,
+  TextField,
+  Time,
+  toast,
+  useForm,
+} from '@/ui';
 import { KeyRound, Send } from 'lucide-react';
 import { useState, type ComponentProps } from 'react';
 import { date, of, PASSWORD_ERRORS, type AccountProps, type StatusProps } from './fields';
@@ -20,8 +37,16 @@ function NewPassword({ account, status, onClose }: StatusProps & { onClose: () =
     async submit({ access, password, send_to, must_change }) {
       if (access === 'invite') {
         const to = send_to.trim() || null;
-        const link = await call(api.POST('/accounts/{account}/invitation', { ...of(account), body: { to } }));
-        return setOutcome({ result: { invitation_url: link.url, expires_ms: link.expires_ms, sent_to: to ? [to] : [] } });
+        const link = await call(
+          api.POST('/accounts/{account}/invitation', { ...of(account), body: { to } }),
+        );
+        return setOutcome({
+          result: {
+            invitation_url: link.url,
+            expires_ms: link.expires_ms,
+            sent_to: to ? [to] : [],
+          },
+        });
       }
       const body = { password: access === 'type' ? password : null, must_change };
       const login = await call(api.PUT('/accounts/{account}/password', { ...of(account), body }));
@@ -37,25 +62,43 @@ function NewPassword({ account, status, onClose }: StatusProps & { onClose: () =
         <>
           <OnboardingOutcome {...outcome} />
           <Row>
-            <Button variant="primary" onPress={onClose} autoFocus>{t('done')}</Button>
+            <Button variant="primary" onPress={onClose} autoFocus>
+              {t('done')}
+            </Button>
           </Row>
         </>
       ) : (
-        <Form form={form} submit={t(invites ? 'creds-invite' : 'creds-set-password')} onCancel={onClose}>
+        <Form
+          form={form}
+          submit={t(invites ? 'creds-invite' : 'creds-set-password')}
+          onCancel={onClose}
+        >
           <OnboardingFields form={form} existing />
-          {status.password_ms !== null && <Alert>{t(invites ? 'creds-invite-effect' : 'creds-set-effect')}</Alert>}
+          {status.password_ms !== null && (
+            <Alert>{t(invites ? 'creds-invite-effect' : 'creds-set-effect')}</Alert>
+          )}
         </Form>
       )}
     </Dialog>
   );
 }
 
-function SendSettings({ account, initial, onClose }: AccountProps & { initial: string; onClose: () => void }) {
+function SendSettings({
+  account,
+  initial,
+  onClose,
+}: AccountProps & { initial: string; onClose: () => void }) {
   const t = useT();
   const form = useForm({
     initial: { to: initial },
     fields: { 'undeliverable-address': 'to' },
-    submit: ({ to }) => call(api.POST('/accounts/{account}/welcome', { ...of(account), body: { to: to.trim() || null } })),
+    submit: ({ to }) =>
+      call(
+        api.POST('/accounts/{account}/welcome', {
+          ...of(account),
+          body: { to: to.trim() || null },
+        }),
+      ),
     onDone(sent) {
       toast(t('creds-mail-sent', { addresses: sent.to ?? '' }));
       onClose();
@@ -65,25 +108,38 @@ function SendSettings({ account, initial, onClose }: AccountProps & { initial: s
     <Dialog title={t('creds-send-settings')} onClose={onClose}>
       <p>{t('creds-send-settings-help')}</p>
       <Form form={form} submit={t('creds-send')} onCancel={onClose}>
-        <TextField {...form.field('to')} label={t('creds-send-to')} help={t('creds-send-to-help')} type="email" autoFocus />
+        <TextField
+          {...form.field('to')}
+          label={t('creds-send-to')}
+          help={t('creds-send-to-help')}
+          type="email"
+          autoFocus
+        />
       </Form>
     </Dialog>
   );
 }
 
 /** A value, and a button that revokes it after a question. */
-function Revocable(props: { text: string; name: 'invitation' | 'factor' | 'recovery'; revoke: () => Promise<unknown> }) {
+function Revocable(props: {
+  text: string;
+  name: 'invitation' | 'factor' | 'recovery';
+  revoke: () => Promise<unknown>;
+}) {
   const t = useT();
   const id = `creds-revoke-${props.name}`;
   const press = async () => {
-    if (!(await confirm({ title: t(id), body: t(`${id}-help`), action: t(id), danger: true }))) return;
+    if (!(await confirm({ title: t(id), body: t(`${id}-help`), action: t(id), danger: true })))
+      return;
     await props.revoke();
     toast(t('saved'));
   };
   return (
     <Row>
       <span>{props.text}</span>
-      <Button small onPress={press}>{t(id)}</Button>
+      <Button small onPress={press}>
+        {t(id)}
+      </Button>
     </Row>
   );
 }
@@ -95,7 +151,10 @@ function Facts({ account, status }: StatusProps) {
   const invited = invitation && (
     <Revocable
       name="invitation"
-      text={t(invitation.sent_to ? 'creds-invited-by-mail' : 'creds-invited', { address: invitation.sent_to ?? '', date: f.date(new Date(invitation.expires_ms)) })}
+      text={t(invitation.sent_to ? 'creds-invited-by-mail' : 'creds-invited', {
+        address: invitation.sent_to ?? '',
+        date: f.date(new Date(invitation.expires_ms)),
+      })}
       revoke={() => call(api.DELETE('/accounts/{account}/invitation', of(account)))}
     />
   );
@@ -103,22 +162,45 @@ function Facts({ account, status }: StatusProps) {
     <Revocable
       name="factor"
       text={t('creds-factor-on-since', { date: f.date(since) })}
-      revoke={() => call(api.POST('/accounts/{account}/second-factor/reset', { ...of(account), body: {} }))}
+      revoke={() =>
+        call(api.POST('/accounts/{account}/second-factor/reset', { ...of(account), body: {} }))
+      }
     />
   );
   const address = recovery && (
     <Revocable
       name="recovery"
       text={recovery}
-      revoke={() => call(api.PUT('/accounts/{account}/recovery-address', { ...of(account), body: { address: null } }))}
+      revoke={() =>
+        call(
+          api.PUT('/accounts/{account}/recovery-address', {
+            ...of(account),
+            body: { address: null },
+          }),
+        )
+      }
     />
   );
   return (
     <Details
       items={[
-        [t('creds-last-changed'), changed ? <Time value={changed} /> : <Badge tone="warning">{t('creds-no-password')}</Badge>],
+        [
+          t('creds-last-changed'),
+          changed ? (
+            <Time value={changed} />
+          ) : (
+            <Badge tone="warning">{t('creds-no-password')}</Badge>
+          ),
+        ],
         invited && [t('creds-invitation'), invited],
-        [t('creds-factor'), factor ?? <Muted>{t(status.second_factor_required ? 'creds-factor-due' : 'creds-factor-off')}</Muted>],
+        [
+          t('creds-factor'),
+          factor ?? (
+            <Muted>
+              {t(status.second_factor_required ? 'creds-factor-due' : 'creds-factor-off')}
+            </Muted>
+          ),
+        ],
         [t('creds-recovery'), address || <Muted>{t('creds-recovery-none')}</Muted>],
       ]}
     />
@@ -134,11 +216,17 @@ export default function PasswordPanel({ account }: AccountProps) {
   const actions = (
     <>
       {own ? (
-        <Button icon={KeyRound} to={path`/accounts/${account}/security`}>{t('creds-security-title')}</Button>
+        <Button icon={KeyRound} to={path`/accounts/${account}/security`}>
+          {t('creds-security-title')}
+        </Button>
       ) : (
-        <Button icon={KeyRound} onPress={() => setOpen('password')}>{t('creds-new-password')}</Button>
+        <Button icon={KeyRound} onPress={() => setOpen('password')}>
+          {t('creds-new-password')}
+        </Button>
       )}
-      <Button icon={Send} onPress={() => setOpen('settings')}>{t('creds-send-settings')}</Button>
+      <Button icon={Send} onPress={() => setOpen('settings')}>
+        {t('creds-send-settings')}
+      </Button>
     </>
   );
   const require = (must_change: boolean) =>
@@ -149,15 +237,29 @@ export default function PasswordPanel({ account }: AccountProps) {
         {(status) => (
           <>
             {own ? (
-              <Details items={[[t('creds-last-changed'), <Time value={date(status.password_ms)} />]]} />
+              <Details
+                items={[[t('creds-last-changed'), <Time value={date(status.password_ms)} />]]}
+              />
             ) : (
               <Facts account={account} status={status} />
             )}
             {!own && status.password_ms !== null && (
-              <Switch label={t('creds-must-change')} value={status.must_change_password} onChange={require} />
+              <Switch
+                label={t('creds-must-change')}
+                value={status.must_change_password}
+                onChange={require}
+              />
             )}
-            {open === 'password' && <NewPassword account={account} status={status} onClose={close} />}
-            {open === 'settings' && <SendSettings account={account} initial={status.recovery_address ?? ''} onClose={close} />}
+            {open === 'password' && (
+              <NewPassword account={account} status={status} onClose={close} />
+            )}
+            {open === 'settings' && (
+              <SendSettings
+                account={account}
+                initial={status.recovery_address ?? ''}
+                onClose={close}
+              />
+            )}
           </>
         )}
       </Loaded>

@@ -14,15 +14,29 @@ function Roles({ policy }: { policy: Schemas['SecondFactorPolicy'] }) {
     submit: (body) => call(api.PUT('/second-factor-policy', { body })),
     success: t('saved'),
   });
-  const concerned = form.values.roles.some((role) => role === 'operator' || (role === 'owner' && address));
+  const concerned = form.values.roles.some(
+    (role) => role === 'operator' || (role === 'owner' && address),
+  );
   // Saving would interrupt the operator's own session.
   const unready = concerned && own?.second_factor_ms === null;
-  const setUp = <Button small to={path`/accounts/${account}/security`}>{t('creds-factor-set-up')}</Button>;
-  const options = ROLES.map((value) => ({ value, label: t(`creds-policy-${value}`), help: value === 'owner' ? t('creds-policy-owner-help') : undefined }));
+  const setUp = (
+    <Button small to={path`/accounts/${account}/security`}>
+      {t('creds-factor-set-up')}
+    </Button>
+  );
+  const options = ROLES.map((value) => ({
+    value,
+    label: t(`creds-policy-${value}`),
+    help: value === 'owner' ? t('creds-policy-owner-help') : undefined,
+  }));
   return (
     <Form form={form} submit={t('save')} disabled={unready}>
       <CheckboxGroup {...form.field('roles')} label={t('creds-policy-roles')} options={options} />
-      {unready && <Alert tone="warning" action={setUp}>{t('creds-policy-self')}</Alert>}
+      {unready && (
+        <Alert tone="warning" action={setUp}>
+          {t('creds-policy-self')}
+        </Alert>
+      )}
     </Form>
   );
 }

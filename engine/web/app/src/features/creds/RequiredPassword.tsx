@@ -1,7 +1,15 @@
 import { api, call } from '@/api';
 import { useT } from '@/i18n';
 import { Form, useForm } from '@/ui';
-import { checkRepeated, CurrentPassword, LoginHint, newPassword, NewPasswordFields, of, PASSWORD_ERRORS } from './fields';
+import {
+  checkRepeated,
+  CurrentPassword,
+  LoginHint,
+  newPassword,
+  NewPasswordFields,
+  of,
+  PASSWORD_ERRORS,
+} from './fields';
 
 export interface RequiredProps {
   account: string;
@@ -20,7 +28,9 @@ export default function RequiredPassword({ account, password: typed, onDone }: R
     guard: false,
     async submit({ password, current_password }) {
       const body = { password, current_password };
-      await call(api.PUT('/accounts/{account}/password', { ...of(account), body }), { refresh: false });
+      await call(api.PUT('/accounts/{account}/password', { ...of(account), body }), {
+        refresh: false,
+      });
       return password;
     },
     onDone,

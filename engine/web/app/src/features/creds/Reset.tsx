@@ -4,7 +4,13 @@ import { api, call } from '@/api';
 import { useT } from '@/i18n';
 import { Alert, Button, Checkbox, Form, PublicPage, TextField, useForm } from '@/ui';
 import { useState } from 'react';
-import { checkRepeated, LoginHint, newPassword, NewPasswordFields, PASSWORD_ERRORS } from './fields';
+import {
+  checkRepeated,
+  LoginHint,
+  newPassword,
+  NewPasswordFields,
+  PASSWORD_ERRORS,
+} from './fields';
 import { continueAs, WithLink, type LinkProps } from './link';
 
 function SetPassword({ token, link }: LinkProps) {
@@ -25,21 +31,42 @@ function SetPassword({ token, link }: LinkProps) {
   if (done) {
     return (
       <PublicPage title={t('creds-reset-done-title')}>
-        <Alert tone="success">{t(link.second_factor ? 'creds-reset-done-factor' : 'creds-reset-done', { login })}</Alert>
-        <Button variant="primary" autoFocus onPress={() => continueAs(login, form.values.password, '/')}>{t('creds-continue')}</Button>
+        <Alert tone="success">
+          {t(link.second_factor ? 'creds-reset-done-factor' : 'creds-reset-done', { login })}
+        </Alert>
+        <Button
+          variant="primary"
+          autoFocus
+          onPress={() => continueAs(login, form.values.password, '/')}
+        >
+          {t('creds-continue')}
+        </Button>
       </PublicPage>
     );
   }
   return (
-    <PublicPage title={t(invited ? 'creds-invited-title' : 'creds-reset-title')} help={t('creds-reset-help', { login })}>
+    <PublicPage
+      title={t(invited ? 'creds-invited-title' : 'creds-reset-title')}
+      help={t('creds-reset-help', { login })}
+    >
       <Form form={form} submit={t('creds-set-password')}>
         <LoginHint login={login} />
         <NewPasswordFields form={form} autoFocus />
         {link.second_factor && (
-          <TextField {...form.field('code')} label={t('creds-code')} help={t('creds-code-help')} autoComplete="one-time-code" mono required />
+          <TextField
+            {...form.field('code')}
+            label={t('creds-code')}
+            help={t('creds-code-help')}
+            autoComplete="one-time-code"
+            mono
+            required
+          />
         )}
         {invited && link.sent_to && (
-          <Checkbox {...form.field('keep_address')} label={t('creds-keep-address', { address: link.sent_to })} />
+          <Checkbox
+            {...form.field('keep_address')}
+            label={t('creds-keep-address', { address: link.sent_to })}
+          />
         )}
       </Form>
     </PublicPage>
@@ -49,7 +76,11 @@ function SetPassword({ token, link }: LinkProps) {
 export default function Reset() {
   const t = useT();
   return (
-    <WithLink title={t('creds-reset-title')} purposes={['reset', 'invitation']} advice={t('creds-reset-advice')}>
+    <WithLink
+      title={t('creds-reset-title')}
+      purposes={['reset', 'invitation']}
+      advice={t('creds-reset-advice')}
+    >
       {(props) => <SetPassword {...props} />}
     </WithLink>
   );

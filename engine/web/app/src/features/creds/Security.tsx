@@ -12,13 +12,19 @@ import { PasswordCard, RecoveryCard, SecondFactorCard } from './SignInCards';
 function OwnSignIn({ account }: AccountProps) {
   const [t, access] = [useT(), useAccess()];
   const query = useGet('/accounts/{account}/credentials', of(account));
-  const show = <Button small to={`${location.pathname}?tab=apps`}>{t('creds-app-title')}</Button>;
+  const show = (
+    <Button small to={`${location.pathname}?tab=apps`}>
+      {t('creds-app-title')}
+    </Button>
+  );
   return (
     <Loaded query={query}>
       {(status) => (
         <Stack>
           {status.second_factor_ms !== null && status.app_passwords === 0 && access.address && (
-            <Alert tone="warning" action={show}>{t('creds-app-needed')}</Alert>
+            <Alert tone="warning" action={show}>
+              {t('creds-app-needed')}
+            </Alert>
           )}
           <PasswordCard account={account} status={status} />
           <SecondFactorCard account={account} status={status} />
@@ -33,14 +39,29 @@ export default function Security() {
   const [t, account, own] = [useT(), useAccount(), useIsOwner()];
   const signIn = own ? <OwnSignIn account={account} /> : <PasswordPanel account={account} />;
   return (
-    <Page title={t('creds-security-title')} help={t(own ? 'creds-security-help' : 'creds-security-help-other')}>
+    <Page
+      title={t('creds-security-title')}
+      help={t(own ? 'creds-security-help' : 'creds-security-help-other')}
+    >
       <Tabs
         label={t('creds-security-title')}
         tabs={[
           { id: 'sign-in', label: t('creds-tab-sign-in'), content: signIn },
-          { id: 'apps', label: t('creds-app-title'), content: <AppPasswords account={account} own={own} /> },
-          { id: 'sessions', label: t('creds-tab-sessions'), content: <SessionsPanel account={account} /> },
-          { id: 'history', label: t('creds-tab-history'), content: <HistoryPanel account={account} /> },
+          {
+            id: 'apps',
+            label: t('creds-app-title'),
+            content: <AppPasswords account={account} own={own} />,
+          },
+          {
+            id: 'sessions',
+            label: t('creds-tab-sessions'),
+            content: <SessionsPanel account={account} />,
+          },
+          {
+            id: 'history',
+            label: t('creds-tab-history'),
+            content: <HistoryPanel account={account} />,
+          },
         ]}
       />
     </Page>

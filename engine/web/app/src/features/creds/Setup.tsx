@@ -22,8 +22,19 @@ function NewOperator({ token }: LinkProps) {
   return (
     <PublicPage title={t('creds-setup-title')} help={t('creds-setup-help')}>
       <Form form={form} submit={t('creds-setup-create')}>
-        <TextField {...form.field('username')} label={t('creds-username')} help={t('creds-setup-username-help')} autoComplete="username" required />
-        <TextField {...form.field('real_name')} label={t('creds-setup-name')} autoComplete="name" autoFocus />
+        <TextField
+          {...form.field('username')}
+          label={t('creds-username')}
+          help={t('creds-setup-username-help')}
+          autoComplete="username"
+          required
+        />
+        <TextField
+          {...form.field('real_name')}
+          label={t('creds-setup-name')}
+          autoComplete="name"
+          autoFocus
+        />
         <NewPasswordFields form={form} />
       </Form>
     </PublicPage>

@@ -3,10 +3,34 @@
 import { api, call, refresh } from '@/api';
 import { useAccess } from '@/app';
 import { useFormat, useT } from '@/i18n';
-import { Alert, Badge, Button, Card, Details, Dialog, Form, Muted, TextField, Time, useForm } from '@/ui';
+import {
+  Alert,
+  Badge,
+  Button,
+  Card,
+  Details,
+  Dialog,
+  Form,
+  Muted,
+  TextField,
+  Time,
+  useForm,
+} from '@/ui';
 import { useState } from 'react';
 import { Enrolment, RecoveryCodes } from './Enrolment';
-import { checkRepeated, CurrentPassword, date, LoginHint, newPassword, NewPasswordFields, of, PASSWORD_ERRORS, PasswordDialog, type AccountProps, type StatusProps } from './fields';
+import {
+  checkRepeated,
+  CurrentPassword,
+  date,
+  LoginHint,
+  newPassword,
+  NewPasswordFields,
+  of,
+  PASSWORD_ERRORS,
+  PasswordDialog,
+  type AccountProps,
+  type StatusProps,
+} from './fields';
 
 /** With this many recovery codes or fewer, the card warns. */
 const FEW_CODES = 3;
@@ -20,7 +44,12 @@ function ChangePassword({ account, onClose }: DialogProps) {
     validate: checkRepeated,
     fields: PASSWORD_ERRORS,
     submit: ({ password, current_password }) =>
-      call(api.PUT('/accounts/{account}/password', { ...of(account), body: { password, current_password } })),
+      call(
+        api.PUT('/accounts/{account}/password', {
+          ...of(account),
+          body: { password, current_password },
+        }),
+      ),
     success: t('creds-password-changed'),
     onDone: onClose,
   });
@@ -44,7 +73,9 @@ export function PasswordCard({ account, status }: StatusProps) {
     <Card
       title={t('creds-password')}
       description={permitted ? undefined : t('creds-password-not-permitted')}
-      actions={permitted && <Button onPress={() => setOpen(true)}>{t('creds-change-password')}</Button>}
+      actions={
+        permitted && <Button onPress={() => setOpen(true)}>{t('creds-change-password')}</Button>
+      }
     >
       <Details items={[[t('creds-last-changed'), <Time value={date(status.password_ms)} />]]} />
       {open && <ChangePassword account={account} onClose={() => setOpen(false)} />}
@@ -69,13 +100,26 @@ export function SecondFactorCard({ account, status }: StatusProps) {
       <Button onPress={() => setOpen('disable')}>{t('creds-factor-disable')}</Button>
     </>
   ) : (
-    <Button variant="primary" onPress={() => setOpen('enable')}>{t('creds-factor-set-up')}</Button>
+    <Button variant="primary" onPress={() => setOpen('enable')}>
+      {t('creds-factor-set-up')}
+    </Button>
   );
-  const state = since ? <Badge tone="success">{t('creds-factor-on-since', { date: f.date(since) })}</Badge> : <Badge>{t('creds-factor-off')}</Badge>;
+  const state = since ? (
+    <Badge tone="success">{t('creds-factor-on-since', { date: f.date(since) })}</Badge>
+  ) : (
+    <Badge>{t('creds-factor-off')}</Badge>
+  );
   return (
     <Card title={t('creds-factor')} description={t('creds-factor-help')} actions={actions}>
-      <Details items={[[t('state'), state], since && [t('creds-codes'), t('creds-codes-left', { count: status.recovery_codes })]]} />
-      {since && status.recovery_codes <= FEW_CODES && <Alert tone="warning">{t('creds-codes-few')}</Alert>}
+      <Details
+        items={[
+          [t('state'), state],
+          since && [t('creds-codes'), t('creds-codes-left', { count: status.recovery_codes })],
+        ]}
+      />
+      {since && status.recovery_codes <= FEW_CODES && (
+        <Alert tone="warning">{t('creds-codes-few')}</Alert>
+      )}
       {open === 'enable' && (
         <Dialog title={t('creds-factor-set-up-title')} onClose={close}>
           <Enrolment account={account} onDone={enabled} onCancel={close} />
@@ -86,7 +130,16 @@ export function SecondFactorCard({ account, status }: StatusProps) {
           title={t('creds-codes-replace')}
           action={t('creds-codes-replace-action')}
           submit={async (body) =>
-            setCodes((await call(api.POST('/accounts/{account}/second-factor/recovery-codes', { ...of(account), body }))).recovery_codes)
+            setCodes(
+              (
+                await call(
+                  api.POST('/accounts/{account}/second-factor/recovery-codes', {
+                    ...of(account),
+                    body,
+                  }),
+                )
+              ).recovery_codes,
+            )
           }
           onClose={close}
         >
@@ -99,13 +152,20 @@ export function SecondFactorCard({ account, status }: StatusProps) {
           action={t('creds-factor-disable')}
           submit={async (body) => {
             const again = status.second_factor_required;
-            await call(api.POST('/accounts/{account}/second-factor/reset', { ...of(account), body }), { refresh: !again });
+            await call(
+              api.POST('/accounts/{account}/second-factor/reset', { ...of(account), body }),
+              { refresh: !again },
+            );
             if (again) location.replace('/sign-in');
           }}
           success={t('creds-factor-disabled')}
           onClose={close}
         >
-          {t(status.second_factor_required ? 'creds-factor-disable-required' : 'creds-factor-disable-help')}
+          {t(
+            status.second_factor_required
+              ? 'creds-factor-disable-required'
+              : 'creds-factor-disable-help',
+          )}
         </PasswordDialog>
       )}
       {codes && (
@@ -121,13 +181,21 @@ function ChangeRecoveryAddress({ account, initial, onClose }: DialogProps & { in
   const t = useT();
   const form = useForm({
     initial: { address: initial, current_password: '' },
-    submit: (body) => call(api.PUT('/accounts/{account}/recovery-address', { ...of(account), body })),
+    submit: (body) =>
+      call(api.PUT('/accounts/{account}/recovery-address', { ...of(account), body })),
     onDone: onClose,
   });
   return (
     <Dialog title={t('creds-recovery')} onClose={onClose}>
       <Form form={form} submit={t('creds-recovery-send')} onCancel={onClose}>
-        <TextField {...form.field('address')} label={t('address')} help={t('creds-recovery-field-help')} type="email" autoFocus required />
+        <TextField
+          {...form.field('address')}
+          label={t('address')}
+          help={t('creds-recovery-field-help')}
+          type="email"
+          autoFocus
+          required
+        />
         <CurrentPassword form={form} />
       </Form>
     </Dialog>
@@ -141,22 +209,42 @@ export function RecoveryCard({ account, status }: StatusProps) {
   const { recovery_address: address, pending_recovery_address: pending } = status;
   const actions = (
     <>
-      <Button onPress={() => setOpen('change')}>{t(address || pending ? 'creds-recovery-change' : 'creds-recovery-add')}</Button>
+      <Button onPress={() => setOpen('change')}>
+        {t(address || pending ? 'creds-recovery-change' : 'creds-recovery-add')}
+      </Button>
       {(address || pending) && <Button onPress={() => setOpen('remove')}>{t('remove')}</Button>}
     </>
   );
   return (
     <Card title={t('creds-recovery')} description={t('creds-recovery-help')} actions={actions}>
-      <Details items={[[t('creds-recovery-confirmed'), address ?? <Muted>{t('creds-recovery-none')}</Muted>]]} />
+      <Details
+        items={[
+          [t('creds-recovery-confirmed'), address ?? <Muted>{t('creds-recovery-none')}</Muted>],
+        ]}
+      />
       {pending && (
-        <Alert>{t('creds-recovery-pending', { address: pending.sent_to ?? '', date: f.dateTime(new Date(pending.expires_ms)) })}</Alert>
+        <Alert>
+          {t('creds-recovery-pending', {
+            address: pending.sent_to ?? '',
+            date: f.dateTime(new Date(pending.expires_ms)),
+          })}
+        </Alert>
       )}
-      {open === 'change' && <ChangeRecoveryAddress account={account} initial={pending?.sent_to ?? ''} onClose={close} />}
+      {open === 'change' && (
+        <ChangeRecoveryAddress account={account} initial={pending?.sent_to ?? ''} onClose={close} />
+      )}
       {open === 'remove' && (
         <PasswordDialog
           title={t('creds-recovery-remove')}
           action={t('remove')}
-          submit={(body) => call(api.PUT('/accounts/{account}/recovery-address', { ...of(account), body: { ...body, address: null } }))}
+          submit={(body) =>
+            call(
+              api.PUT('/accounts/{account}/recovery-address', {
+                ...of(account),
+                body: { ...body, address: null },
+              }),
+            )
+          }
           success={t('creds-recovery-removed')}
           onClose={close}
         >

@@ -16,9 +16,16 @@ export const date = (ms: number | null | undefined) => (ms == null ? null : new 
 
 /** Puts the refusals of a password beside its field. */
 export const PASSWORD_ERRORS = Object.fromEntries(
-  ['too-short', 'too-long', 'no-letter', 'no-digit', 'control-character', 'is-username', 'common', 'predictable'].map(
-    (rule) => [`password-${rule}`, 'password' as const],
-  ),
+  [
+    'too-short',
+    'too-long',
+    'no-letter',
+    'no-digit',
+    'control-character',
+    'is-username',
+    'common',
+    'predictable',
+  ].map((rule) => [`password-${rule}`, 'password' as const]),
 );
 
 interface NewPassword {
@@ -35,19 +42,50 @@ export const LoginHint = ({ login }: { login: string }) => (
   <input type="text" autoComplete="username" value={login} readOnly hidden />
 );
 
-export function NewPasswordFields({ form, autoFocus }: { form: Pick<FormState<NewPassword>, 'field'>; autoFocus?: boolean }) {
+export function NewPasswordFields({
+  form,
+  autoFocus,
+}: {
+  form: Pick<FormState<NewPassword>, 'field'>;
+  autoFocus?: boolean;
+}) {
   const t = useT();
   return (
     <>
-      <PasswordField {...form.field('password')} label={t('creds-new-password')} help={t('creds-password-rules')} autoComplete="new-password" autoFocus={autoFocus} required />
-      <PasswordField {...form.field('again')} label={t('creds-new-password-again')} autoComplete="new-password" required />
+      <PasswordField
+        {...form.field('password')}
+        label={t('creds-new-password')}
+        help={t('creds-password-rules')}
+        autoComplete="new-password"
+        autoFocus={autoFocus}
+        required
+      />
+      <PasswordField
+        {...form.field('again')}
+        label={t('creds-new-password-again')}
+        autoComplete="new-password"
+        required
+      />
     </>
   );
 }
 
-export function CurrentPassword({ form, autoFocus }: { form: Pick<FormState<{ current_password: string }>, 'field'>; autoFocus?: boolean }) {
+export function CurrentPassword({
+  form,
+  autoFocus,
+}: {
+  form: Pick<FormState<{ current_password: string }>, 'field'>;
+  autoFocus?: boolean;
+}) {
   const t = useT();
-  return <PasswordField {...form.field('current_password')} label={t('creds-current-password')} autoFocus={autoFocus} required />;
+  return (
+    <PasswordField
+      {...form.field('current_password')}
+      label={t('creds-current-password')}
+      autoFocus={autoFocus}
+      required
+    />
+  );
 }
 
 /** Asks for the user's password before a change that needs no other input. */
@@ -60,7 +98,13 @@ export function PasswordDialog(props: {
   onClose: () => void;
 }) {
   const { title, action, children, submit, success, onClose } = props;
-  const form = useForm({ initial: { current_password: '' }, submit, success, onDone: onClose, guard: false });
+  const form = useForm({
+    initial: { current_password: '' },
+    submit,
+    success,
+    onDone: onClose,
+    guard: false,
+  });
   return (
     <Dialog title={title} onClose={onClose}>
       <p>{children}</p>

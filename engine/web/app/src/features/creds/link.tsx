@@ -24,7 +24,8 @@ export function WithLink(props: {
   const token = useLocation().hash;
   const query = useQuery({
     queryKey: ['single-use-link', token],
-    queryFn: () => call(api.POST('/single-use-links/inspect', { body: { token } }), { refresh: false }),
+    queryFn: () =>
+      call(api.POST('/single-use-links/inspect', { body: { token } }), { refresh: false }),
     staleTime: Infinity,
   });
   const { data: link, error } = query;
@@ -36,8 +37,14 @@ export function WithLink(props: {
     <PublicPage title={props.title}>
       {invalid ? (
         <>
-          <Alert tone="warning" title={t('creds-link-invalid')}>{props.advice}</Alert>
-          {props.purposes.includes('reset') && <Button variant="primary" to="/forgot">{t('creds-link-new')}</Button>}
+          <Alert tone="warning" title={t('creds-link-invalid')}>
+            {props.advice}
+          </Alert>
+          {props.purposes.includes('reset') && (
+            <Button variant="primary" to="/forgot">
+              {t('creds-link-new')}
+            </Button>
+          )}
           <Link to="/sign-in">{t('creds-to-sign-in')}</Link>
         </>
       ) : (

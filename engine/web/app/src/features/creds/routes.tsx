@@ -6,7 +6,24 @@ export default [
   { path: '/reset', title: 'creds-reset-title', load: () => import('./Reset'), public: true },
   { path: '/confirm', title: 'creds-confirm-title', load: () => import('./Confirm'), public: true },
   { path: '/setup', title: 'creds-setup-title', load: () => import('./Setup'), public: true },
-  { path: '/operator/setup', title: 'creds-first-title', load: () => import('./FirstDomain'), allow: isOperator },
-  { path: '/operator/security', title: 'creds-policy-title', load: () => import('./Policy'), allow: isOperator, nav: { icon: LockKeyhole, order: 68 } },
-  { path: '/accounts/$account/security', title: 'creds-security-title', load: () => import('./Security'), allow: mayInAccount(), nav: { icon: LockKeyhole, order: 260 } },
+  {
+    path: '/operator/setup',
+    title: 'creds-first-title',
+    load: () => import('./FirstDomain'),
+    allow: isOperator,
+  },
+  {
+    path: '/operator/security',
+    title: 'creds-policy-title',
+    load: () => import('./Policy'),
+    allow: isOperator,
+    nav: { icon: LockKeyhole, order: 68 },
+  },
+  {
+    path: '/accounts/$account/security',
+    title: 'creds-security-title',
+    load: () => import('./Security'),
+    allow: mayInAccount(),
+    nav: { icon: LockKeyhole, order: 260 },
+  },
 ] satisfies Screen[];
