@@ -94,7 +94,7 @@ describe('one server', () => {
     welcome.add('first@far.example').add('second@far.example');
     await site.send({ to: 'first@far.example' }, bob);
     const page = await site.signIn('operator');
-    await page.getByText('All is well').waitFor();
+    await page.getByText(/the server accepts mail/i).waitFor();
     await page.goto('/operator/queue?tab=busiest');
     const row = page.getByRole('row', { name: bob.address });
     await row.getByRole('button', { name: 'Stop' }).click();

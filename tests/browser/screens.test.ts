@@ -4,7 +4,10 @@
 //   SCREENS   a regular expression that selects among "ROLE PATH", such as "^owner .*/rules"
 //   VIEWS     "all" for the eight combinations of language, theme and width, instead of two
 
-import { expect, test } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { beforeAll, expect, test } from 'vitest';
 import { violations } from './checks';
 import { overflow, screenshot, settled, useSite, type Page, type Role, type View } from './harness';
 
@@ -21,6 +24,17 @@ const VIEWS: View[] =
     : [{ language: 'en' }, { language: 'fr', dark: true, phone: true }];
 
 const site = useSite();
+beforeAll(() => {
+  const samples = fileURLToPath(new URL('../../deploy/demo', import.meta.url));
+  execFileSync(samples, [site.node.data, join(site.node.folder, 'ready.json')]);
+});
+
+/** The sample customer's accounts share the demo's password. */
+function login(role: Role) {
+  if (role === 'operator') return role;
+  const username = `${role === 'owner' ? 'sales' : 'admin'}@atelier.test`;
+  return { username, password: site.accounts[0].password };
+}
 
 /** Equal for two paths that show the same screen. */
 const screenOf = (path: string) =>
@@ -65,7 +79,7 @@ test.each<Role | 'public'>(['public', 'operator', 'administrator', 'owner'])(
   'the screens of %s',
   async (role) => {
     const start = (view: View) =>
-      role === 'public' ? site.open('/sign-in', view) : site.signIn(role, '/', view);
+      role === 'public' ? site.open('/sign-in', view) : site.signIn(login(role), '/', view);
     const all = role === 'public' ? PUBLIC : [...(await discover(await start({}))), '/nowhere'];
     const paths = all.filter((path) => SELECTED.test(`${role} ${path}`));
     for (const view of paths.length > 0 ? VIEWS : []) {

@@ -1,4 +1,4 @@
-import { api, call } from '@/api';
+import { api, ApiError, call } from '@/api';
 import { useT } from '@/i18n';
 import { Dialog, FileField, Form, TextField, useForm } from '@/ui';
 
@@ -32,9 +32,11 @@ export function UploadDialog({ onClose }: { onClose: () => void }) {
     initial: { chain: null as File | null, key: null as File | null },
     async submit({ chain, key }) {
       const body = { chain: (await chain?.text()) ?? '', key: (await key?.text()) ?? '' };
-      await call(api.POST('/certificates', { body }));
+      await call(api.POST('/certificates', { body })).catch((error: unknown) => {
+        if (!(error instanceof ApiError && error.field === 'certificate')) throw error;
+        throw new ApiError(error.status, { code: 'unusable-certificate', field: 'chain' });
+      });
     },
-    fields: { certificate: 'chain' },
     success: t('certificates-uploaded'),
     onDone: onClose,
   });

@@ -36,3 +36,4 @@ certificates-delete-title = { $count ->
 certificates-delete-body = The private key is deleted too. Until there is a new certificate, clients will see a warning for: { $names }.
 error-acme-disabled = Automatic certificates are switched off. Enable them in the [acme] section of the settings file, or upload a certificate.
 error-unknown-certificate = The server manages no certificate for this name. Use one of its host names, or a hosted domain.
+error-unusable-certificate = These files cannot be used. Both must be in PEM format, the certificate must be current and name a host, and the key must belong to it.

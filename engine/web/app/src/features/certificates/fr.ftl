@@ -36,3 +36,4 @@ certificates-delete-title = { $count ->
 certificates-delete-body = La clé privée est également supprimée. En attendant un nouveau certificat, les clients verront un avertissement pour : { $names }.
 error-acme-disabled = Les certificats automatiques sont désactivés. Activez-les dans la section [acme] du fichier de configuration, ou importez un certificat.
 error-unknown-certificate = Le serveur ne gère aucun certificat pour ce nom. Indiquez l’un de ses noms d’hôte ou un domaine hébergé.
+error-unusable-certificate = Ces fichiers sont inutilisables. Ils doivent être au format PEM, le certificat doit être en cours de validité et désigner un hôte, et la clé doit lui correspondre.

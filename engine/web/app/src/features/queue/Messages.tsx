@@ -25,6 +25,11 @@ type Entry = Schemas['QueueEntry'];
 
 const waiting = (entry: Entry) => entry.recipients.filter(({ state }) => state === 'waiting');
 
+const nextAttempt = (entry: Entry) =>
+  waiting(entry)
+    .map(({ next_ms }) => next_ms ?? 0)
+    .sort((a, b) => a - b)[0] ?? entry.next_ms;
+
 function MessageDialog({ id, onClose }: { id: string; onClose: () => void }) {
   const [t, f] = [useT(), useFormat()];
   const query = useGet('/queue/{id}', { params: { path: { id } } });
@@ -105,7 +110,7 @@ export function Messages() {
     row.hold ? (
       <Badge tone="warning">{t('queue-held')}</Badge>
     ) : (
-      <Time relative value={new Date(Math.max(row.next_ms, Date.now()))} />
+      <Time relative value={new Date(Math.max(nextAttempt(row), Date.now()))} />
     );
   return (
     <>
