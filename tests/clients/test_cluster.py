@@ -153,7 +153,7 @@ def test_accounts_are_replicated_to_all_nodes(cluster):
     with pytest.raises(imaplib.IMAP4.error, match="AUTHENTICATIONFAILED"):
         mail.imap(third, new)
     assert found(third, new | {"password": other}) == [text("hello")]
-    third.command("account", "delete", new["username"], "--confirm", new["username"])
+    third.command("account", "delete", new["username"], "--confirm", new["username"], "--purge")
     with pytest.raises(smtplib.SMTPRecipientsRefused):
         deliver(first, new, text("too late"))
 

@@ -272,13 +272,30 @@ def test_an_account_is_deleted_during_its_migration(cluster, account):
     try:
         move(cluster, account, other_shard(cluster, account), "--no-wait")
         wait_for(lambda: [one for one in cluster.status()["migrations"] if one["phase"] == "copying"], "rows on their way")
-        cluster.command("account", "delete", account["username"], "--confirm", account["username"])
+        cluster.command("account", "delete", account["username"], "--confirm", account["username"], "--purge")
     finally:
         cluster.command("cluster", "set", "--migration-rate", "4MiB")
     wait_for(lambda: not cluster.status()["migrations"], "the end of the move", MOVE_SECONDS_MAX)
     with pytest.raises(smtplib.SMTPException):
         deliver(cluster.nodes[0], account, text("too late"))
     equal(cluster)
+
+
+def test_an_account_that_was_deleted_during_its_migration_is_restored(cluster, account):
+    before = contents(cluster.nodes[0], account)
+    cluster.command("cluster", "set", "--migration-rate", "1KiB")
+    try:
+        move(cluster, account, other_shard(cluster, account), "--no-wait")
+        wait_for(lambda: [one for one in cluster.status()["migrations"] if one["phase"] == "copying"], "rows on their way")
+        cluster.command("account", "delete", account["username"], "--confirm", account["username"])
+    finally:
+        cluster.command("cluster", "set", "--migration-rate", "4MiB")
+    wait_for(lambda: not cluster.status()["migrations"], "the end of the move", MOVE_SECONDS_MAX)
+    equal(cluster)
+    cluster.command("deleted", "restore", "account", account["username"])
+    for node in cluster.nodes:
+        assert contents(node, account) == before
+    deliver(cluster.nodes[0], account, text("back again"))
 
 
 def test_rebalance_shows_the_planned_migrations(cluster):

@@ -178,7 +178,7 @@ def test_mail_is_removed_while_the_disk_is_full(small_disk, tmp_path):
         assert status == "OK" and len(gone) == 5
         client.close()
         assert client.delete("Old")[0] == "OK"
-        node.command("account", "delete", leaver["username"], "--confirm", leaver["username"])
+        node.command("account", "delete", leaver["username"], "--confirm", leaver["username"], "--purge")
         assert {code for code, _ in load.refused} == {452}
         before = len(load.acknowledged)
         status, answer = client.append("INBOX", None, None, b"Subject: new\r\n\r\nnew\r\n")

@@ -132,7 +132,7 @@ def test_ham_is_learned_from_mail_that_is_sent_answered_or_kept(new_server, tmp_
     store(node, reader, [received("phishing", 0)], r"(\Seen $Junk)")
     store(node, leaver, [received("phishing", 1)], "$Junk")
     expect(node, 2, 1)
-    node.command("account", "delete", leaver["username"], "--confirm", leaver["username"])
+    node.command("account", "delete", leaver["username"], "--confirm", leaver["username"], "--purge")
     clock.ahead(1)
     store(node, reader, [received("news", 6)], r"\Seen")
     clock.ahead(2.5)

@@ -248,7 +248,7 @@ def test_searches_are_ordered_and_paged(server, ours):
 def test_a_deleted_account_leaves_the_log(server, ours):
     queue_id = submit(server, ours.ann, ["far@far.test", ours.bob["address"]])
     settled(server, queue_id, "sent", "delivered")
-    console(server, "DELETE", f"/accounts/{ours.ann['username']}?confirm={ours.ann['username']}")
+    console(server, "DELETE", f"/accounts/{ours.ann['username']}?confirm={ours.ann['username']}&purge=true")
     settled(server, queue_id, "delivered")
     mail.wait_for(lambda: console(server, "GET", f"/statistics?domain={ours.name}")["total"]["sent"] == 0, "no counters")
 

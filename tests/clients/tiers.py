@@ -20,6 +20,9 @@ MARKERS = {
 
 # The markers of each file. An entry for a single test function replaces that of its file.
 TESTS = {
+    "test_accounts.py": "default three_nodes any_driver",
+    "test_accounts.py::test_an_overcommitted_plan_defers_mail_once_it_is_used_up": "full three_nodes any_driver",
+    "test_accounts.py::test_deleted_mail_outlives_a_restart_until_its_time_is_up": "full any_driver",
     "test_acme.py": "full cluster",
     "test_acme.py::test_a_request_overtakes_thousands_of_waiting_names": "long cluster",
     "test_cli.py": "default three_nodes five_nodes any_driver",

@@ -67,7 +67,13 @@ impl CertificateService {
         for name in directory.node_names().flat_map(|(_, names)| &names.certificate_names) {
             survey.insert(name.clone(), Host { is_server: true, is_managed: true, ..Host::default() });
         }
+        let managers = directory.manager_hosts().filter(|_| self.settings.enabled && self.settings.domains);
+        let managers: Vec<(String, DomainId)> = managers.map(|(id, name)| (name.to_ascii(), id)).collect();
         drop(directory);
+        for (name, id) in managers.into_iter().filter(|(name, _)| !self.has_file_for(name)) {
+            // A node's own name stays the operator's.
+            survey.entry(name).or_insert(Host { domain: Some(id), is_managed: true, ..Host::default() });
+        }
         for (domain, id) in domains {
             let domain = domain.to_ascii();
             let names = DOMAIN_LABELS.iter().map(|label| format!("{label}.{domain}"));

@@ -73,6 +73,8 @@ pub enum DnsPurpose {
     Autodiscover,
     /// The location of a service for mail clients (RFC 6186, RFC 8314 §5.1).
     Srv,
+    /// The domain's own host name for the manager.
+    Manager,
 }
 
 impl DnsPurpose {
@@ -89,6 +91,7 @@ impl DnsPurpose {
             DnsPurpose::Autoconfig => "Autoconfig",
             DnsPurpose::Autodiscover => "Autodiscover",
             DnsPurpose::Srv => "SRV",
+            DnsPurpose::Manager => "Manager",
         }
     }
 }

@@ -31,6 +31,10 @@ pub struct Domain {
     pub suspended: bool,
     /// The account or alias that receives mail for unknown addresses.
     pub catch_all: Option<String>,
+    /// The domain's own host name for the manager.
+    pub manager_host: Option<String>,
+    /// Whether the storage of its plan limits real use instead of the sum of quotas.
+    pub overcommit: bool,
     /// The time of creation, in milliseconds since the Unix epoch.
     pub created_ms: u64,
     /// The username of the creator, or `console` or `system`.
@@ -166,6 +170,9 @@ pub struct DomainUpdate {
     pub suspended: Option<bool>,
     /// The new administrator. The default addresses follow the change.
     pub administrator: Option<String>,
+    /// A host name for the manager, directly below the domain or a domain alias; `null` removes it.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub manager_host: Option<Option<String>>,
 }
 
 /// The body of `PUT /domains/{domain}/catch-all`.

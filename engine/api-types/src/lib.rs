@@ -22,6 +22,7 @@
 
 mod access;
 mod account;
+pub mod account_import;
 mod activity;
 mod alias;
 mod audit;
@@ -29,6 +30,7 @@ pub mod batch;
 mod certificate;
 mod cluster;
 mod credential;
+mod deleted;
 mod dns;
 mod domain;
 mod error;
@@ -42,6 +44,7 @@ mod plan;
 mod quarantine;
 mod queue;
 mod report;
+mod routing;
 mod rules;
 mod search;
 mod send_as;
@@ -67,6 +70,7 @@ pub use account::{
     Credentials, MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota, Role, Services,
     ServicesUpdate,
 };
+pub use account_import::{AccountImport, AccountImportResult, AccountImportRow};
 pub use activity::{
     ClusterActivity, ClusterActivityQuery, LoadSample, NodeActivity, QueueGroup, QueueSummary,
 };
@@ -84,6 +88,7 @@ pub use credential::{
     PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate,
     RecoveryCodes, SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUsePurpose, SingleUseToken,
 };
+pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DnsStatus, DomainDns};
 pub use domain::{
     CatchAll, CreatedDomain, DefaultAddress, Domain, DomainDetails, DomainUpdate, NewAdministrator,
@@ -96,7 +101,7 @@ pub use filter::{
     Verdict, WhatIf,
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
-pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Order, Page};
+pub use list::{ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
 pub use message_log::{
     DeliveryStatus, MailDirection, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery,
@@ -119,6 +124,10 @@ pub use queue::{
 pub use report::{
     DmarcAuthResult, DmarcPolicy, DmarcReason, DmarcRecord, DmarcSource, Report, ReportDetails, ReportInfo,
     ReportKind, ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
+};
+pub use routing::{
+    AddressTest, AddressTestQuery, AddressVerdict, DomainWarnings, RouteMatch, RouteOutcome, RouteReason,
+    RouteStep,
 };
 pub use rules::{
     Rule, RuleActions, RuleComparison, RuleCondition, RuleField, RuleRun, RuleRunResult, Rules,

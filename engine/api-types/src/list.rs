@@ -79,13 +79,28 @@ pub struct ConfirmQuery {
     pub confirm: String,
 }
 
+/// The query that deletes a domain or an account.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct DeleteQuery {
+    /// The name of the domain or the username of the account, repeated.
+    pub confirm: String,
+    /// Removes the mail and the settings at once, so that the deletion cannot be undone.
+    pub purge: bool,
+}
+
 /// The result of deleting a domain or an account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Deletion {
+    /// The identifier of the domain or account, under which `/deleted` restores it.
+    pub id: u64,
     /// The number of accounts that were deleted.
     pub accounts: usize,
-    /// Whether all their mail is gone already. Otherwise it is removed in the background.
+    /// Whether all their mail is gone already. Otherwise it is removed later, in the background.
     pub purged: bool,
+    /// Until when it can be restored, in milliseconds since the Unix epoch; `null` if it cannot.
+    pub purge_ms: Option<u64>,
 }
 
 /// The response `{}` of a request that has no result.

@@ -18,6 +18,8 @@ pub struct Plan {
     pub subdomains: Option<u32>,
     /// The limit on the number of aliases, not counting the default addresses.
     pub aliases: Option<u32>,
+    /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
+    pub overcommit: bool,
     /// The number of domains on this plan.
     pub domains: usize,
 }
@@ -36,6 +38,9 @@ pub struct NewPlan {
     pub subdomains: Option<u32>,
     /// The limit on the number of aliases.
     pub aliases: Option<u32>,
+    /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
+    #[serde(default)]
+    pub overcommit: bool,
 }
 
 /// The body of `PATCH /plans/{plan}`. Omitted fields are unchanged; `null` removes a limit.
@@ -56,4 +61,6 @@ pub struct PlanUpdate {
     /// The limit on the number of aliases.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub aliases: Option<Option<u32>>,
+    /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
+    pub overcommit: Option<bool>,
 }

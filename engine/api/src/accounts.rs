@@ -4,12 +4,14 @@ use super::caller::Caller;
 use super::credentials::Onboarding;
 use super::extract::{self, JsonBody, PathParams, QueryParams};
 use super::passwords::Names;
-use super::{Api, ApiError, convert, purge};
+use super::{Api, ApiError, convert, deleted};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{AccountChange, AccountInfo, Change, NewAccount, Refusal, Reply, Right};
+use estafette_directory::{
+    AccountChange, AccountInfo, Change, HostingChange, NewAccount, Refusal, Reply, Right,
+};
 use estafette_mailbox::{AccountRef, Action};
 use estafette_mailstore::AccountActivity;
 use estafette_types::AccountId;
@@ -156,12 +158,12 @@ pub(super) async fn change(
     details(&api, account).await.map(Json)
 }
 
-/// Deletes an account with all its mail.
+/// Deletes an account. Unless `purge` is given, its mail and settings are kept for a restore.
 #[utoipa::path(
     delete, path = "/accounts/{account}", operation_id = "delete_account", tag = "accounts",
     params(
         ("account" = String, Path, description = "The username or an address of the account."),
-        wire::ConfirmQuery,
+        wire::DeleteQuery,
     ),
     responses((status = 200, description = "Success.", body = wire::Deletion)),
 )]
@@ -169,14 +171,14 @@ pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
-    QueryParams(confirmation): QueryParams<wire::ConfirmQuery>,
+    QueryParams(wire::DeleteQuery { confirm, purge }): QueryParams<wire::DeleteQuery>,
 ) -> Result<Json<wire::Deletion>, ApiError> {
     let account = caller.account(&api.directory(), &name)?;
     let change = Change::DeleteAccount { account: account.id };
     caller.require_permission(&api.directory(), &change)?;
-    extract::confirm(&confirmation, account.username.as_str())?;
+    extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())?;
+    let undoable = Change::Hosting(HostingChange::DeleteAccount(account.id));
+    let change = if purge { change } else { undoable };
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
-    let Reply::Removed(removed) = reply else { return Err(ApiError::Unexpected) };
-    let purged = purge::mailboxes(&api.mail, removed).await;
-    Ok(Json(wire::Deletion { accounts: 1, purged }))
+    Ok(Json(deleted::finish(&api, account.id.0, reply, 1).await))
 }

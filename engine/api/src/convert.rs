@@ -17,6 +17,7 @@ pub(super) fn plan(plan: PlanInfo) -> wire::Plan {
         mailboxes: plan.mailboxes,
         subdomains: plan.subdomains,
         aliases: plan.aliases,
+        overcommit: plan.overcommit,
         domains: plan.domains,
     }
 }
@@ -35,6 +36,8 @@ pub(super) fn domain(domain: DomainInfo) -> wire::Domain {
         administrator: domain.administrator,
         suspended: domain.suspended,
         catch_all: domain.catch_all,
+        manager_host: domain.manager_host,
+        overcommit: domain.overcommit,
         created_ms: domain.created_ms,
         created_by: domain.created_by,
     }

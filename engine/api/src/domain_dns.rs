@@ -53,7 +53,15 @@ pub(super) async fn check(
     if keys.iter().any(|key| key.state == DkimState::Pending) {
         keys = api.keyring.check(&name).await?.into_iter().map(|checked| checked.key).collect();
     }
-    Ok(Json(estafette_dnscheck::check(&setup(&api, &name, keys), &api.net).await))
+    let checked = estafette_dnscheck::check(&setup(&api, &name, keys), &api.net).await;
+    api.findings.note_dns(&name, Some(&checked));
+    Ok(Json(checked))
+}
+
+/// Checks the published records without activating any key.
+pub(super) async fn look_up(api: &Api, name: &Domain) -> Result<wire::DomainDns, ApiError> {
+    let setup = setup(api, name, api.keyring.keys(name).await?);
+    Ok(estafette_dnscheck::check(&setup, &api.net).await)
 }
 
 /// Parses the name of a domain or domain alias that the caller manages.
@@ -69,6 +77,7 @@ fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
     Setup {
         mx_hosts: public.mx_hosts(),
         client_host: public.hostname().to_owned(),
+        manager_host: manager_host(api, name),
         senders: senders(api, name),
         spf_include: public.spf_include().map(str::to_owned),
         keys: needed.map(|needed| key(needed, name)).collect(),
@@ -78,6 +87,13 @@ fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
         ports: Ports { imaps, pop3s, submissions, submission, https },
         domain,
     }
+}
+
+/// The domain's own host name for the manager, if it is directly below `name`.
+fn manager_host(api: &Api, name: &Domain) -> Option<String> {
+    let directory = api.directory();
+    let host = directory.manager_host(directory.domain_named(name)?.id)?;
+    (host.as_str().split_once('.')?.1 == name.as_str()).then(|| host.to_ascii())
 }
 
 /// Pools are settings of one node, so the pool addresses of other nodes are not known here.

@@ -2,16 +2,17 @@
 
 use super::caller::Caller;
 use super::credentials::Onboarding;
+use super::error::Coded;
 use super::extract::{self, JsonBody, PathParams, QueryParams};
 use super::passwords::Names;
-use super::{Api, ApiError, accounts, convert, purge};
+use super::{Api, ApiError, accounts, convert, deleted};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
-    Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, HostedDomain, NewAccount,
-    NewDomain, PlanSource, Refusal, Reply, Right,
+    Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, HostedDomain, HostingChange,
+    NewAccount, NewDomain, PlanSource, Refusal, Reply, Right,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
 use utoipa_axum::router::OpenApiRouter;
@@ -31,7 +32,7 @@ fn domain_name(text: &str) -> Result<Domain, ApiError> {
 }
 
 /// Returns a domain with its use of the plan and its default addresses.
-fn details(directory: &Directory, domain: DomainId) -> Result<wire::DomainDetails, ApiError> {
+pub(super) fn details(directory: &Directory, domain: DomainId) -> Result<wire::DomainDetails, ApiError> {
     let summary = directory.domain_summary(domain).ok_or(Refusal::UnknownDomain)?;
     let record = directory.domain(domain).ok_or(Refusal::UnknownDomain)?;
     let defaults = DEFAULT_ADDRESSES.iter().filter_map(|name| default_address(directory, record, name));
@@ -158,6 +159,23 @@ pub(super) async fn create(
     Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator, onboarding })))
 }
 
+/// Parses a domain's own host name for the manager. The names of other services are not available.
+fn manager_host(api: &Api, domain: DomainId, text: Option<String>) -> Result<Option<Domain>, ApiError> {
+    let Some(text) = text else { return Ok(None) };
+    let directory = api.directory();
+    let is_reserved =
+        matches!(text.to_lowercase().split('.').next(), Some("mta-sts" | "autoconfig" | "autodiscover"));
+    let host = Domain::parse(&text).ok().filter(|host| !is_reserved && directory.controls_host(domain, host));
+    if host.is_none() {
+        let name = directory.domain(domain).ok_or(Refusal::UnknownDomain)?.name.as_str();
+        let message = format!("choose an unused name directly below the domain, such as mail.{name}");
+        return Err(Coded::invalid("manager_host", "invalid-manager-host", message)
+            .value("domain", name)
+            .into());
+    }
+    Ok(host)
+}
+
 /// Changes a domain.
 #[utoipa::path(
     patch, path = "/domains/{domain}", operation_id = "change_domain", tag = "domains",
@@ -192,16 +210,23 @@ pub(super) async fn change(
         };
         (domain, change)
     };
-    api.peers.change(caller.actor, caller.origin, Change::ChangeDomain { domain, change }).await?;
+    let host = input.manager_host.map(|text| manager_host(&api, domain, text)).transpose()?;
+    let host = host.filter(|host| api.directory().manager_host(domain) != host.as_ref());
+    if host.is_none() || change != DomainChange::default() {
+        api.peers.change(caller.actor, caller.origin, Change::ChangeDomain { domain, change }).await?;
+    }
+    if let Some(host) = host {
+        deleted::change(&api, caller, HostingChange::ManagerHost { domain, host }).await?;
+    }
     details(&api.directory(), domain).map(Json)
 }
 
-/// Deletes a domain with all its accounts and their mail.
+/// Deletes a domain with its accounts. Unless `purge` is given, all is kept for a restore.
 #[utoipa::path(
     delete, path = "/domains/{domain}", operation_id = "delete_domain", tag = "domains",
     params(
         ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        wire::ConfirmQuery,
+        wire::DeleteQuery,
     ),
     responses((status = 200, description = "Success.", body = wire::Deletion)),
 )]
@@ -209,17 +234,17 @@ pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
-    QueryParams(confirmation): QueryParams<wire::ConfirmQuery>,
+    QueryParams(wire::DeleteQuery { confirm, purge }): QueryParams<wire::DeleteQuery>,
 ) -> Result<Json<wire::Deletion>, ApiError> {
     let domain = caller.domain(&api.directory(), &name)?;
     let change = Change::DeleteDomain { domain: domain.id };
     caller.require_permission(&api.directory(), &change)?;
-    extract::confirm(&confirmation, domain.name.as_str())?;
+    extract::confirm(&wire::ConfirmQuery { confirm }, domain.name.as_str())?;
+    let accounts = api.directory().domain_summary(domain.id).map_or(0, |summary| summary.accounts);
+    let undoable = Change::Hosting(HostingChange::DeleteDomain(domain.id));
+    let change = if purge { change } else { undoable };
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
-    let Reply::Removed(removed) = reply else { return Err(ApiError::Unexpected) };
-    let accounts = removed.len();
-    let purged = purge::mailboxes(&api.mail, removed).await;
-    Ok(Json(wire::Deletion { accounts, purged }))
+    Ok(Json(deleted::finish(&api, domain.id.0, reply, accounts).await))
 }
 
 /// Adds a domain alias.

@@ -22,8 +22,10 @@
 #![forbid(unsafe_code)]
 
 mod access;
+mod account_imports;
 mod accounts;
 mod activity;
+mod address_test;
 mod addresses;
 mod aliases;
 mod attachments;
@@ -34,6 +36,7 @@ mod certificates;
 mod cluster;
 mod convert;
 mod credentials;
+mod deleted;
 mod domain_dns;
 mod domains;
 mod drain;
@@ -51,6 +54,7 @@ mod migrations;
 mod monitoring;
 mod openapi;
 mod operators;
+mod overcommit;
 mod own_account;
 mod pages;
 mod paging;
@@ -76,6 +80,7 @@ mod status;
 mod tickets;
 mod traces;
 mod user_rules;
+mod warnings;
 
 #[cfg(test)]
 mod tests;
@@ -86,6 +91,7 @@ pub use listen::{serve_local, serve_network};
 pub use lists::{Lists, refresh_lists};
 pub use monitoring::{recorder, sample_metrics};
 pub use openapi::openapi_document;
+pub use overcommit::watch_overcommitted;
 pub use proxy::serve_proxied;
 pub use public::PublicServer;
 
@@ -189,6 +195,7 @@ pub(crate) struct Shared {
     attempts: release::Attempts,
     recent_activity: audit::Recent,
     throttles: credentials::Throttles,
+    findings: warnings::Findings,
 }
 
 impl std::ops::Deref for Api {
@@ -226,6 +233,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         attempts: release::Attempts::default(),
         recent_activity: audit::Recent::default(),
         throttles: credentials::Throttles::default(),
+        findings: warnings::Findings::default(),
     }));
     let Routes { directory, mailbox, node, root, .. } = ROUTES.clone();
     let mailbox = mailbox
@@ -281,6 +289,10 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(accounts::routes())
         .merge(addresses::routes())
         .merge(aliases::routes())
+        .merge(account_imports::routes())
+        .merge(address_test::routes())
+        .merge(deleted::routes())
+        .merge(warnings::routes())
         .merge(audit::routes())
         .merge(certificates::routes())
         .merge(credentials::routes())

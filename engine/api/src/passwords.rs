@@ -47,7 +47,8 @@ impl Api {
     }
 }
 
-fn check(password: &str, names: &Names<'_>) -> Result<(), PasswordProblem> {
+/// Checks a password against the policy.
+pub(super) fn check(password: &str, names: &Names<'_>) -> Result<(), PasswordProblem> {
     let locals =
         names.addresses.iter().filter_map(|address| address.rsplit_once('@')).map(|(local, _)| local);
     let all: Vec<&str> = names.addresses.iter().map(String::as_str).chain(locals).collect();

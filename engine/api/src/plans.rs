@@ -8,7 +8,9 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Directory, PlanFields, PlanId, PlanInfo, PlanSource, Reply};
+use estafette_directory::{
+    Change, Directory, HostingChange, PlanFields, PlanId, PlanInfo, PlanSource, Reply,
+};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -58,6 +60,13 @@ pub(super) async fn list(
     PLANS.page(plans, &params).map(Json)
 }
 
+async fn set_overcommit(api: &Api, caller: Caller, plan: PlanId, allowed: bool) -> Result<(), ApiError> {
+    if api.directory().is_overcommitted(plan) != allowed {
+        super::deleted::change(api, caller, HostingChange::Overcommit { plan, allowed }).await?;
+    }
+    Ok(())
+}
+
 /// Returns a plan.
 #[utoipa::path(
     get, path = "/plans/{plan}", operation_id = "show_plan", tag = "plans",
@@ -85,10 +94,11 @@ pub(super) async fn create(
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewPlan>,
 ) -> Result<(StatusCode, Json<wire::Plan>), ApiError> {
-    let wire::NewPlan { name, storage_bytes, mailboxes, subdomains, aliases } = input;
+    let wire::NewPlan { name, storage_bytes, mailboxes, subdomains, aliases, overcommit } = input;
     let fields = PlanFields { name, storage_bytes, mailboxes, subdomains, aliases };
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreatePlan(fields)).await?;
     let Reply::Plan(id) = reply else { return Err(ApiError::Unexpected) };
+    set_overcommit(&api, caller, id, overcommit).await?;
     let directory = api.directory();
     let plan = directory.plan(id).ok_or(ApiError::Unexpected)?;
     Ok((StatusCode::CREATED, Json(convert::plan(directory.plan_info(plan)))))
@@ -118,6 +128,9 @@ pub(super) async fn change(
     };
     let change = Change::ChangePlan { plan: plan.id, fields };
     api.peers.change(caller.actor, caller.origin, change).await?;
+    if let Some(allowed) = input.overcommit {
+        set_overcommit(&api, caller, plan.id, allowed).await?;
+    }
     let directory = api.directory();
     let plan = directory.plan(plan.id).ok_or(ApiError::Unexpected)?;
     Ok(Json(convert::plan(directory.plan_info(plan))))

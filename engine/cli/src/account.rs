@@ -55,13 +55,22 @@ pub enum AccountCommand {
     Show(AccountArgument),
     /// Change an account; omitted options are unchanged
     Change(Change),
-    /// Delete an account with all its mail
+    /// Create accounts from a CSV file
+    ///
+    /// The first row names the columns: address, and optionally name, quota, password and send_to.
+    /// Commas, semicolons or tabs separate them. If a row is bad, nothing is created and the exit
+    /// status is 1.
+    Import(crate::account_import::Import),
+    /// Delete an account; `estafette deleted` restores it with its mail for some time
     Delete {
         #[command(flatten)]
         account: AccountArgument,
         /// Repeat the username to skip the prompt
         #[arg(long, value_name = "USERNAME")]
         confirm: Option<String>,
+        /// Remove the mail at once, so that the deletion cannot be undone
+        #[arg(long)]
+        purge: bool,
     },
     /// Set a password, and end the account's sessions and app passwords; by default one is generated and shown
     Password {
@@ -259,7 +268,10 @@ impl AccountCommand {
                 options.run(context, client, &account.path()).await
             }
             AccountCommand::Change(change) => change.run(context, client).await,
-            AccountCommand::Delete { account, confirm } => delete(context, client, &account, confirm).await,
+            AccountCommand::Import(import) => import.run(context, client).await,
+            AccountCommand::Delete { account, confirm, purge } => {
+                delete(context, client, &account, confirm, purge).await
+            }
             AccountCommand::Password { account, stdin, none, must_change } => {
                 password(context, client, &account, stdin, none, must_change).await
             }
@@ -337,6 +349,7 @@ async fn delete(
     client: &mut Client,
     one: &AccountArgument,
     confirmed: Option<String>,
+    purge: bool,
 ) -> Result<(), CliError> {
     let details: wire::AccountDetails = client.get(&one.path()).await?;
     let username = &details.account.username;
@@ -347,10 +360,10 @@ async fn delete(
         bytes(details.used_bytes.unwrap_or(0))
     );
     confirm::confirm(username, &what, confirmed)?;
-    let query = wire::ConfirmQuery { confirm: username.clone() };
+    let query = wire::DeleteQuery { confirm: username.clone(), purge };
     let path = with_query(&format!("/accounts/{}", escape(username)), &query)?;
     let deletion: wire::Deletion = client.delete(&path).await?;
-    context.output.done(&deletion, &format!("deleted {what}"))
+    context.output.done(&deletion, &crate::deleted::sentence(&deletion, &what))
 }
 
 async fn password(

@@ -45,6 +45,11 @@ pub enum AliasCommand {
         #[command(flatten)]
         options: Options,
     },
+    /// Show every final recipient of any hosted address, and why; no mail is sent
+    Test {
+        /// The address
+        address: String,
+    },
     /// Delete an alias
     Delete {
         /// The address of the alias
@@ -105,6 +110,7 @@ impl AliasCommand {
                     wire::AliasUpdate { destinations, add, remove, deliver_locally, bounce, everyone };
                 print(&address, client.patch(&path(&address), &update).await?)
             }
+            AliasCommand::Test { address } => crate::routing::test(context, &mut client, address).await,
             AliasCommand::Delete { address } => {
                 let response: wire::Empty = client.delete(&path(&address)).await?;
                 context.output.done(&response, &format!("alias {address} deleted"))

@@ -1,4 +1,4 @@
-//! Confirmation of irreversible deletions, for which the user repeats the name of the object.
+//! Confirmation of deletions, for which the user repeats the name of the object.
 
 use super::CliError;
 use std::io::{BufRead, IsTerminal, Write};
@@ -11,7 +11,7 @@ pub(super) fn confirm(name: &str, what: &str, given: Option<String>) -> Result<(
         Some(given) => given,
         None if std::io::stdin().is_terminal() => {
             let mut terminal = std::io::stderr();
-            write!(terminal, "This permanently deletes {what}.\nType {name} to confirm: ")?;
+            write!(terminal, "This deletes {what}.\nType {name} to confirm: ")?;
             terminal.flush()?;
             let mut line = String::new();
             std::io::stdin().lock().read_line(&mut line)?;

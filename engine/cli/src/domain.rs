@@ -38,13 +38,21 @@ pub enum DomainCommand {
     Dns(crate::domain_dns::Dns),
     /// Change a domain; omitted options are unchanged
     Change(Change),
-    /// Delete a domain with all its accounts and their mail
+    /// Show nearly full mailboxes, faulty DNS records and stuck mail
+    Warnings {
+        /// The name of the domain
+        name: String,
+    },
+    /// Delete a domain with all its accounts; `estafette deleted` restores it for some time
     Delete {
         /// The name of the domain
         name: String,
         /// Repeat the name to skip the prompt
         #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
+        /// Remove the mail at once, so that the deletion cannot be undone
+        #[arg(long)]
+        purge: bool,
     },
     /// Defer all mail for a domain, reject its logins and end its sessions
     Suspend {
@@ -152,6 +160,9 @@ pub struct Change {
     /// The new administrator, who also gets the mail for postmaster and the other default addresses
     #[arg(long, value_name = "ACCOUNT")]
     administrator: Option<String>,
+    /// A host name for the manager, such as mail.example.org; an empty value removes it
+    #[arg(long, value_name = "HOST")]
+    manager_host: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -184,7 +195,7 @@ const COLUMNS: [Column<wire::DomainOverview>; 9] = [
     ("DESCRIPTION", |v| v.domain.description.clone()),
 ];
 
-const FIELDS: [Column<wire::DomainDetails>; 16] = [
+const FIELDS: [Column<wire::DomainDetails>; 17] = [
     ("name", |v| v.domain.name.clone()),
     ("domain aliases", |v| joined(&v.domain.aliases)),
     ("prefix", |v| v.domain.prefix.clone()),
@@ -196,6 +207,7 @@ const FIELDS: [Column<wire::DomainDetails>; 16] = [
     ("administrator", |v| v.domain.administrator.clone()),
     ("suspended", |v| yes_no(v.domain.suspended)),
     ("catch-all", |v| optional(v.domain.catch_all.as_ref())),
+    ("manager host", |v| optional(v.domain.manager_host.as_ref())),
     ("created", |v| timestamp(v.domain.created_ms)),
     ("mailboxes", |v| usage(v.mailboxes, |count| count.to_string())),
     ("storage", |v| usage(v.storage_bytes, bytes)),
@@ -244,8 +256,11 @@ impl DomainCommand {
             DomainCommand::Show { name } => {
                 return context.output.fields(&client.get(&path(&name)).await?, &FIELDS);
             }
-            DomainCommand::Delete { name, confirm } => {
-                return delete(context, &mut client, &name, confirm).await;
+            DomainCommand::Warnings { name } => {
+                return crate::routing::warnings(context, &mut client, &name).await;
+            }
+            DomainCommand::Delete { name, confirm, purge } => {
+                return delete(context, &mut client, &name, confirm, purge).await;
             }
             DomainCommand::Change(change) => {
                 let update = wire::DomainUpdate {
@@ -255,6 +270,7 @@ impl DomainCommand {
                     plan: change.plan,
                     suspended: None,
                     administrator: change.administrator,
+                    manager_host: change.manager_host.map(|host| (!host.is_empty()).then_some(host)),
                 };
                 (client.patch(&path(&change.name), &update).await?, format!("{} changed", change.name))
             }
@@ -322,12 +338,13 @@ async fn delete(
     client: &mut Client,
     name: &str,
     confirmed: Option<String>,
+    purge: bool,
 ) -> Result<(), CliError> {
     let wire::DomainDetails { domain, accounts, aliases, .. } = client.get(&path(name)).await?;
     let name = domain.name;
     let what = format!("the domain {name} with {accounts} accounts, all their mail, and {aliases} aliases");
     confirm::confirm(&name, &what, confirmed)?;
-    let path = with_query(&path(&name), &wire::ConfirmQuery { confirm: name })?;
+    let path = with_query(&path(&name), &wire::DeleteQuery { confirm: name, purge })?;
     let deletion: wire::Deletion = client.delete(&path).await?;
-    context.output.done(&deletion, &format!("deleted {what}"))
+    context.output.done(&deletion, &crate::deleted::sentence(&deletion, &what))
 }

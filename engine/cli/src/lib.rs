@@ -17,6 +17,7 @@
 
 mod access;
 mod account;
+mod account_import;
 mod account_settings;
 mod activity;
 mod alias;
@@ -26,6 +27,7 @@ mod client;
 mod cluster;
 mod confirm;
 mod credentials;
+mod deleted;
 mod domain;
 mod domain_dns;
 mod error;
@@ -43,6 +45,7 @@ pub mod paths;
 mod plan;
 mod queue;
 mod report;
+mod routing;
 mod send_as;
 mod sending;
 mod session;
@@ -100,6 +103,9 @@ pub enum Command {
     /// Read and answer support tickets
     #[command(subcommand)]
     Ticket(ticket::TicketCommand),
+    /// List, restore and purge deleted accounts and domains
+    #[command(subcommand)]
+    Deleted(deleted::DeletedCommand),
     /// Manage operators, who have all permissions
     #[command(subcommand)]
     Operator(operator::OperatorCommand),
@@ -168,6 +174,7 @@ impl Command {
                 Command::Alias(command) => command.run(context).await,
                 Command::Search(arguments) => arguments.run(context).await,
                 Command::Ticket(command) => command.run(context).await,
+                Command::Deleted(command) => command.run(context).await,
                 Command::Operator(command) => command.run(context).await,
                 Command::Certificate(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,

@@ -52,11 +52,15 @@ pub struct Limits {
     /// Number of aliases, or 'unlimited'
     #[arg(long, value_name = "N", value_parser = units::count_limit)]
     aliases: Option<Limit<u32>>,
+    /// Let the sum of the quotas exceed --storage, which then limits real use
+    #[arg(long, value_name = "yes|no", value_parser = units::yes_or_no)]
+    overcommit: Option<bool>,
 }
 
-const COLUMNS: [Column<wire::Plan>; 6] = [
+const COLUMNS: [Column<wire::Plan>; 7] = [
     ("NAME", |v| v.name.clone()),
     ("STORAGE", |v| limit(v.storage_bytes.map(bytes))),
+    ("OVERCOMMIT", |v| crate::output::yes_no(v.overcommit)),
     ("MAILBOXES", |v| limit(v.mailboxes)),
     ("SUBDOMAINS", |v| limit(v.subdomains)),
     ("ALIASES", |v| limit(v.aliases)),
@@ -75,6 +79,7 @@ impl PlanCommand {
                     mailboxes: limits.mailboxes.and_then(|limit| limit.0),
                     subdomains: limits.subdomains.and_then(|limit| limit.0),
                     aliases: limits.aliases.and_then(|limit| limit.0),
+                    overcommit: limits.overcommit.unwrap_or(false),
                 };
                 let plan: wire::Plan = client.post("/plans", &body).await?;
                 context.output.done(&plan, &format!("plan {} created", body.name))
@@ -90,6 +95,7 @@ impl PlanCommand {
                     mailboxes: limits.mailboxes.map(|limit| limit.0),
                     subdomains: limits.subdomains.map(|limit| limit.0),
                     aliases: limits.aliases.map(|limit| limit.0),
+                    overcommit: limits.overcommit,
                 };
                 let plan: wire::Plan = client.patch(&path(&name), &update).await?;
                 context.output.done(&plan, &format!("plan {} changed", plan.name))

@@ -33,6 +33,7 @@ mod join;
 mod members;
 mod migration;
 mod orphans;
+mod purges;
 mod reconciler;
 mod repair;
 mod replicas;
@@ -102,6 +103,7 @@ impl ClusterController {
         tasks.spawn(reconciler::run(Arc::clone(self)));
         self.start_migrations(tasks);
         tasks.spawn(orphans::run(Arc::clone(&self.mail)));
+        tasks.spawn(purges::run(Arc::clone(&self.mail)));
         tasks.spawn(repair::fetch_missing(Arc::clone(&self.mail), self.settings.repair_bytes_per_second));
         tasks.spawn(repair::replace_damaged(Arc::clone(&self.mail)));
         tasks.spawn(repair::scrub(self.mail.store().clone(), self.settings.scrub_bytes_per_second));

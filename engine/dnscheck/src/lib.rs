@@ -26,6 +26,8 @@ pub struct Setup {
     pub mx_hosts: Vec<String>,
     /// The host name for mail clients and HTTPS.
     pub client_host: String,
+    /// The domain's own host name for the manager, if it is in this zone.
+    pub manager_host: Option<String>,
     /// The origins of the domain's outgoing mail. Empty if a relay host takes all of it.
     pub senders: Vec<Sender>,
     /// A name whose SPF record lists all origins, to be included in their place.

@@ -138,6 +138,16 @@ fn client_configuration(setup: &Setup) -> Vec<DnsRecord> {
     let aliases = [
         alias(setup, DnsPurpose::Autoconfig, "autoconfig", "Lets Thunderbird configure itself."),
         alias(setup, DnsPurpose::Autodiscover, "autodiscover", "Lets Outlook configure itself."),
+        setup.manager_host.clone().filter(|name| *name != setup.client_host).map(|name| {
+            let target = format!("{}.", setup.client_host);
+            record(
+                DnsPurpose::Manager,
+                name,
+                "CNAME",
+                target,
+                "Leads to the manager under the domain's own name.",
+            )
+        }),
     ];
     // Lower priorities are preferred, also across services (RFC 6186 §3.4, RFC 8314 §5.1).
     let services = [

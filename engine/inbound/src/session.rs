@@ -235,6 +235,11 @@ impl SmtpService {
         let sole = targets
             .sole()
             .filter(|_| self.inbound.report_address(recipient) != Some(ReportAddress::Implicit));
+        if self.inbound.report_address(recipient).is_none()
+            && self.inbound.mail.directory().read().lacks_storage(targets)
+        {
+            return Err(replies::over_quota());
+        }
         if let Some(at) = sole.and_then(|sole| self.inbound.mail.account_ref(sole)) {
             self.check_quota(at, envelope.declared_size.unwrap_or(0)).await?;
         }

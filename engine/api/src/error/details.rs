@@ -27,6 +27,12 @@ impl ReceivedBody {
 }
 
 impl ApiError {
+    /// Describes the error inside a successful response, for one item of many.
+    pub(crate) fn into_body(self) -> estafette_api_types::ErrorBody {
+        let Coded { code, message, field, values, .. } = self.into_coded();
+        estafette_api_types::ErrorBody { code: code.to_owned(), message, field, values }
+    }
+
     /// Describes the error for the client. The cause of an internal error is logged instead.
     pub(super) fn into_coded(self) -> Coded {
         let (status, code) = self.status_and_code();

@@ -237,6 +237,17 @@ impl Directory {
             })
     }
 
+    /// Whether mail must be deferred, because all its recipients are mailboxes of full domains.
+    pub fn lacks_storage(&self, targets: &crate::Targets) -> bool {
+        let is_full =
+            |id| self.account(id).and_then(|account| account.domain).is_some_and(|d| self.is_storage_full(d));
+        let mut mailboxes = targets.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
+        !self.hosting.full.is_empty()
+            && !targets.is_empty()
+            && targets.outside.iter().all(|target| target.is_bcc)
+            && mailboxes.all(|mailbox| is_full(mailbox.account))
+    }
+
     /// The domains that share a plan with `domain`: the one that holds it, then its subdomains.
     pub fn plan_sharers(&self, domain: &HostedDomain) -> impl Iterator<Item = DomainId> + use<'_> {
         self.family(self.root_of(domain)).map(|entry| entry.record.id)

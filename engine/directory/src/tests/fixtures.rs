@@ -509,6 +509,22 @@ fn filter_change() -> FilterChange {
     }
 }
 
+fn changes_of_manager() -> Vec<Change> {
+    let (account, domain) = (AccountId(258), DomainId(3));
+    vec![
+        Change::Hosting(crate::HostingChange::RestoreDomain { domain, plan: Some(PlanId(300)) }),
+        Change::Credential(crate::CredentialChange::RecordUse(vec![(account, 300)])),
+        Change::Owner { account, change: crate::OwnerChange::DeleteDisposable { alias: AliasId(300) } },
+        Change::SignIn { account, change: crate::SignInChange::RevokeToken { id: 300 } },
+        Change::Access(crate::AccessChange::AssignAdministrator { domain, account, assigned: true }),
+        Change::ChangeFilterOptions {
+            scope: FilterScope::Account(account),
+            change: filter_change(),
+            options: Box::default(),
+        },
+    ]
+}
+
 #[test]
 fn commands() {
     let changes = [
@@ -518,6 +534,7 @@ fn commands() {
         changes_of_sending(),
         changes_of_signing(),
         vec![Change::Certificate(crate::CertificateChange::Remove { name: "a".into() })],
+        changes_of_manager(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
@@ -616,6 +633,9 @@ fn refusals() -> Vec<Refusal> {
         DkimKeyActive { selector: a() },
         DkimKeyPending { selector: a() },
         InvalidSelector,
+        Credential(crate::CredentialRefusal::InvalidLink),
+        Owner(crate::OwnerRefusal::ReservedName { name: a() }),
+        Denied(crate::Denial::ForwardOutside(a())),
     ]
 }
 

@@ -118,7 +118,9 @@ impl Checker<'_> {
                 DnsPurpose::MtaSts => self.mta_sts(record, report).await,
                 DnsPurpose::MtaStsHost => self.policy_host(record, report).await,
                 DnsPurpose::TlsRpt => self.tls_rpt(record, report).await,
-                DnsPurpose::Autoconfig | DnsPurpose::Autodiscover => self.alias(record, report).await,
+                DnsPurpose::Autoconfig | DnsPurpose::Autodiscover | DnsPurpose::Manager => {
+                    self.alias(record, report).await
+                }
                 DnsPurpose::Srv => self.srv(record, report).await,
             }
         });

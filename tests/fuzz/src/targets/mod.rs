@@ -2,6 +2,7 @@
 //!
 //! To add a target, add its module here, list it in `TARGETS`, and put seeds into `seeds/NAME/`.
 
+mod account_csv;
 mod autodiscover_request;
 mod dane_chain;
 mod directory_apply;
@@ -52,6 +53,7 @@ pub type Target = fn(&[u8]);
 
 /// Every target with its name, which is also the name of its seed folder and its dictionary.
 pub const TARGETS: &[(&str, Target)] = &[
+    ("account_csv", account_csv::run),
     ("autodiscover_request", autodiscover_request::run),
     ("directory_apply", directory_apply::run),
     ("directory_command_decode", directory_command_decode::run),

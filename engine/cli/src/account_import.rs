@@ -1,0 +1,95 @@
+//! `estafette account import`: creates accounts from a CSV file.
+
+use crate::client::{Client, escape};
+use crate::output::{Column, optional};
+use crate::{CliError, Context};
+use clap::Args;
+use estafette_api_types as wire;
+use estafette_api_types::account_import::CREATED_MAX;
+use std::io::Read;
+use std::path::PathBuf;
+
+/// The largest file that is read. The server's limit on requests is lower.
+const FILE_MAX_BYTES: u64 = 4 * 1024 * 1024;
+
+#[derive(Args, Debug)]
+pub struct Import {
+    /// The domain of the accounts
+    domain: String,
+    /// The file, in UTF-8, or - for standard input
+    file: PathBuf,
+    /// Only check the rows
+    #[arg(long)]
+    dry_run: bool,
+    /// Create the good rows even if others are bad
+    #[arg(long, conflicts_with = "dry_run")]
+    skip_bad: bool,
+    /// Give rows without a password an invitation link instead of a generated password
+    #[arg(long)]
+    invite: bool,
+    /// Put the welcome mail into each new mailbox
+    #[arg(long)]
+    welcome: bool,
+    /// Require a new password at the first sign-in
+    #[arg(long)]
+    must_change_password: bool,
+}
+
+const COLUMNS: [Column<wire::AccountImportRow>; 5] = [
+    ("LINE", |v| v.line.to_string()),
+    ("ADDRESS", |v| v.address.clone()),
+    ("USERNAME", |v| optional(v.username.as_ref())),
+    ("PASSWORD OR LINK", |v| {
+        optional(v.password.as_ref().or(v.onboarding.as_ref().and_then(|done| done.invitation_url.as_ref())))
+    }),
+    ("PROBLEM", |v| {
+        let unsent = v.onboarding.as_ref().and_then(|done| done.error.as_ref());
+        optional(v.error.as_ref().map(|error| &error.message).or(unsent))
+    }),
+];
+
+impl Import {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let Import { invite, welcome, must_change_password, .. } = self;
+        let mut body =
+            wire::AccountImport { csv: self.read()?, lines: None, invite, welcome, must_change_password };
+        let path = format!("/domains/{}/account-imports", escape(&self.domain));
+        let wire::AccountImportResult { mut rows } = client.post(&format!("{path}/preview"), &body).await?;
+        let good: Vec<u64> = rows.iter().filter(|row| row.error.is_none()).map(|row| row.line).collect();
+        let creates = !self.dry_run && (self.skip_bad || good.len() == rows.len());
+        let mut outcome = Ok(());
+        for lines in good.chunks(CREATED_MAX).filter(|_| creates) {
+            body.lines = Some(lines.to_vec());
+            match client.post::<wire::AccountImportResult>(&path, &body).await {
+                Ok(result) => {
+                    rows.retain(|row| !lines.contains(&row.line));
+                    rows.extend(result.rows);
+                }
+                // The passwords of the accounts so far must still be shown.
+                Err(error) => {
+                    outcome = Err(error);
+                    break;
+                }
+            }
+        }
+        rows.sort_by_key(|row| row.line);
+        context.output.list(&rows, &COLUMNS)?;
+        outcome?;
+        let bad = rows.iter().filter(|row| row.error.is_some()).count();
+        let created = rows.iter().filter(|row| row.username.is_some()).count();
+        let message = format!("{bad} of {} rows are bad; {created} accounts were created", rows.len());
+        if bad == 0 { Ok(()) } else { Err(CliError::Refused { code: "csv-bad-row".to_owned(), message }) }
+    }
+
+    fn read(&self) -> Result<String, CliError> {
+        let failed = |source| CliError::File { path: self.file.clone(), source };
+        let source: Box<dyn Read> = match self.file.to_str() {
+            Some("-") => Box::new(std::io::stdin()),
+            _ => Box::new(std::fs::File::open(&self.file).map_err(failed)?),
+        };
+        let mut bytes = Vec::new();
+        source.take(FILE_MAX_BYTES).read_to_end(&mut bytes).map_err(failed)?;
+        let reason = "the file is not in UTF-8; save it as \"CSV UTF-8\"";
+        String::from_utf8(bytes).map_err(|_| CliError::Source { path: self.file.clone(), reason })
+    }
+}

@@ -1,0 +1,70 @@
+//! `estafette alias test` and `estafette domain warnings`: what happens to a domain's mail.
+
+use crate::client::{Client, escape, with_query};
+use crate::output::{Column, joined, optional, yes_no};
+use crate::{CliError, Context};
+use estafette_api_types as wire;
+use std::time::Duration;
+
+/// How often, and at which interval, the warnings are read while the DNS check runs.
+const POLLS_MAX: usize = 160;
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+const WARNINGS: [Column<wire::DomainWarnings>; 5] = [
+    ("nearly full mailboxes", |v| v.nearly_full.to_string()),
+    ("storage used up", |v| yes_no(v.storage_full)),
+    ("stuck messages", |v| v.stuck_messages.to_string()),
+    ("DNS", |v| optional(v.dns.map(wire::DnsStatus::as_str))),
+    ("faulty records", |v| joined(v.dns_faults.iter().map(|purpose| purpose.title()))),
+];
+
+pub(super) async fn warnings(context: &Context, client: &mut Client, domain: &str) -> Result<(), CliError> {
+    let path = format!("/domains/{}/warnings", escape(domain));
+    let mut warnings: wire::DomainWarnings = client.get(&path).await?;
+    for _ in 0..POLLS_MAX {
+        if warnings.dns.is_some() {
+            break;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+        warnings = client.get(&path).await?;
+    }
+    context.output.fields(&warnings, &WARNINGS)
+}
+
+pub(super) async fn test(context: &Context, client: &mut Client, address: String) -> Result<(), CliError> {
+    let (_, domain) =
+        address.rsplit_once('@').ok_or_else(|| CliError::argument("address", "it has no '@'"))?;
+    let path = format!("/domains/{}/address-test", escape(domain));
+    let test: wire::AddressTest =
+        client.get(&with_query(&path, &wire::AddressTestQuery { address })?).await?;
+    if context.output.is_json() {
+        return context.output.done(&test, "");
+    }
+    print_below(context, &test.steps, None, 0)?;
+    let more = if test.truncated { " (further steps are left out)" } else { "" };
+    context.output.line(&format!("verdict: {}{more}", word(test.verdict)))
+}
+
+/// The name that JSON uses for a code.
+fn word(code: impl serde::Serialize) -> String {
+    serde_json::to_string(&code).unwrap_or_default().replace('"', "")
+}
+
+fn print_below(
+    context: &Context,
+    steps: &[wire::RouteStep],
+    parent: Option<usize>,
+    depth: usize,
+) -> Result<(), CliError> {
+    for (index, step) in
+        steps.iter().enumerate().filter(|(index, step)| step.parent == parent && parent < Some(*index))
+    {
+        let reason = parent.map_or_else(String::new, |_| format!("{} → ", word(step.reason)));
+        let taken = step.taken_by.as_ref().zip(step.matched);
+        let taken = taken.map_or_else(String::new, |(by, how)| format!(" ({}: {by})", word(how)));
+        let indent = "  ".repeat(depth);
+        context.output.line(&format!("{indent}{reason}{}{taken}: {}", step.address, word(step.outcome)))?;
+        print_below(context, steps, Some(index), depth + 1)?;
+    }
+    Ok(())
+}

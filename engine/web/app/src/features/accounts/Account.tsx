@@ -1,0 +1,267 @@
+import { api, call, useGet, type Schemas } from '@/api';
+import { administers, path, useAccess, useAccount, useDomain, useNavigate } from '@/app';
+import PasswordPanel from '@/features/creds/PasswordPanel';
+import { Limits } from '@/features/domains/Limits';
+import { SizeMeter, useDomainDetails } from '@/features/domains/shared';
+import PermissionsPanel from '@/features/roles/PermissionsPanel';
+import { useFormat, useT } from '@/i18n';
+import {
+  Alert,
+  Button,
+  Card,
+  Copyable,
+  Details,
+  Form,
+  Grid,
+  Loaded,
+  Page,
+  Row,
+  Select,
+  Stack,
+  Switch,
+  Tabs,
+  TextField,
+  useForm,
+} from '@/ui';
+import { UserCog } from 'lucide-react';
+import { Addresses, SendAs } from './Addresses';
+import {
+  addressOf,
+  changeAccount,
+  ofAccount,
+  quotaBody,
+  QuotaFields,
+  quotaValues,
+  State,
+  useDeletion,
+  type Account,
+} from './shared';
+
+const SERVICES = ['mailbox', 'forward', 'group', 'auto_reply', 'filter', 'antivirus'] as const;
+
+export default function AccountScreen() {
+  const [t, name] = [useT(), useAccount()];
+  const query = useGet('/accounts/{account}', ofAccount(name));
+  const details = useDomainDetails(useDomain());
+  const open = (
+    <Button icon={UserCog} to={path`/accounts/${name}`}>
+      {t('accounts-open')}
+    </Button>
+  );
+  return (
+    <Page
+      title={query.data ? addressOf(query.data) : name}
+      help={t('accounts-account-help')}
+      actions={open}
+    >
+      <Loaded query={query}>
+        {(account) => (
+          <Tabs
+            label={t('account')}
+            tabs={[
+              {
+                id: 'general',
+                label: t('domains-general'),
+                content: (
+                  <Grid>
+                    <Loaded query={details}>
+                      {(data) => <General account={account} details={data} />}
+                    </Loaded>
+                    <Stack>
+                      <Facts account={account} />
+                      <Services account={account} />
+                      <Removal account={account} />
+                    </Stack>
+                  </Grid>
+                ),
+              },
+              {
+                id: 'addresses',
+                label: t('accounts-addresses'),
+                content: (
+                  <Stack>
+                    <Addresses account={account} />
+                    <SendAs account={account.username} />
+                  </Stack>
+                ),
+              },
+              {
+                id: 'password',
+                label: t('accounts-password'),
+                content: <PasswordPanel account={account.username} />,
+              },
+              {
+                id: 'permissions',
+                label: t('accounts-permissions'),
+                content: <PermissionsPanel account={account.username} />,
+              },
+              {
+                id: 'limits',
+                label: t('limits-title'),
+                content: <Sending account={account.username} />,
+              },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function General({ account, details }: { account: Account; details: Schemas['DomainDetails'] }) {
+  const [t, access] = [useT(), useAccess()];
+  const isAdministrator = administers(access, { domain: details.domain.name });
+  const { real_name, role, disabled, locked } = account;
+  const initial = {
+    real_name,
+    role,
+    disabled,
+    locked,
+    ...quotaValues(details.domain, account.quota_bytes),
+  };
+  const form = useForm({
+    initial,
+    fields: { 'plan-limit': 'quota_kind', 'last-operator': 'role' },
+    submit: (values) => {
+      // A delegate may not name a role or a lock, even an unchanged one.
+      const changed = <T,>(now: T, before: T) => (now === before ? undefined : now);
+      return changeAccount(account.username, {
+        real_name: changed(values.real_name, real_name),
+        quota: changed(quotaBody(values), quotaBody(initial)),
+        role: changed(values.role, role),
+        disabled: changed(values.disabled, disabled),
+        locked: changed(values.locked, locked),
+      });
+    },
+    success: t('saved'),
+  });
+  const roles: Schemas['Role'][] = ['owner', 'domain-administrator'];
+  if (access.operator || role === 'operator') roles.push('operator');
+  return (
+    <Card title={t('domains-settings')}>
+      <Form form={form} submit={t('save')}>
+        <TextField {...form.field('real_name')} label={t('name')} autoComplete="off" />
+        <QuotaFields form={form} details={details} />
+        <Select
+          {...form.field('role')}
+          label={t('accounts-role')}
+          disabled={!isAdministrator}
+          options={roles.map((value) => ({ value, label: t(`accounts-role-${value}`) }))}
+        />
+        <Switch
+          {...form.field('disabled')}
+          label={t('accounts-disabled')}
+          help={t('accounts-disabled-help')}
+        />
+        <Switch
+          {...form.field('locked')}
+          label={t('accounts-locked')}
+          help={t('accounts-locked-help')}
+          disabled={locked && !isAdministrator}
+        />
+      </Form>
+    </Card>
+  );
+}
+
+function Facts({ account }: { account: Account }) {
+  const [t, f] = [useT(), useFormat()];
+  const time = (ms: number | null | undefined) => (ms ? f.dateTime(new Date(ms)) : t('never'));
+  const { used_bytes, messages } = account;
+  return (
+    <Card title={t('account')}>
+      <Details
+        items={[
+          [t('accounts-username'), <Copyable key="name" text={account.username} />],
+          [t('state'), <State key="state" account={account} />],
+          [
+            t('plans-storage'),
+            used_bytes === null ? (
+              t('accounts-unknown')
+            ) : (
+              <SizeMeter
+                hideLabel
+                share
+                label={t('plans-storage')}
+                used={used_bytes}
+                max={account.quota_bytes}
+              />
+            ),
+          ],
+          [t('accounts-messages'), messages === null ? t('accounts-unknown') : f.number(messages)],
+          [t('accounts-last-sign-in'), time(account.last_sign_in_ms)],
+          [t('accounts-last-received'), time(account.last_received_ms)],
+          [t('domains-created-label'), time(account.created_ms)],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Services({ account }: { account: Account }) {
+  const t = useT();
+  const form = useForm({
+    initial: account.services,
+    submit: (values) => {
+      const changed = SERVICES.filter((name) => values[name] !== account.services[name]);
+      const body = Object.fromEntries(changed.map((name) => [name, values[name]]));
+      return call(
+        api.PATCH('/accounts/{account}/services', { ...ofAccount(account.username), body }),
+      );
+    },
+    success: t('saved'),
+  });
+  return (
+    <Card title={t('accounts-services')} description={t('accounts-services-help')}>
+      <Form form={form} submit={t('accounts-services-save')}>
+        {SERVICES.map((name) => (
+          <Switch
+            key={name}
+            {...form.field(name)}
+            label={t(`accounts-service-${name.replace('_', '-')}`)}
+          />
+        ))}
+      </Form>
+    </Card>
+  );
+}
+
+function Removal({ account }: { account: Account }) {
+  const [t, domain, navigate, { deleteOne }] = [useT(), useDomain(), useNavigate(), useDeletion()];
+  return (
+    <Card tone="danger" title={t('accounts-removal')} description={t('accounts-removal-help')}>
+      <Row>
+        <Button
+          variant="danger"
+          onPress={() => deleteOne(account, () => navigate(path`/domains/${domain}/accounts`))}
+        >
+          {t('accounts-delete')}
+        </Button>
+      </Row>
+    </Card>
+  );
+}
+
+function Sending({ account }: { account: string }) {
+  const t = useT();
+  return (
+    <Loaded query={useGet('/senders/{account}', ofAccount(account))}>
+      {(sender) => (
+        <Stack>
+          {sender.hold && (
+            <Alert tone="warning" title={t('limits-held')}>
+              {sender.hold.reason}
+            </Alert>
+          )}
+          <Limits
+            {...sender}
+            help={t('limits-account-help')}
+            save={(limits) =>
+              call(api.PATCH('/senders/{account}', { ...ofAccount(account), body: { limits } }))
+            }
+          />
+        </Stack>
+      )}
+    </Loaded>
+  );
+}

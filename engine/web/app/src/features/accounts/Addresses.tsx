@@ -1,0 +1,150 @@
+import { api, call, useGet, type Schemas } from '@/api';
+import { fullAddress } from '@/features/domains/shared';
+import { useT } from '@/i18n';
+import { Badge, Card, Form, Loaded, Row, Stack, Table, TextField, toast, useForm } from '@/ui';
+import { addressOf, changeAccount, ofAccount, type Account } from './shared';
+
+const ADDRESS = '/accounts/{account}/addresses/{address}';
+const GRANT = '/accounts/{account}/send-as/{sender}';
+
+export function Addresses({ account }: { account: Account }) {
+  const t = useT();
+  const [primary, domain] = [addressOf(account), account.domain ?? ''];
+  const at = (address: string) => ({ params: { path: { account: account.username, address } } });
+  const enable = (address: string, enabled: boolean) =>
+    call(api.PATCH(ADDRESS, { ...at(address), body: { enabled } }));
+  const remove = async ({ address, enabled, bcc }: Schemas['AccountAddress']) => {
+    await call(api.DELETE(ADDRESS, at(address)));
+    const undo = async () => {
+      await call(api.PUT(ADDRESS, at(address)));
+      if (!enabled) await enable(address, false);
+      if (bcc.length > 0)
+        await call(api.PUT(`${ADDRESS}/bcc`, { ...at(address), body: { to: bcc } }));
+    };
+    toast(t('deleted-done', { name: address }), { undo });
+  };
+  const form = useForm({
+    initial: { address: '' },
+    fields: { 'name-taken': 'address', 'alias-loop': 'address', 'other-domain': 'address' },
+    submit: ({ address }) => call(api.PUT(ADDRESS, at(fullAddress(address, domain)))),
+    reset: true,
+  });
+  return (
+    <Card title={t('accounts-addresses')} description={t('accounts-addresses-help')}>
+      <Stack>
+        <Table
+          label={t('accounts-addresses')}
+          rows={account.addresses}
+          rowKey={(row) => row.address}
+          rowName={(row) => row.address}
+          columns={[
+            {
+              id: 'address',
+              header: t('address'),
+              cell: (row) => (
+                <Row>
+                  {row.address}
+                  {row.address === primary && <Badge tone="info">{t('accounts-primary')}</Badge>}
+                </Row>
+              ),
+            },
+            {
+              id: 'state',
+              header: t('state'),
+              cell: (row) => (
+                <Badge tone={row.enabled ? 'success' : 'warning'}>
+                  {t(row.enabled ? 'accounts-address-on' : 'accounts-address-off')}
+                </Badge>
+              ),
+            },
+          ]}
+          rowActions={(row) => [
+            {
+              label: t(row.enabled ? 'accounts-switch-off' : 'accounts-switch-on'),
+              onAction: () => enable(row.address, !row.enabled),
+            },
+            {
+              label: t('accounts-make-primary'),
+              hidden: row.address === primary,
+              onAction: () => changeAccount(account.username, { primary: row.address }),
+            },
+            {
+              label: t('remove'),
+              danger: true,
+              hidden: row.address === primary,
+              onAction: () => remove(row),
+            },
+          ]}
+        />
+        <Form form={form} submit={t('accounts-address-add')}>
+          <TextField
+            {...form.field('address')}
+            label={t('accounts-address-new')}
+            suffix={`@${domain}`}
+            required
+            autoComplete="off"
+          />
+        </Form>
+      </Stack>
+    </Card>
+  );
+}
+
+export function SendAs({ account }: { account: string }) {
+  const t = useT();
+  const grants = useGet('/accounts/{account}/send-as', ofAccount(account));
+  const at = (sender: string) => ({ params: { path: { account, sender } } });
+  const grant = (sender: string) => call(api.PUT(GRANT, at(sender)));
+  const revoke = async (sender: string) => {
+    await call(api.DELETE(GRANT, at(sender)));
+    toast(t('deleted-done', { name: sender }), { undo: () => grant(sender) });
+  };
+  const form = useForm({
+    initial: { sender: '' },
+    fields: { 'not-allowed': 'sender' },
+    submit: ({ sender }) => grant(sender.trim()),
+    reset: true,
+  });
+  return (
+    <Card title={t('accounts-send-as')} description={t('accounts-send-as-help')}>
+      <Stack>
+        <Loaded query={grants}>
+          {({ items }) =>
+            items.length > 0 && (
+              <Table
+                label={t('accounts-send-as')}
+                rows={items}
+                rowKey={(row) => row.sender}
+                rowName={(row) => row.sender}
+                columns={[
+                  {
+                    id: 'sender',
+                    header: t('accounts-sender'),
+                    cell: (row) => (
+                      <Row>
+                        {row.sender}
+                        {!row.active && <Badge tone="warning">{t('accounts-lapsed')}</Badge>}
+                      </Row>
+                    ),
+                  },
+                ]}
+                rowActions={(row) => [
+                  { label: t('remove'), danger: true, onAction: () => revoke(row.sender) },
+                ]}
+              />
+            )
+          }
+        </Loaded>
+        <Form form={form} submit={t('accounts-sender-add')}>
+          <TextField
+            {...form.field('sender')}
+            label={t('accounts-sender')}
+            help={t('accounts-sender-help')}
+            required
+            autoComplete="off"
+          />
+        </Form>
+      </Stack>
+    </Card>
+  );
+}

@@ -1,0 +1,127 @@
+accounts-title = Accounts
+accounts-help = The people of this domain and their mailboxes. Select several to change them at once.
+accounts-account-help = The settings that you control. Forwarding, auto-replies and rules are among the owner’s settings.
+accounts-create = New account
+accounts-created = { $name } is created
+accounts-open = Owner’s settings
+accounts-username = Username
+accounts-last-sign-in = Last sign-in
+accounts-last-received = Last mail
+accounts-messages = Messages
+accounts-unknown = Unknown for now
+accounts-left = { $count ->
+    [0] The plan allows no more mailboxes.
+   *[other] Further mailboxes that the plan allows: { $count }.
+}
+accounts-no-limit = The plan does not limit the number of mailboxes.
+accounts-empty = No accounts yet
+accounts-empty-help = Create an account, or import several from a CSV file.
+accounts-active = Active
+accounts-enabled = Sign-in allowed
+accounts-disabled = Sign-in disabled
+accounts-disabled-help = Ends all sessions. Mail is still accepted.
+accounts-locked = Locked
+accounts-locked-help = Closes the account to the delegates who may not open locked accounts.
+accounts-nearly-full = Nearly full
+accounts-no-password = No password yet
+accounts-no-mailbox = No mailbox
+accounts-disable = Disable
+accounts-enable = Enable
+accounts-lock = Lock
+accounts-unlock = Unlock
+accounts-export = Export as CSV
+accounts-set-quota = Set quota
+accounts-set-quota-for = { $count ->
+    [one] Quota of { $count } account
+   *[other] Quota of { $count } accounts
+}
+accounts-quota = Quota
+accounts-quota-default = The domain’s default ({ $size })
+accounts-quota-size = Another size
+accounts-quota-left = Not yet assigned in the plan: { $size }.
+accounts-role = Role
+accounts-role-owner = Mailbox owner
+accounts-role-domain-administrator = Domain administrator
+accounts-role-operator = Operator
+accounts-password = Password
+accounts-permissions = Permissions
+accounts-services = Services
+accounts-services-help = Without a mailbox, the account only forwards. Its stored mail is kept.
+accounts-services-save = Save the services
+accounts-service-mailbox = Mailbox
+accounts-service-forward = Forwarding and copies
+accounts-service-group = Group
+accounts-service-auto-reply = Auto-replies
+accounts-service-filter = Spam filter
+accounts-service-antivirus = Virus scan
+accounts-removal = Deletion
+accounts-removal-help = To stop sign-ins and still receive mail, disable the account instead.
+accounts-delete = Delete the account
+accounts-delete-title = Delete { $name }?
+accounts-delete-many = Delete { $count } accounts?
+accounts-delete-body = This removes { $count ->
+    [one] { $count } message
+   *[other] { $count } messages
+} ({ $size }) and all settings. Mail and sign-ins are refused at once.
+accounts-delete-uncounted = This removes all messages, which cannot be counted just now, and all settings.
+accounts-addresses = Addresses
+accounts-addresses-help = Mail to each of these arrives in the same mailbox, and each works for signing in.
+accounts-primary = Main address
+accounts-make-primary = Make it the main address
+accounts-address-on = Receives mail
+accounts-address-off = Refuses mail
+accounts-switch-on = Switch on
+accounts-switch-off = Switch off
+accounts-address-new = Further address
+accounts-address-add = Add the address
+accounts-send-as = Send as
+accounts-send-as-help = The account may always send from its own addresses. Here you allow others.
+accounts-sender = Sender
+accounts-sender-help = An address of one of your domains, or @ and the domain for all its addresses.
+accounts-sender-add = Allow the sender
+accounts-lapsed = Lapsed: the domain has changed hands
+
+import-title = Import from CSV
+import-help = Create many accounts at once. You see a preview before anything is created.
+import-file = File
+import-rows = Rows
+import-rows-help = Choose a file, or paste cells from a spreadsheet. The first row names the columns: address, and optionally name, quota, password and send_to (an address for the invitation).
+import-invite = Invite those without a password
+import-invite-help = They get a link with which to choose one. Otherwise passwords are generated.
+import-welcome = Put a welcome message into each mailbox
+import-check = Preview
+import-line = Line
+import-row-ready = Ready
+import-row-bad = Error
+import-good = { $count ->
+    [one] { $count } account can be created
+   *[other] { $count } accounts can be created
+}
+import-bad = { $count ->
+    [one] { $count } row has an error and is left out.
+   *[other] { $count } rows have errors and are left out.
+}
+import-nothing-yet = Nothing has been created yet.
+import-create = { $count ->
+    [one] Create { $count } account
+   *[other] Create { $count } accounts
+}
+import-created = { $count ->
+    [one] { $count } account was created
+   *[other] { $count } accounts were created
+}
+import-progress = Accounts created
+import-stopped = The import has stopped
+import-secrets = Passwords and invitation links are shown only here. Download the result before you leave.
+import-download = Download the result
+import-correct = Correct the rows
+import-leave = Leave without the result?
+import-leave-action = Leave
+error-csv-no-header = The first row must name the columns, and one of them must be “address”.
+error-csv-bad-column = The column “{ $name }” is unknown or repeated. Use address, name, quota, password and send_to.
+error-csv-no-rows = Add a row for each account below the first row.
+error-csv-too-many-rows = There are more than { $max } rows. Split the file.
+error-csv-quota = Write the quota with its unit, as in “2 GB”, or “unlimited”, or leave it empty.
+error-csv-extra-cells = This row has more cells than the first. Put quotes around a cell that contains the separator.
+error-csv-duplicate = Line { $line } has the same address. Remove one of them.
+error-csv-bad-row = Line { $line } has an error, so nothing was created. See the preview.

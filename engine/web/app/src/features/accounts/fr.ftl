@@ -1,0 +1,127 @@
+accounts-title = Comptes
+accounts-help = Les personnes de ce domaine et leurs boîtes. Sélectionnez-en plusieurs pour les modifier d’un coup.
+accounts-account-help = Les réglages qui vous reviennent. Le transfert, les réponses automatiques et les règles sont dans les réglages du titulaire.
+accounts-create = Nouveau compte
+accounts-created = Le compte { $name } est créé
+accounts-open = Réglages du titulaire
+accounts-username = Identifiant
+accounts-last-sign-in = Dernière connexion
+accounts-last-received = Dernier courrier
+accounts-messages = Messages
+accounts-unknown = Inconnu pour l’instant
+accounts-left = { $count ->
+    [0] L’offre ne permet plus de boîte supplémentaire.
+   *[other] Boîtes supplémentaires permises par l’offre : { $count }.
+}
+accounts-no-limit = L’offre ne limite pas le nombre de boîtes.
+accounts-empty = Aucun compte pour l’instant
+accounts-empty-help = Créez un compte, ou importez-en plusieurs depuis un fichier CSV.
+accounts-active = Actif
+accounts-enabled = Connexion autorisée
+accounts-disabled = Connexion désactivée
+accounts-disabled-help = Met fin à toutes les sessions. Le courrier reste accepté.
+accounts-locked = Verrouillé
+accounts-locked-help = Ferme le compte aux délégués qui ne peuvent pas ouvrir les comptes verrouillés.
+accounts-nearly-full = Presque plein
+accounts-no-password = Sans mot de passe
+accounts-no-mailbox = Sans boîte
+accounts-disable = Désactiver
+accounts-enable = Activer
+accounts-lock = Verrouiller
+accounts-unlock = Déverrouiller
+accounts-export = Exporter en CSV
+accounts-set-quota = Définir le quota
+accounts-set-quota-for = { $count ->
+    [one] Quota de { $count } compte
+   *[other] Quota de { $count } comptes
+}
+accounts-quota = Quota
+accounts-quota-default = Celui du domaine ({ $size })
+accounts-quota-size = Une autre taille
+accounts-quota-left = Reste à attribuer dans l’offre : { $size }.
+accounts-role = Rôle
+accounts-role-owner = Titulaire de la boîte
+accounts-role-domain-administrator = Administrateur du domaine
+accounts-role-operator = Opérateur
+accounts-password = Mot de passe
+accounts-permissions = Autorisations
+accounts-services = Services
+accounts-services-help = Sans boîte, le compte ne fait que transférer. Son courrier déjà reçu est conservé.
+accounts-services-save = Enregistrer les services
+accounts-service-mailbox = Boîte aux lettres
+accounts-service-forward = Transfert et copies
+accounts-service-group = Groupe
+accounts-service-auto-reply = Réponses automatiques
+accounts-service-filter = Filtre antispam
+accounts-service-antivirus = Antivirus
+accounts-removal = Suppression
+accounts-removal-help = Pour empêcher la connexion tout en recevant le courrier, désactivez plutôt le compte.
+accounts-delete = Supprimer le compte
+accounts-delete-title = Supprimer { $name } ?
+accounts-delete-many = Supprimer { $count } comptes ?
+accounts-delete-body = Cela supprime { $count ->
+    [one] { $count } message
+   *[other] { $count } messages
+} ({ $size }) et tous les réglages. Le courrier et les connexions sont aussitôt refusés.
+accounts-delete-uncounted = Cela supprime tous les messages, impossibles à compter pour l’instant, et tous les réglages.
+accounts-addresses = Adresses
+accounts-addresses-help = Le courrier de chacune arrive dans la même boîte, et chacune permet de se connecter.
+accounts-primary = Adresse principale
+accounts-make-primary = En faire l’adresse principale
+accounts-address-on = Reçoit le courrier
+accounts-address-off = Refuse le courrier
+accounts-switch-on = Activer
+accounts-switch-off = Désactiver
+accounts-address-new = Adresse supplémentaire
+accounts-address-add = Ajouter l’adresse
+accounts-send-as = Envoyer en tant que
+accounts-send-as-help = Le compte peut toujours envoyer depuis ses propres adresses. Vous pouvez en autoriser d’autres ici.
+accounts-sender = Expéditeur
+accounts-sender-help = Une adresse de l’un de vos domaines, ou @ suivi du domaine pour toutes ses adresses.
+accounts-sender-add = Autoriser l’expéditeur
+accounts-lapsed = Caduc : le domaine a changé de titulaire
+
+import-title = Importer un CSV
+import-help = Créez de nombreux comptes d’un coup. Un aperçu s’affiche avant toute création.
+import-file = Fichier
+import-rows = Lignes
+import-rows-help = Choisissez un fichier ou collez des cellules d’un tableur. La première ligne nomme les colonnes : address et, au choix, name, quota, password et send_to (l’adresse qui reçoit l’invitation).
+import-invite = Inviter les comptes sans mot de passe
+import-invite-help = Ils reçoivent un lien pour en choisir un. Sinon, les mots de passe sont générés.
+import-welcome = Déposer un message de bienvenue dans chaque boîte
+import-check = Aperçu
+import-line = Ligne
+import-row-ready = Prêt
+import-row-bad = Erreur
+import-good = { $count ->
+    [one] { $count } compte peut être créé
+   *[other] { $count } comptes peuvent être créés
+}
+import-bad = { $count ->
+    [one] { $count } ligne contient une erreur et est ignorée.
+   *[other] { $count } lignes contiennent des erreurs et sont ignorées.
+}
+import-nothing-yet = Rien n’a encore été créé.
+import-create = { $count ->
+    [one] Créer { $count } compte
+   *[other] Créer { $count } comptes
+}
+import-created = { $count ->
+    [one] { $count } compte a été créé
+   *[other] { $count } comptes ont été créés
+}
+import-progress = Comptes créés
+import-stopped = L’import s’est interrompu
+import-secrets = Les mots de passe et les liens d’invitation ne sont affichés qu’ici. Téléchargez le résultat avant de quitter la page.
+import-download = Télécharger le résultat
+import-correct = Corriger les lignes
+import-leave = Quitter sans le résultat ?
+import-leave-action = Quitter
+error-csv-no-header = La première ligne doit nommer les colonnes, dont une « address ».
+error-csv-bad-column = La colonne « { $name } » est inconnue ou en double. Utilisez address, name, quota, password et send_to.
+error-csv-no-rows = Ajoutez une ligne par compte sous la première ligne.
+error-csv-too-many-rows = Il y a plus de { $max } lignes. Scindez le fichier.
+error-csv-quota = Écrivez le quota avec son unité, comme « 2 Go », ou « illimité », ou laissez-le vide.
+error-csv-extra-cells = Cette ligne a plus de cellules que la première. Mettez entre guillemets toute cellule contenant le séparateur.
+error-csv-duplicate = La ligne { $line } a la même adresse. Retirez l’une des deux.
+error-csv-bad-row = La ligne { $line } contient une erreur : rien n’a été créé. Consultez l’aperçu.

@@ -1,0 +1,263 @@
+import { api, call, type Schemas } from '@/api';
+import { path, useDomain, useNavigate } from '@/app';
+import { fullAddress, inDomain, useDomainDetails } from '@/features/domains/shared';
+import { useT } from '@/i18n';
+import {
+  Alert,
+  Badge,
+  Button,
+  Card,
+  Checkbox,
+  DataTable,
+  Dialog,
+  Empty,
+  Form,
+  ListField,
+  Loaded,
+  Page,
+  Row,
+  Tabs,
+  TextField,
+  runBulk,
+  useForm,
+  type Column,
+} from '@/ui';
+import { AtSign, Plus } from 'lucide-react';
+import { useState } from 'react';
+import { AddressTest } from './AddressTest';
+
+type Alias = Schemas['Alias'];
+const OPTIONS = ['deliver_locally', 'everyone', 'bounce'] as const;
+/** The destinations that a row of the list shows. */
+const SHOWN = 4;
+
+const optionId = (option: string) => `aliases-${option.replace('_', '-')}`;
+const named = (alias: string) => ({ params: { path: { alias } } });
+const setCatchAll = (domain: string, to: string) =>
+  to
+    ? call(api.PUT('/domains/{domain}/catch-all', { ...inDomain(domain), body: { to } }))
+    : call(api.DELETE('/domains/{domain}/catch-all', inDomain(domain)));
+
+export default function Aliases() {
+  const [t, domain] = [useT(), useDomain()];
+  const details = useDomainDetails(domain);
+  const [editing, setEditing] = useState<{ alias?: Alias }>();
+  const create = (
+    <Button variant="primary" icon={Plus} onPress={() => setEditing({})}>
+      {t('aliases-create')}
+    </Button>
+  );
+  return (
+    <Page title={t('aliases-title')} help={t('aliases-help')} actions={create}>
+      <Tabs
+        label={t('aliases-title')}
+        tabs={[
+          {
+            id: 'aliases',
+            label: t('aliases-title'),
+            content: (
+              <List
+                domain={domain}
+                catchAll={details.data?.domain.catch_all}
+                onEdit={(alias) => setEditing({ alias })}
+              />
+            ),
+          },
+          {
+            id: 'catch-all',
+            label: t('aliases-catch-all'),
+            content: <Loaded query={details}>{(data) => <CatchAll domain={data.domain} />}</Loaded>,
+          },
+          { id: 'test', label: t('route-title'), content: <AddressTest domain={domain} /> },
+        ]}
+      />
+      {editing && (
+        <AliasDialog {...editing} domain={domain} onClose={() => setEditing(undefined)} />
+      )}
+    </Page>
+  );
+}
+
+function List({
+  domain,
+  catchAll,
+  onEdit,
+}: {
+  domain: string;
+  catchAll?: string | null;
+  onEdit: (alias: Alias) => void;
+}) {
+  const [t, navigate] = [useT(), useNavigate()];
+  const name = (alias: Alias) => alias.address;
+  const each = (alias: Alias) => call(api.DELETE('/aliases/{alias}', named(alias.address)));
+  const undo = async ({ address, destinations, options }: Alias) => {
+    await call(api.POST('/aliases', { body: { address, destinations, options } }));
+    if (address === catchAll) await setCatchAll(domain, address);
+  };
+  const columns: Column<Alias>[] = [
+    {
+      id: 'address',
+      header: t('address'),
+      sortable: true,
+      cell: (alias) => (
+        <Row>
+          <strong>{alias.address}</strong>
+          {alias.default && <Badge>{t('aliases-default')}</Badge>}
+          {alias.address === catchAll && <Badge tone="warning">{t('aliases-catch-all')}</Badge>}
+        </Row>
+      ),
+    },
+    {
+      id: 'destinations',
+      header: t('aliases-destinations'),
+      cell: ({ destinations, options }) => (
+        <Row>
+          {destinations.slice(0, SHOWN).join(', ')}
+          {destinations.length > SHOWN && (
+            <span className="muted">
+              {t('aliases-more', { count: destinations.length - SHOWN })}
+            </span>
+          )}
+          {OPTIONS.filter((option) => options[option]).map((option) => (
+            <Badge key={option} tone={option === 'bounce' ? 'danger' : 'info'}>
+              {t(`${optionId(option)}-short`)}
+            </Badge>
+          ))}
+        </Row>
+      ),
+    },
+  ];
+  return (
+    <DataTable
+      id="aliases"
+      label={t('aliases-title')}
+      deps={[domain]}
+      columns={columns}
+      rowKey={(alias) => alias.id}
+      rowName={name}
+      load={(query) => call(api.GET('/aliases', { params: { query: { ...query, domain } } }))}
+      defaultSort={{ sort: 'address', order: 'asc' }}
+      rowActions={(alias) => [
+        { label: t('edit'), onAction: () => onEdit(alias) },
+        {
+          label: t('route-run'),
+          onAction: () =>
+            navigate(path`/domains/${domain}/aliases?tab=test&address=${alias.address}`),
+        },
+        {
+          label: t('delete'),
+          danger: true,
+          hidden: alias.default,
+          onAction: () => runBulk([alias], name, each, { undo }),
+        },
+      ]}
+      bulk={[{ label: t('delete'), danger: true, each, undo }]}
+      empty={
+        <Empty icon={AtSign} title={t('aliases-empty')}>
+          {t('aliases-help')}
+        </Empty>
+      }
+    />
+  );
+}
+
+function AliasDialog({
+  alias,
+  domain,
+  onClose,
+}: {
+  alias?: Alias;
+  domain: string;
+  onClose: () => void;
+}) {
+  const t = useT();
+  const form = useForm({
+    initial: {
+      address: '',
+      destinations: alias?.destinations ?? [],
+      deliver_locally: false,
+      everyone: false,
+      bounce: false,
+      ...alias?.options,
+    },
+    fields: {
+      'name-taken': alias ? 'deliver_locally' : 'address',
+      'plan-limit': 'address',
+      'default-address': 'bounce',
+      'alias-loop': 'destinations',
+      'no-destinations': 'destinations',
+      'unknown-destination': 'destinations',
+      'too-many-targets': 'destinations',
+    },
+    submit: ({ address, destinations, ...options }) =>
+      alias
+        ? call(
+            api.PATCH('/aliases/{alias}', {
+              ...named(alias.address),
+              body: { destinations, ...options },
+            }),
+          )
+        : call(
+            api.POST('/aliases', {
+              body: { address: fullAddress(address, domain), destinations, options },
+            }),
+          ),
+    success: t('saved'),
+    onDone: onClose,
+  });
+  return (
+    <Dialog title={alias?.address ?? t('aliases-create')} onClose={onClose}>
+      <Form form={form} submit={t(alias ? 'save' : 'create')} onCancel={onClose}>
+        {alias?.default && <Alert tone="info">{t('aliases-default-help')}</Alert>}
+        {!alias && (
+          <TextField
+            {...form.field('address')}
+            label={t('address')}
+            suffix={`@${domain}`}
+            required
+            autoFocus
+            autoComplete="off"
+          />
+        )}
+        <ListField
+          {...form.field('destinations')}
+          label={t('aliases-destinations')}
+          help={t('aliases-destinations-help')}
+        />
+        {OPTIONS.map((option) => (
+          <Checkbox key={option} {...form.field(option)} label={t(optionId(option))} />
+        ))}
+      </Form>
+    </Dialog>
+  );
+}
+
+function CatchAll({ domain }: { domain: Schemas['Domain'] }) {
+  const t = useT();
+  const form = useForm({
+    initial: { to: domain.catch_all ?? '' },
+    fields: {
+      'unknown-account': 'to',
+      'not-allowed': 'to',
+      'other-domain': 'to',
+      'alias-loop': 'to',
+    },
+    submit: ({ to }) => setCatchAll(domain.name, to.trim()),
+    success: t('saved'),
+  });
+  return (
+    <Card title={t('aliases-catch-all')} description={t('aliases-catch-all-help')}>
+      <Form form={form} submit={t('save')}>
+        <Alert tone="warning" title={t('aliases-catch-all-spam')}>
+          {t('aliases-catch-all-spam-help')}
+        </Alert>
+        <TextField
+          {...form.field('to')}
+          label={t('aliases-catch-all-to')}
+          help={t('aliases-catch-all-to-help')}
+          autoComplete="off"
+        />
+      </Form>
+    </Card>
+  );
+}

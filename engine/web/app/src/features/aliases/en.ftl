@@ -1,0 +1,56 @@
+aliases-title = Aliases
+aliases-help = An alias passes mail on to one or more destinations. It needs no mailbox.
+aliases-create = New alias
+aliases-empty = No aliases yet
+aliases-default = Default address
+aliases-default-help = Every domain needs this address. You can change where it leads, but not delete it.
+aliases-destinations = Destinations
+aliases-destinations-help = Addresses here or elsewhere, or usernames. Press Enter after each.
+aliases-more = and { $count } more
+aliases-deliver-locally = Also deliver to the mailbox of the same name
+aliases-deliver-locally-short = Mailbox of the same name
+aliases-everyone = Deliver to everyone in the domain
+aliases-everyone-short = Everyone
+aliases-bounce = Reject all mail
+aliases-bounce-short = Rejects mail
+aliases-catch-all = Catch-all
+aliases-catch-all-help = One account or alias can receive the mail for all addresses that do not exist.
+aliases-catch-all-spam = A catch-all attracts spam
+aliases-catch-all-spam-help = Spammers guess addresses, and every guess will work. Senders who mistype an address get no error.
+aliases-catch-all-to = Deliver to
+aliases-catch-all-to-help = The address of an account or alias of this domain. Leave it empty to refuse such mail.
+
+route-title = Test an address
+route-help = Shows who would receive a message, and why. Nothing is sent. Spam filters and rules are not applied.
+route-run = Test
+route-truncated = There are too many steps to show them all.
+route-verdict-accepted = Mail is accepted, and reaches { $count ->
+    [one] { $count } recipient
+   *[other] { $count } recipients
+}.
+route-verdict-unknown = Mail is refused: nobody would receive it.
+route-verdict-disabled = Mail is refused: the address is switched off.
+route-verdict-suspended = Mail is deferred: the domain is suspended.
+route-verdict-storage-full = Mail is deferred: the storage of the plan is used up.
+route-verdict-rejected = Mail is refused by an alias.
+route-verdict-loop = Mail is refused: it would only go round in a loop.
+route-verdict-too-many = Mail is refused: there are too many recipients or levels.
+route-outcome-mailbox = Stored in the mailbox
+route-outcome-outside = Sent to another server
+route-outcome-passed = Passes it on
+route-outcome-unknown = No such address
+route-outcome-disabled = Switched off
+route-outcome-suspended = Domain suspended
+route-outcome-rejected = Rejects mail
+route-outcome-loop = Loop, skipped
+route-outcome-duplicate = Already reached
+route-outcome-hidden = Managed by someone else
+route-reason-alias = A destination of the alias.
+route-reason-same-name = The mailbox with the name of the alias.
+route-reason-everyone = The alias delivers to everyone in the domain.
+route-reason-group = A member of the group.
+route-reason-forward = The account forwards to it.
+route-reason-bcc = It gets a blind copy.
+route-match-other-address = Another address of { $address }.
+route-match-subaddress = A subaddress of { $address }.
+route-match-catch-all = Nobody has this address, so the catch-all { $address } takes it.

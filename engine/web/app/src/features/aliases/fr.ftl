@@ -1,0 +1,56 @@
+aliases-title = Alias
+aliases-help = Un alias transmet le courrier à une ou plusieurs destinations. Il n’a pas besoin de boîte.
+aliases-create = Nouvel alias
+aliases-empty = Aucun alias pour l’instant
+aliases-default = Adresse par défaut
+aliases-default-help = Chaque domaine doit avoir cette adresse. Vous pouvez changer ses destinations, mais pas la supprimer.
+aliases-destinations = Destinations
+aliases-destinations-help = Des adresses d’ici ou d’ailleurs, ou des identifiants. Appuyez sur Entrée après chacun.
+aliases-more = et { $count } de plus
+aliases-deliver-locally = Remettre aussi dans la boîte du même nom
+aliases-deliver-locally-short = Boîte du même nom
+aliases-everyone = Remettre à tout le domaine
+aliases-everyone-short = Tout le domaine
+aliases-bounce = Refuser tout le courrier
+aliases-bounce-short = Refuse le courrier
+aliases-catch-all = Adresse attrape-tout
+aliases-catch-all-help = Un compte ou un alias peut recevoir le courrier de toutes les adresses qui n’existent pas.
+aliases-catch-all-spam = Une adresse attrape-tout attire le spam
+aliases-catch-all-spam-help = Les spammeurs devinent des adresses, et chaque essai aboutira. Un expéditeur qui se trompe d’adresse ne recevra aucune erreur.
+aliases-catch-all-to = Remettre à
+aliases-catch-all-to-help = L’adresse d’un compte ou d’un alias de ce domaine. Laissez vide pour refuser ce courrier.
+
+route-title = Tester une adresse
+route-help = Montre qui recevrait un message, et pourquoi. Rien n’est envoyé. Les filtres antispam et les règles ne sont pas appliqués.
+route-run = Tester
+route-truncated = Il y a trop d’étapes pour les afficher toutes.
+route-verdict-accepted = Le courrier est accepté et parvient à { $count ->
+    [one] { $count } destinataire
+   *[other] { $count } destinataires
+}.
+route-verdict-unknown = Le courrier est refusé : personne ne le recevrait.
+route-verdict-disabled = Le courrier est refusé : l’adresse est désactivée.
+route-verdict-suspended = Le courrier est différé : le domaine est suspendu.
+route-verdict-storage-full = Le courrier est différé : le stockage de l’offre est épuisé.
+route-verdict-rejected = Le courrier est refusé par un alias.
+route-verdict-loop = Le courrier est refusé : il ne ferait que tourner en boucle.
+route-verdict-too-many = Le courrier est refusé : il y a trop de destinataires ou de niveaux.
+route-outcome-mailbox = Déposé dans la boîte
+route-outcome-outside = Envoyé à un autre serveur
+route-outcome-passed = Le transmet
+route-outcome-unknown = Adresse inconnue
+route-outcome-disabled = Désactivée
+route-outcome-suspended = Domaine suspendu
+route-outcome-rejected = Refuse le courrier
+route-outcome-loop = Boucle ignorée
+route-outcome-duplicate = Déjà atteinte
+route-outcome-hidden = Gérée par quelqu’un d’autre
+route-reason-alias = Une destination de l’alias.
+route-reason-same-name = La boîte qui porte le nom de l’alias.
+route-reason-everyone = L’alias remet le courrier à tout le domaine.
+route-reason-group = Un membre du groupe.
+route-reason-forward = Le compte y transfère son courrier.
+route-reason-bcc = Elle reçoit une copie cachée.
+route-match-other-address = Une autre adresse de { $address }.
+route-match-subaddress = Une sous-adresse de { $address }.
+route-match-catch-all = Personne n’a cette adresse : l’adresse attrape-tout { $address } la reçoit.

@@ -1,0 +1,124 @@
+import { api, call, type Schemas } from '@/api';
+import { path } from '@/app';
+import {
+  onboardingBody,
+  OnboardingFields,
+  onboardingInitial,
+  OnboardingOutcome,
+} from '@/features/creds/Onboarding';
+import { useT } from '@/i18n';
+import {
+  Button,
+  Copyable,
+  Details,
+  Dialog,
+  Fieldset,
+  Form,
+  Row,
+  Select,
+  Stack,
+  TextField,
+  useForm,
+} from '@/ui';
+import { useState } from 'react';
+import { usePlanOptions } from './shared';
+
+export function CreateDomain({ onClose }: { onClose: () => void }) {
+  const t = useT();
+  const plans = usePlanOptions();
+  const [created, setCreated] = useState<Schemas['CreatedDomain']>();
+  const form = useForm({
+    initial: {
+      name: '',
+      plan: plans[0]?.value ?? '',
+      prefix: '',
+      local: 'admin',
+      real_name: '',
+      ...onboardingInitial,
+    },
+    fields: {
+      'name-taken': 'name',
+      'invalid-domain': 'name',
+      'prefix-taken': 'prefix',
+      'invalid-prefix': 'prefix',
+      'plan-limit': 'plan',
+    },
+    submit: (values) => {
+      const { password, onboarding } = onboardingBody(values);
+      const new_administrator = {
+        local: values.local.trim(),
+        real_name: values.real_name,
+        password,
+      };
+      const body = {
+        name: values.name.trim(),
+        plan: values.plan,
+        prefix: values.prefix.trim() || null,
+        new_administrator,
+        onboarding,
+      };
+      return call(api.POST('/domains', { body }));
+    },
+    onDone: setCreated,
+  });
+  if (created) {
+    const domain = created.domain.name;
+    return (
+      <Dialog title={t('domains-created', { domain })} onClose={onClose}>
+        <Stack>
+          <Details
+            items={[
+              [
+                t('domains-administrator'),
+                <Copyable key="name" text={created.administrator.username} />,
+              ],
+            ]}
+          />
+          <OnboardingOutcome
+            password={created.administrator.password}
+            result={created.onboarding}
+          />
+          <p>{t('domains-created-next')}</p>
+          <Row justify="end">
+            <Button onPress={onClose}>{t('close')}</Button>
+            <Button variant="primary" to={path`/domains/${domain}/dns`}>
+              {t('domains-show-dns')}
+            </Button>
+          </Row>
+        </Stack>
+      </Dialog>
+    );
+  }
+  return (
+    <Dialog title={t('domains-create')} onClose={onClose}>
+      <Form form={form} submit={t('create')} onCancel={onClose}>
+        <TextField
+          {...form.field('name')}
+          label={t('domains-name')}
+          placeholder="example.org"
+          required
+          autoFocus
+          autoComplete="off"
+        />
+        <Select {...form.field('plan')} label={t('plans-plan')} options={plans} required />
+        <TextField
+          {...form.field('prefix')}
+          label={t('domains-prefix')}
+          help={t('domains-prefix-help')}
+          autoComplete="off"
+        />
+        <Fieldset legend={t('domains-administrator')} help={t('domains-administrator-help')}>
+          <TextField
+            {...form.field('local')}
+            label={t('address')}
+            suffix={`@${form.values.name.trim() || '…'}`}
+            required
+            autoComplete="off"
+          />
+          <TextField {...form.field('real_name')} label={t('name')} autoComplete="off" />
+          <OnboardingFields form={form} />
+        </Fieldset>
+      </Form>
+    </Dialog>
+  );
+}

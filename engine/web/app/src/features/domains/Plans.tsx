@@ -1,0 +1,154 @@
+import { api, call, type Schemas } from '@/api';
+import { path } from '@/app';
+import { useFormat, useT } from '@/i18n';
+import {
+  Badge,
+  Button,
+  Checkbox,
+  DataTable,
+  Dialog,
+  Empty,
+  Fieldset,
+  Form,
+  Grid,
+  Link,
+  NumberField,
+  Page,
+  Row,
+  SizeField,
+  TextField,
+  runBulk,
+  useForm,
+  type Column,
+} from '@/ui';
+import { Package, Plus } from 'lucide-react';
+import { useState } from 'react';
+
+type Plan = Schemas['Plan'];
+const COUNTS = ['mailboxes', 'aliases', 'subdomains'] as const;
+
+const fieldsOf = (plan?: Plan) => ({
+  name: plan?.name ?? '',
+  storage_bytes: plan?.storage_bytes ?? null,
+  mailboxes: plan?.mailboxes ?? null,
+  aliases: plan?.aliases ?? null,
+  subdomains: plan?.subdomains ?? null,
+  overcommit: plan?.overcommit ?? false,
+});
+const named = (plan: Plan) => ({ params: { path: { plan: plan.name } } });
+const remove = (plan: Plan) => call(api.DELETE('/plans/{plan}', named(plan)));
+const undo = (plan: Plan) => call(api.POST('/plans', { body: fieldsOf(plan) }));
+
+export default function Plans() {
+  const [t, f] = [useT(), useFormat()];
+  const [editing, setEditing] = useState<{ plan?: Plan }>();
+  const columns: Column<Plan>[] = [
+    { id: 'name', header: t('name'), sortable: true, cell: (plan) => <strong>{plan.name}</strong> },
+    {
+      id: 'storage',
+      header: t('plans-storage'),
+      sortable: true,
+      cell: ({ storage_bytes, overcommit }) => (
+        <Row>
+          {storage_bytes === null ? t('unlimited') : f.size(storage_bytes)}
+          {overcommit && <Badge tone="info">{t('plans-overcommitted')}</Badge>}
+        </Row>
+      ),
+    },
+    ...COUNTS.map((id): Column<Plan> => ({
+      id,
+      header: t(`plans-${id}`),
+      sortable: true,
+      align: 'end',
+      cell: (plan) => (plan[id] === null ? t('unlimited') : f.number(plan[id])),
+    })),
+    {
+      id: 'domains',
+      header: t('domains-title'),
+      sortable: true,
+      align: 'end',
+      cell: ({ name, domains }) =>
+        domains > 0 ? (
+          <Link to={path`/domains?plan=${name}`}>{t('plans-domains', { count: domains })}</Link>
+        ) : (
+          t('none')
+        ),
+    },
+  ];
+  const create = (
+    <Button variant="primary" icon={Plus} onPress={() => setEditing({})}>
+      {t('plans-create')}
+    </Button>
+  );
+  return (
+    <Page title={t('plans-title')} help={t('plans-help')} actions={create}>
+      <DataTable
+        id="plans"
+        label={t('plans-title')}
+        columns={columns}
+        rowKey={(plan) => plan.id}
+        rowName={(plan) => plan.name}
+        load={(query) => call(api.GET('/plans', { params: { query } }))}
+        rowActions={(plan) => [
+          { label: t('edit'), onAction: () => setEditing({ plan }) },
+          {
+            label: t('delete'),
+            danger: true,
+            onAction: () => runBulk([plan], ({ name }) => name, remove, { undo }),
+          },
+        ]}
+        bulk={[{ label: t('delete'), danger: true, each: remove, undo }]}
+        empty={
+          <Empty icon={Package} title={t('plans-empty')}>
+            {t('plans-empty-help')}
+          </Empty>
+        }
+      />
+      {editing && <PlanDialog {...editing} onClose={() => setEditing(undefined)} />}
+    </Page>
+  );
+}
+
+function PlanDialog({ plan, onClose }: { plan?: Plan; onClose: () => void }) {
+  const t = useT();
+  const form = useForm({
+    initial: fieldsOf(plan),
+    fields: { 'name-taken': 'name' },
+    submit: (body) =>
+      plan
+        ? call(api.PATCH('/plans/{plan}', { ...named(plan), body }))
+        : call(api.POST('/plans', { body })),
+    success: t('saved'),
+    onDone: onClose,
+  });
+  return (
+    <Dialog title={plan?.name ?? t('plans-create')} onClose={onClose}>
+      <Form form={form} submit={t(plan ? 'save' : 'create')} onCancel={onClose}>
+        <TextField {...form.field('name')} label={t('name')} required autoFocus />
+        <Fieldset legend={t('plans-limits')} help={t('plans-limits-help')}>
+          <Grid>
+            <SizeField
+              {...form.field('storage_bytes')}
+              label={t('plans-storage')}
+              placeholder={t('unlimited')}
+            />
+            {COUNTS.map((id) => (
+              <NumberField
+                key={id}
+                {...form.field(id)}
+                label={t(`plans-${id}`)}
+                min={0}
+                placeholder={t('unlimited')}
+              />
+            ))}
+          </Grid>
+        </Fieldset>
+        <Checkbox
+          {...form.field('overcommit')}
+          label={t('plans-overcommit')}
+          help={t('plans-overcommit-help')}
+        />
+      </Form>
+    </Dialog>
+  );
+}

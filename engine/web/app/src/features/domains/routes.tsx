@@ -1,0 +1,41 @@
+import { administers, isOperator, mayInDomain, type Screen } from '@/app';
+import { ArchiveRestore, Globe, LayoutDashboard, Package, Settings } from 'lucide-react';
+
+export default [
+  {
+    path: '/domains',
+    title: 'domains-title',
+    load: () => import('./Domains'),
+    allow: mayInDomain(),
+    nav: { icon: Globe, order: 10 },
+  },
+  {
+    path: '/domains/$domain',
+    title: 'domains-overview',
+    crumb: ({ domain }) => domain ?? '',
+    load: () => import('./Overview'),
+    allow: mayInDomain(),
+    nav: { icon: LayoutDashboard, order: 10 },
+  },
+  {
+    path: '/domains/$domain/settings',
+    title: 'domains-settings',
+    load: () => import('./Settings'),
+    allow: administers,
+    nav: { icon: Settings, order: 20 },
+  },
+  {
+    path: '/operator/plans',
+    title: 'plans-title',
+    load: () => import('./Plans'),
+    allow: isOperator,
+    nav: { icon: Package, order: 20 },
+  },
+  {
+    path: '/operator/deleted',
+    title: 'deleted-title',
+    load: () => import('./Deleted'),
+    allow: isOperator,
+    nav: { icon: ArchiveRestore, order: 25 },
+  },
+] satisfies Screen[];
