@@ -4,14 +4,12 @@ import { api, ApiError, call, type Schemas } from '@/api';
 import { signOut } from '@/app';
 import { useT } from '@/i18n';
 import { Button, Checkbox, Form, Link, PasswordField, RadioGroup, TextField, useForm } from '@/ui';
-import { lazy, useEffect, useState, type ComponentType, type ReactNode } from 'react';
+import { lazy, useEffect, useState, type ReactNode } from 'react';
 
 export type Status = Schemas['SignInStatus'];
 
-type Duty = ComponentType<{ account: string; password?: string; onDone: (typed?: string) => void }>;
-const duties = import.meta.glob<{ default: Duty }>('../creds/Required*.tsx');
-const RequiredPassword = lazy(() => duties['../creds/RequiredPassword.tsx']());
-const RequiredSecondFactor = lazy(() => duties['../creds/RequiredSecondFactor.tsx']());
+const RequiredPassword = lazy(() => import('@/features/creds/RequiredPassword'));
+const RequiredSecondFactor = lazy(() => import('@/features/creds/RequiredSecondFactor'));
 
 /** Nothing on the screen can be read again before the sign-in is complete. */
 const quiet = { refresh: false };
