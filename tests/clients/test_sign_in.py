@@ -347,7 +347,7 @@ def test_neither_a_link_nor_the_shared_sign_in_avoids_a_second_factor(server, te
 
 def test_killing_a_node_signs_nobody_out(cluster):
     tenant, victim = Tenant(cluster), cluster.nodes[0]
-    browsers = [Browser(node).sign_in(tenant.ann) for node in cluster.nodes]
+    browsers = [Browser(cluster, Browser(node).sign_in(tenant.ann).cookie) for node in cluster.nodes]
     victim.kill()
     for browser in browsers:
         for node in cluster.nodes[1:]:
