@@ -183,6 +183,7 @@ def test_junk_is_cleaned_by_policy_and_storage_is_kept_by_day(tmp_path, new_serv
     send(node, brief["address"], "again", SPAM)
     clock.ahead(38)
     mail.wait_for(lambda: count(node, brief, "Junk") == 0, "the second expiry")
+    clock.ahead(39)
     mail.wait_for(lambda: kept in list(storage(f"account={other['username']}").values())[:-1], "a storage sample")
     assert count(node, other, "Junk") == 1
     # Regression: these files expired with the quarantine.
