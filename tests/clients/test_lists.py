@@ -94,6 +94,19 @@ def test_storage_use_and_activity(server, tenant):
     assert times[0] is None and times[-1] > began_ms
 
 
+def test_sessions_are_sorted_across_pages(server):
+    tenant = Tenant(server)
+    clients = [mail.imap(server, account) for account in (tenant.ann, tenant.bob, tenant.ann)]
+    path = f"/sessions?domain={tenant.name}&sort=address&order=desc&limit=2"
+    first = console(server, "GET", path)
+    rest = console(server, "GET", f"{path}&after={first['next']}")
+    sessions = first["items"] + rest["items"]
+    assert [session["address"][:3] for session in sessions] == ["bob", "ann", "ann"] and rest["next"] is None
+    assert len({session["id"] for session in sessions}) == 3
+    for client in clients:
+        client.logout()
+
+
 def test_the_background_refresh_reaches_a_large_domain(new_server):
     """With more than 200 accounts, no request refreshes the index."""
     node = new_server(accounts=210)

@@ -42,6 +42,8 @@ pub struct QueuePage {
     pub items: Vec<QueueEntry>,
     /// Whether further pages follow.
     pub more: bool,
+    /// The value of `after` for the next page; `null` if there is none.
+    pub next: Option<String>,
     /// The shards that are unreachable, and whose entries are therefore missing.
     pub missing_shards: Vec<u32>,
 }

@@ -16,7 +16,12 @@ pub struct SessionQuery {
     pub client: Option<String>,
     /// A part of the username, the address, the client's address or the listener.
     pub search: Option<String>,
-    /// The `id` of the last entry of the previous page.
+    /// `id` (the default), `username`, `address`, `listener`, `client`, `login` or `active`.
+    pub sort: Option<String>,
+    /// The direction of the sort.
+    #[param(inline)]
+    pub order: Option<crate::Order>,
+    /// The `next` of the previous page, which must have had the same `sort` and `order`.
     pub after: Option<String>,
     /// The maximum number of entries. The default and upper bound is 1,000.
     pub limit: Option<usize>,

@@ -44,14 +44,14 @@ async fn read_json<T: DeserializeOwned>(request: Request) -> Result<Json<T>, Jso
     Json::from_request(Request::from_parts(parts, text.into()), &()).await
 }
 
-/// An uninterpreted request body, such as an uploaded file.
-pub(super) struct RawBody(pub(super) Bytes);
+/// An uninterpreted request body, such as an uploaded file. `MAX` is the size limit of the route.
+pub(super) struct RawBody<const MAX: usize = FILE_MAX_BYTES>(pub(super) Bytes);
 
-impl<S: Send + Sync> FromRequest<S> for RawBody {
+impl<S: Send + Sync, const MAX: usize> FromRequest<S> for RawBody<MAX> {
     type Rejection = ApiError;
-    async fn from_request(request: Request, state: &S) -> Result<RawBody, ApiError> {
+    async fn from_request(request: Request, state: &S) -> Result<RawBody<MAX>, ApiError> {
         let too_large = |rejection: BytesRejection| match rejection.status() {
-            StatusCode::PAYLOAD_TOO_LARGE => ApiError::TooLarge { limit: FILE_MAX_BYTES as u64 },
+            StatusCode::PAYLOAD_TOO_LARGE => ApiError::TooLarge { limit: MAX as u64 },
             _ => ApiError::IncompleteBody,
         };
         let login = request.extensions().get::<VerifiedLogin>().cloned();

@@ -5,10 +5,9 @@ mod inheritance;
 
 use super::caller::Caller;
 use super::error::Coded;
-use super::extract::{JsonBody, PathParams, QueryParams};
+use super::extract::{JsonBody, PathParams, QueryParams, RawBody};
 use super::{Api, ApiError, convert};
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::State;
 use estafette_antispam::ScanInput;
 use estafette_api_types as wire;
@@ -257,7 +256,7 @@ pub(super) async fn explain(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ExplainQuery>,
-    body: Bytes,
+    RawBody(body): RawBody<{ crate::JSON_MAX_BYTES }>,
 ) -> Result<Json<wire::Explanation>, ApiError> {
     let domain = {
         let directory = api.directory();

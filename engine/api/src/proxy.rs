@@ -96,7 +96,7 @@ pub(super) async fn to_shard_host(
     match remote_location(&api, account) {
         Some(at) => {
             let (head, body) = request.into_parts();
-            let RawBody(body) = RawBody::from_request(Request::from_parts(head.clone(), body), &()).await?;
+            let RawBody(body) = <RawBody>::from_request(Request::from_parts(head.clone(), body), &()).await?;
             forward(&api, Some(caller), at, Request::from_parts(head, body.into())).await
         }
         None => {

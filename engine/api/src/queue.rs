@@ -219,13 +219,14 @@ pub(super) async fn list(
     while let Some((_, entries)) = walk.next().await? {
         for entry in entries {
             if items.len() == limit || recipients >= PAGE_RECIPIENTS_MAX {
-                return Ok(Json(wire::QueuePage { items, more: true, missing_shards: walk.missing }));
+                let next = items.last().map(|last: &wire::QueueEntry| last.id.clone());
+                return Ok(Json(wire::QueuePage { items, more: true, next, missing_shards: walk.missing }));
             }
             recipients += entry.recipients.len();
             items.push(to_wire(&api, entry));
         }
     }
-    Ok(Json(wire::QueuePage { items, more: false, missing_shards: walk.missing }))
+    Ok(Json(wire::QueuePage { items, more: false, next: None, missing_shards: walk.missing }))
 }
 
 fn by_id(id: String) -> wire::QueueQuery {

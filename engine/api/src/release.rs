@@ -79,7 +79,7 @@ fn find(api: &Api, name: &str) -> Option<(u64, Challenge)> {
     params(("challenge" = String, Path, description = "The token from the link in the notice.")),
     responses(
         (status = 200, description = "The page.", body = String, content_type = "text/html"),
-        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
     ),
     security(()),
 )]
@@ -101,7 +101,7 @@ pub(super) async fn show(
     request_body(content = wire::ReleaseForm, content_type = "application/x-www-form-urlencoded"),
     responses(
         (status = 200, description = "The page.", body = String, content_type = "text/html"),
-        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
     ),
     security(()),
 )]
@@ -212,7 +212,7 @@ fn drawn(solution: &str) -> Captcha {
     params(("challenge" = String, Path, description = "The token from the link in the notice.")),
     responses(
         (status = 200, description = "The image.", body = String, content_type = "image/png"),
-        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
     ),
     security(()),
 )]
@@ -239,7 +239,7 @@ pub(super) async fn captcha_image(State(api): State<Api>, Path(name): Path<Strin
     ),
     responses(
         (status = 200, description = "The audio.", body = String, content_type = "audio/wav"),
-        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
     ),
     security(()),
 )]

@@ -8,6 +8,7 @@
 
 use super::caller::Caller;
 use super::extract::{PathParams, QueryParams};
+use super::paging::{Key, decode_cursor, encode_cursor, sort_key};
 use super::{Api, ApiError, Services};
 use axum::Json;
 use axum::extract::State;
@@ -29,7 +30,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const VERSION: u8 = 2;
+const VERSION: u8 = 3;
 /// Stands for the node in the [`Id`] of a web session. No node has this number.
 const WEB: u64 = 0;
 /// How long a request waits for another node.
@@ -59,10 +60,73 @@ struct Conditions {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Action {
-    /// `search` is in lower case.
-    List { after: Option<Id>, limit: usize, search: String },
+    List(Selection),
     /// `others` spares the caller's web session.
-    End { others: bool },
+    End {
+        others: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+enum Sort {
+    Id,
+    Username,
+    Address,
+    Listener,
+    Client,
+    Login,
+    Active,
+}
+
+const SORTS: [(&str, Sort); 7] = [
+    ("id", Sort::Id),
+    ("username", Sort::Username),
+    ("address", Sort::Address),
+    ("listener", Sort::Listener),
+    ("client", Sort::Client),
+    ("login", Sort::Login),
+    ("active", Sort::Active),
+];
+
+/// The sort key of a session, and its ID.
+type Position = (Key, Id);
+
+/// A page of the list. Each node selects it from its sessions, and the asking node from theirs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Selection {
+    /// In lower case.
+    search: String,
+    sort: Sort,
+    descending: bool,
+    after: Option<Position>,
+    limit: usize,
+}
+
+impl Selection {
+    fn position(&self, session: &wire::Session) -> Position {
+        let key: Key = match self.sort {
+            Sort::Id => Key::Number(0),
+            Sort::Username => session.username.as_str().into(),
+            Sort::Address => session.address.as_ref().unwrap_or(&session.username).as_str().into(),
+            Sort::Listener => session.listener.as_str().into(),
+            Sort::Client => session.client.as_str().into(),
+            Sort::Login => session.login_ms.into(),
+            Sort::Active => session.active_ms.into(),
+        };
+        (key, parse_id("id", &session.id).unwrap_or_default())
+    }
+
+    /// Returns the page in order, and one more session if another page follows.
+    fn take(&self, sessions: impl Iterator<Item = wire::Session>) -> Vec<wire::Session> {
+        let compare = |a: &Position, b: &Position| if self.descending { b.cmp(a) } else { a.cmp(b) };
+        let mut found: Vec<(Position, wire::Session)> = sessions
+            .filter(|session| is_found(session, &self.search))
+            .map(|session| (self.position(&session), session))
+            .filter(|(position, _)| self.after.as_ref().is_none_or(|after| compare(position, after).is_gt()))
+            .collect();
+        found.sort_unstable_by(|(a, _), (b, _)| compare(a, b));
+        found.into_iter().take(self.limit.saturating_add(1)).map(|(_, session)| session).collect()
+    }
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -172,13 +236,11 @@ async fn execute_web(api: &Api, request: &NodeRequest) -> Result<NodeResponse, A
     let mut found = api.sign_ins.list(conditions.account);
     found.retain(is_wanted);
     match action {
-        Action::List { after, limit, search } => {
-            found.retain(|session| session.stage == Stage::SignedIn && *after < Some((WEB, session.id)));
-            found.sort_unstable_by_key(|session| session.id);
+        Action::List(selection) => {
+            found.retain(|session| session.stage == Stage::SignedIn);
             let directory = api.directory();
             let sessions = found.iter().filter_map(|session| web_to_wire(&directory, *caller, session));
-            let sessions = sessions.filter(|session| is_found(session, search)).take(*limit);
-            Ok(NodeResponse { sessions: sessions.collect(), ended: 0 })
+            Ok(NodeResponse { sessions: selection.take(sessions), ended: 0 })
         }
         Action::End { others } => {
             let ids = found.iter().map(|session| session.id);
@@ -199,15 +261,15 @@ fn execute(services: &Services, NodeRequest { caller, conditions, action }: Node
             && conditions.client.is_none_or(|network| network.contains(session.client.ip()))
             && conditions.id.is_none_or(|id| id == (node, session.id.0))
     };
-    let Action::List { after, limit, search } = action else {
+    let Action::List(selection) = action else {
         return NodeResponse { sessions: Vec::new(), ended: registry.end(conditions.account, wanted) as u64 };
     };
-    let mut found =
-        registry.list(conditions.account, |session| after < Some((node, session.id.0)) && wanted(session));
-    found.sort_unstable_by_key(|session| session.id.0);
-    let sessions = found.iter().map(|session| to_wire(&directory, node, session));
-    let sessions = sessions.filter(|session| is_found(session, &search)).take(limit);
-    NodeResponse { sessions: sessions.collect(), ended: 0 }
+    let found = registry.list(conditions.account, wanted);
+    // There can be many sessions, so changes of the directory may pass between them.
+    drop(directory);
+    let sessions = found.iter().map(|session| to_wire(&services.peers.directory().read(), node, session));
+    let sessions = selection.take(sessions);
+    NodeResponse { sessions, ended: 0 }
 }
 
 async fn call(services: Arc<Services>, node: NodeId, request: NodeRequest) -> Option<NodeResponse> {
@@ -251,18 +313,29 @@ pub(super) async fn list(
     caller: Caller,
     QueryParams(params): QueryParams<wire::SessionQuery>,
 ) -> Result<Json<wire::SessionPage>, ApiError> {
-    let wire::SessionQuery { account, domain, client, search, after, limit } = params;
+    let wire::SessionQuery { account, domain, client, search, sort, order, after, limit } = params;
     let conditions =
         conditions(&api, caller, &wire::EndSessionsQuery { account, domain, client, others: false })?;
-    let after = after.map(|id| parse_id("after", &id)).transpose()?;
+    let sort = sort_key(&SORTS, &wire::ListQuery { sort, ..wire::ListQuery::default() })?;
+    // In the default order, the cursor is the ID of a session.
+    let after: Option<Position> = match after {
+        Some(id) if sort == Sort::Id => Some((Key::Number(0), parse_id("after", &id)?)),
+        Some(cursor) => Some(decode_cursor(&cursor)?),
+        None => None,
+    };
     let limit = limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
-    let action =
-        Action::List { after, limit: limit + 1, search: search.unwrap_or_default().trim().to_lowercase() };
+    let search = search.unwrap_or_default().trim().to_lowercase();
+    let selection = Selection { search, sort, descending: order == Some(wire::Order::Desc), after, limit };
+    let action = Action::List(selection.clone());
     let (response, unreachable_nodes) = broadcast(&api, NodeRequest { caller, conditions, action }).await?;
-    let mut items = response.sessions;
+    let mut items = selection.take(response.sessions.into_iter());
     let more = items.len() > limit;
     items.truncate(limit);
-    let next = items.last().filter(|_| more).map(|last| last.id.clone());
+    let cursor = |last: &wire::Session| match sort {
+        Sort::Id => last.id.clone(),
+        _ => encode_cursor(&selection.position(last)),
+    };
+    let next = items.last().filter(|_| more).map(cursor);
     Ok(Json(wire::SessionPage { items, more, next, unreachable_nodes }))
 }
 

@@ -4,7 +4,7 @@
 use super::addresses::find;
 use super::caller::Caller;
 use super::error::Coded;
-use super::extract::{self, JsonBody, PathParams};
+use super::extract::{self, JsonBody, PathParams, RawBody};
 use super::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
@@ -215,9 +215,11 @@ pub(super) async fn set_sieve(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
-    script: String,
+    RawBody(script): RawBody<{ crate::JSON_MAX_BYTES }>,
 ) -> Result<Json<wire::SieveScript>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
+    let script = String::from_utf8(script.to_vec())
+        .map_err(|_| ApiError::invalid("script", "invalid-text", "the script is not UTF-8"))?;
     super::own_account::parse_script(&script)?;
     let change = Change::SetSieve { account, rules: Some(script.clone()) };
     api.peers.change(caller.actor, caller.origin, change).await?;

@@ -1,6 +1,7 @@
 //! `estafette session`: lists and ends the authenticated sessions of all nodes.
 
 use crate::client::{PAGE, escape, with_query};
+use crate::lists::ListOptions;
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{ArgGroup, Args, Subcommand};
@@ -12,7 +13,13 @@ pub enum SessionCommand {
     /// List the web, IMAP, POP3 and submission sessions that are logged in
     ///
     /// The command fails if a node does not respond, after listing the sessions of the others.
-    List(Conditions),
+    /// The sort keys are username, address, listener, client, login and active.
+    List {
+        #[command(flatten)]
+        conditions: Conditions,
+        #[command(flatten)]
+        options: ListOptions,
+    },
     /// End one session, or all that match
     ///
     /// The clients can log in again. To prevent that, change the password or disable the account,
@@ -72,22 +79,25 @@ impl SessionCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let mut api = context.client().await?;
         match self {
-            SessionCommand::List(Conditions { account, domain, client }) => {
+            SessionCommand::List { conditions: Conditions { account, domain, client }, options } => {
+                let wire::ListQuery { search, sort, order, .. } = options.query(None);
                 let mut query = wire::SessionQuery {
                     account,
                     domain,
                     client,
-                    search: None,
+                    search: Some(search),
+                    sort,
+                    order,
                     after: None,
                     limit: Some(PAGE),
                 };
                 let (mut items, mut unreachable) = (Vec::new(), BTreeSet::new());
                 loop {
                     let page: wire::SessionPage = api.get(&with_query("/sessions", &query)?).await?;
-                    query.after = page.items.last().map(|last| last.id.clone());
+                    query.after = page.next;
                     items.extend(page.items);
                     unreachable.extend(page.unreachable_nodes);
-                    if !page.more || query.after.is_none() {
+                    if query.after.is_none() {
                         context.output.list(&items, &COLUMNS)?;
                         return all_responded(unreachable);
                     }
