@@ -21,7 +21,7 @@ def codes():
     found = set()
     for path in (ROOT / "engine/api/src").rglob("*.rs"):
         source = path.read_text().split("#[cfg(test)]\nmod tests {")[0] if path.name != "tests.rs" else ""
-        for before in (r"StatusCode::\w+,\s*", r"(?:Coded|ApiError)::invalid\(\s*[^,]+,\s*", r"(?<!::)\binvalid\(\s*"):
+        for before in (r"StatusCode::\w+,\s*", r"(?:Coded|ApiError)::invalid\(\s*[^,]+,\s*", r"(?<!::)\binvalid\(\s*(?=.\w+-)"):
             found.update(re.findall(before + CODE, source))
     for path in (ROOT / "engine/directory/src").rglob("*.rs"):
         if "refusal" in path.name or "Refusal {" in path.read_text() or path.name == "password.rs":

@@ -64,14 +64,16 @@ export function SessionTable({ account }: { account?: string }) {
     action: t('sessions-end'),
   });
   const owner: Column<Session> = {
-    id: 'account',
+    id: 'address',
+    sortable: true,
     header: t('account'),
     cell: (row) => row.address ?? row.username,
   };
   const columns: Column<Session>[] = [
     ...(account ? [] : [owner]),
     {
-      id: 'program',
+      id: 'listener',
+      sortable: true,
       header: t('sessions-program'),
       cell: (row) => (
         <Row>
@@ -81,14 +83,16 @@ export function SessionTable({ account }: { account?: string }) {
         </Row>
       ),
     },
-    { id: 'client', header: t('sessions-client'), cell: (row) => row.client },
+    { id: 'client', sortable: true, header: t('sessions-client'), cell: (row) => row.client },
     {
-      id: 'start',
+      id: 'login',
+      sortable: true,
       header: t('sessions-start'),
       cell: (row) => <Time value={new Date(row.login_ms)} />,
     },
     {
       id: 'active',
+      sortable: true,
       header: t('sessions-active'),
       cell: (row) =>
         row.current ? t('sessions-now') : <Time relative value={new Date(row.active_ms)} />,
@@ -103,8 +107,8 @@ export function SessionTable({ account }: { account?: string }) {
         deps={[account]}
         label={t('sessions-title')}
         search={account ? false : t('sessions-search')}
-        load={async ({ search, after, limit }) => {
-          const query = { account, search, after, limit };
+        load={async (list) => {
+          const query = { ...list, account };
           const page = await call(api.GET('/sessions', { params: { query } }));
           setMissing(page.unreachable_nodes.length);
           return page;
