@@ -316,8 +316,8 @@ async fn set_up(
     JsonBody(input): JsonBody<wire::OperatorByLink>,
 ) -> Result<(StatusCode, Json<wire::Credentials>), ApiError> {
     let (None, link) = find(&api.directory(), &input.token)? else { return Err(invalid_link().into()) };
-    let username =
-        Username::parse(input.username.trim()).map_err(|error| ApiError::field("username", error))?;
+    let username = Username::parse(input.username.trim())
+        .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
     let password_hash =
         api.password(Some(Some(input.password)), names).await?.hash.ok_or(ApiError::Unexpected)?;
