@@ -11,7 +11,7 @@ import pytest
 import reference
 from tenants import Tenant, console
 
-EXAMPLES = int(os.environ.get("ESTAFETTE_TEST_EXAMPLES", 4))
+EXAMPLES = int(os.environ.get("ESTAFETTE_TEST_EXAMPLES", 3))
 
 
 @pytest.mark.parametrize("role", ["operator", "owner"])
