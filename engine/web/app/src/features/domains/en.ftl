@@ -147,3 +147,5 @@ deleted-kept = { $days ->
     [one] This can be undone for one day. After that, everything is removed for good.
    *[other] This can be undone for { $days } days. After that, everything is removed for good.
 }
+dns-purpose-manager = Manager
+dns-purpose-manager-help = Leads to these pages under the domain’s own name.

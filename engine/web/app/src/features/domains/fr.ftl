@@ -147,3 +147,5 @@ deleted-kept = { $days ->
     [one] Vous pouvez annuler pendant un jour. Ensuite, tout est effacé définitivement.
    *[other] Vous pouvez annuler pendant { $days } jours. Ensuite, tout est effacé définitivement.
 }
+dns-purpose-manager = Gestionnaire
+dns-purpose-manager-help = Mène à ces pages sous le nom propre au domaine.
