@@ -79,7 +79,7 @@ test('an owner links an account, switches to it, and uses the shared sign-in', a
   const shared = { username: `${own.username}+all`, password: 'seven owls in one barn' };
   await fill(page, 'current_password', own.password);
   for (const name of ['password', 'again']) await fill(page, name, shared.password);
-  await press(page, 'Save');
+  await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
   await page.getByText(shared.username).waitFor();
   await axe(page);
   await screenshot(page, 'linked-accounts');

@@ -27,7 +27,7 @@ export default function SignInAgain({ onDone }: { onDone: () => void }) {
         {t(step.name === 'password' ? 'sign-in-again-help' : `sign-in-step-${step.name}-help`)}
       </Muted>
       {step.content}
-      <Row>
+      <Row justify="end">
         <Button variant="ghost" onPress={signOut}>
           {t('sign-out')}
         </Button>

@@ -3,7 +3,17 @@
 import { api, ApiError, call, type Schemas } from '@/api';
 import { signOut } from '@/app';
 import { useT } from '@/i18n';
-import { Button, Checkbox, Form, Link, PasswordField, RadioGroup, TextField, useForm } from '@/ui';
+import {
+  Button,
+  Checkbox,
+  Form,
+  Link,
+  PasswordField,
+  RadioGroup,
+  Row,
+  TextField,
+  useForm,
+} from '@/ui';
 import { lazy, useEffect, useState, type ReactNode } from 'react';
 
 export type Status = Schemas['SignInStatus'];
@@ -32,9 +42,8 @@ function PasswordStep({ name, onStatus }: StepProps & { name?: string }) {
       onStatus(await call(api.POST('/session', { body }), quiet), body.password),
     guard: false,
   });
-  const forgot = !name && <Link to="/forgot">{t('sign-in-forgot')}</Link>;
   return (
-    <Form form={form} submit={t('sign-in-title')} actions={forgot}>
+    <Form form={form} submit={t('sign-in-title')}>
       <TextField
         {...form.field('username')}
         label={t('sign-in-username')}
@@ -49,7 +58,10 @@ function PasswordStep({ name, onStatus }: StepProps & { name?: string }) {
         autoFocus={Boolean(name)}
         required
       />
-      <Checkbox {...form.field('remember')} label={t('sign-in-remember')} />
+      <Row justify="between">
+        <Checkbox {...form.field('remember')} label={t('sign-in-remember')} />
+        {!name && <Link to="/forgot">{t('sign-in-forgot')}</Link>}
+      </Row>
     </Form>
   );
 }
