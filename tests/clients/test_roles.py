@@ -72,7 +72,7 @@ def test_an_invitation_does_not_lead_to_linked_accounts(server):
     path = f"/accounts/{ours.ann['username']}"
     assert call(server, ours.ann, "POST", f"{path}/links", theirs.admin)[0] in (200, 201)
     assert theirs.admin["username"] in json.dumps(console(server, "GET", f"{path}/links"))
-    token = call(server, ours.admin, "POST", f"{path}/invitation", {})[1]["invitation_url"].split("#")[1]
+    token = call(server, ours.admin, "POST", f"{path}/invitation", {})[1]["url"].split("#")[1]
     console(server, "POST", "/single-use-links/password", {"token": token, "password": "a long enough passphrase"})
     assert theirs.admin["username"] not in json.dumps(console(server, "GET", f"{path}/links"))
 
