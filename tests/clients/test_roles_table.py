@@ -107,7 +107,7 @@ class World:
             Target(self.ours, account, visitor) for account in (self.owner, self.ours.bob, boss, phone)
         )
         self.foreign = Target(theirs, theirs.bob, visitor)
-        body = {"name": "n", "current_password": PHRASE}
+        body = {"name": "n", "protocols": ["http"], "current_password": PHRASE}
         _, made = call(server, phone, "POST", f"/accounts/{phone['username']}/app-passwords", body)
         self.app_password = basic({**phone, "password": made["password"]})
         self.token = "Bearer " + self.open.as_administrator("POST", "/api-tokens", {"name": "n", "read_only": True})["secret"]
@@ -123,7 +123,7 @@ class World:
     def request(self, authorization, target, request, body):
         method, path = target.fill(request).split()
         kind, content = body if isinstance(body, tuple) else ("application/json", body is not None and target.fill(json.dumps(body)))
-        headers = {"Content-Type": kind, "X-Requested-With": "estafette", **({"Authorization": authorization} if authorization else {})}
+        headers = {"Content-Type": kind, **({"Authorization": authorization} if authorization else {"X-Requested-With": "estafette"})}
         self.connection.request(method, path if path.startswith(UNPREFIXED) else f"/api/v1{path}", content or None, headers)
         response = self.connection.getresponse()
         text = response.read()
@@ -188,6 +188,8 @@ def test_every_role_gets_what_the_table_says(server):
     for request, who, body, *_ in ((*row, None) for row in TABLE):
         for name, authorization, target, is_allowed in world.cases(request, who, body):
             status, code = world.request(authorization, target, request, body)
+            # Failed logins are delayed, so going on would take long.
+            assert authorization is None or status not in (401, 429), (request, name, status, code, faults)
             refusals = {401} if authorization is None else {403, 404} if "hidden" in who else {403}
             served = status not in (401, 403, 500) and code not in MALFORMED
             if not (served if is_allowed else status in refusals):
