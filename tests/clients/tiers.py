@@ -36,6 +36,8 @@ TESTS = {
     "test_cluster_spread.py": "full cluster",
     "test_cluster_upkeep.py": "full cluster",
     "test_credentials.py": "default three_nodes five_nodes any_driver",
+    "test_credentials.py::test_revoking_an_app_password_ends_only_its_sessions": "full three_nodes any_driver",
+    "test_credentials.py::test_the_first_start_prints_a_link_that_creates_the_operator": "full any_driver",
     "test_delivery.py": "default any_driver",
     "test_delivery.py::test_an_unanswered_lookup_defers": "full any_driver",
     "test_delivery_hostile.py": "full any_driver",

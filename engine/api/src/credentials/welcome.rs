@@ -188,7 +188,7 @@ async fn send_settings(
     Ok((StatusCode::ACCEPTED, Json(wire::NoticeRecipient { to: Some(to.to_string()) })))
 }
 
-/// The checked wishes for an account that is about to be created.
+/// The validated invitation and welcome options of an account that is about to be created.
 pub(crate) struct Onboarding {
     wanted: Option<wire::Onboarding>,
     send_to: Option<Address>,
@@ -208,7 +208,7 @@ impl Onboarding {
         input.or(invites.then_some(None))
     }
 
-    /// Carries out the wishes for the new account. A failure is part of the result, because the
+    /// Applies the options to the new account. A failure is part of the result, because the
     /// response must still name the account and its password.
     pub(crate) async fn finish(
         self,
