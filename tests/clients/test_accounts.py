@@ -146,7 +146,14 @@ def test_an_overcommitted_plan_defers_mail_once_it_is_used_up(server, tenant):
     server.command("plan", "change", "thin", "--overcommit", "yes")
     server.command("domain", "change", tenant.name, "--plan", "thin")
     deliver(server, tenant.ann["address"], "a line of text\r\n" * 200)
-    mail.wait_for(lambda: rcpt(server, tenant.bob["address"]) == 452, "the deferral")
+
+    def is_deferred():
+        # Reading the use measures it, which the background would do only every half minute.
+        for node in server.nodes:
+            console(node, "GET", f"/domains/{tenant.name}/usage")
+        return rcpt(server, tenant.bob["address"]) == 452
+
+    mail.wait_for(is_deferred, "the deferral")
     assert console(server, "GET", f"/domains/{tenant.name}/warnings")["storage_full"]
     server.command("plan", "change", "thin", "--storage", "1GiB")
     mail.wait_for(lambda: rcpt(server, tenant.bob["address"]) == 250, "the end of the deferral")
