@@ -16,7 +16,7 @@ const field = (page: Page, label: string) =>
   page.getByRole('dialog').getByLabel(label, { exact: true });
 
 async function typePassword(page: Page) {
-  await page.locator('input[name=access][value=type]').check();
+  await page.locator('input[name=access]').last().check();
   await page.locator('input[name=password]').fill(PASSWORD);
   await page.locator('input[name=must_change]').uncheck();
 }
