@@ -184,6 +184,8 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             net.clone(),
             group.clone(),
         ),
+        lists: estafette_api::Lists::new(peers.directory().clone()),
+        notifier: estafette_notify::Notifier::new(&mail, "mail.example.org", None),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
         auth,
         limiter: estafette_limits::Limiter::new(&config.limits, "", &mail, &antispam, (group.clone(), usage)),
