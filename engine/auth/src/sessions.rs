@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::time::UNIX_EPOCH;
 
 /// The account, and the number of the session.
 type Key = (AccountId, u64);
@@ -96,8 +97,8 @@ impl SessionRegistry {
             .range(keys_of(account))
             .filter(|(_, entry)| wanted(&entry.info))
             .map(|(_, entry)| {
-                let idle_ms = entry.signal.idle().and_then(|idle| u64::try_from(idle.as_millis()).ok());
-                let active_ms = now_ms().saturating_sub(idle_ms.unwrap_or(u64::MAX));
+                let active = entry.signal.last_input().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+                let active_ms = active.and_then(|time| u64::try_from(time.as_millis()).ok()).unwrap_or(0);
                 SessionInfo { active_ms: active_ms.max(entry.info.login_ms), ..entry.info.clone() }
             })
             .collect()

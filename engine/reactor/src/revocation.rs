@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
-use std::time::{Duration, Instant};
+use std::time::{Duration, SystemTime};
 
 /// How long a revoked session waits for a backend request in progress, so that the client learns
 /// the outcome of a write.
@@ -27,7 +27,7 @@ struct State {
     reason: Option<Revocation>,
     task: Option<Waker>,
     /// When the client last sent something.
-    active: Option<Instant>,
+    active: Option<SystemTime>,
 }
 
 impl RevocationSignal {
@@ -45,14 +45,14 @@ impl RevocationSignal {
         self.0.lock().reason
     }
 
-    /// Returns the time since the client last sent something, if it ever did.
-    pub fn idle(&self) -> Option<Duration> {
-        self.0.lock().active.map(|active| active.elapsed())
+    /// Returns when the client last sent something, if it ever did.
+    pub fn last_input(&self) -> Option<SystemTime> {
+        self.0.lock().active
     }
 
     /// Notes that the client has sent something.
     pub(crate) fn note_input(&self) {
-        self.0.lock().active = Some(Instant::now());
+        self.0.lock().active = Some(SystemTime::now());
     }
 
     /// Whether the signal has been raised. Otherwise the task is woken when it is.
