@@ -37,6 +37,7 @@ test('the out-of-office reply answers, with dates in the time zone of the user',
   await page.keyboard.press('Escape');
   await press(page, 'Save');
   await page.getByText('Active now').waitFor();
+  await screenshot(page, 'owner-replies');
   await axe(page);
   const { items } = await site.api<{ items: { until_ms: number }[] }>(
     'GET',
@@ -59,6 +60,7 @@ test('a forward delivers, refuses a loop, and keeps its list while it is off', a
   await press(page, 'Save the forwarding');
   await saved(page);
   await axe(page);
+  await screenshot(page, 'owner-forwarding');
   await site.send({ to: login.address, subject: 'Forwarded' });
   await site.received(target, 'Forwarded');
 
@@ -115,6 +117,7 @@ test('a rule files new mail, Apply moves old mail, and Trash is emptied', async 
 
   await page.getByRole('link', { name: 'Storage' }).click();
   await page.getByText('New offer').waitFor();
+  await screenshot(page, 'owner-storage');
   await axe(page);
   await press(page, /^Empty Trash/);
   await page.getByRole('alertdialog').getByRole('button', { name: 'Delete' }).click();
@@ -133,6 +136,7 @@ test('a disposable address delivers until it is switched off', async () => {
   await field(page, 'Address').fill('shoes');
   await press(page, 'Create');
   await page.getByRole('cell', { name: MARKUP }).waitFor();
+  await screenshot(page, 'owner-addresses');
   await axe(page);
   await site.send({ to: address, subject: 'Your order' });
   await site.received(login, 'Your order');
@@ -161,6 +165,7 @@ test('the mailbox is switched off with its mail, and forbidden controls say so',
   await site.api('PATCH', `${path}/permissions`, { switch_services: false, aliases: 0 });
   await page.reload();
   await page.getByText('Only your administrator can switch this.').first().waitFor();
+  await screenshot(page, 'owner-home');
   expect(await page.getByRole('switch', { name: 'Mailbox', exact: true }).isDisabled()).toBe(true);
   await page.getByRole('link', { name: 'Disposable addresses' }).click();
   await page.getByText('Your administrator has not allowed').waitFor();
