@@ -1,6 +1,6 @@
 // The message log of an account, a domain or the server. It never holds the body of a message.
 
-import { api, call, type Schemas } from '@/api';
+import { api, call } from '@/api';
 import { useSearchParam } from '@/app';
 import { useFormat, useT } from '@/i18n';
 import { Alert, DataTable, Empty, Muted, Page, Row, Time, type Filter, type ListQuery } from '@/ui';
@@ -41,7 +41,7 @@ export default function Log() {
     const query = {
       ...{ search, limit, account: scope.account, domain: scope.domain },
       status: chosen.status as Status | undefined,
-      direction: chosen.direction as Schemas['MailDirection'] | undefined,
+      direction: chosen.direction as 'in' | 'out' | undefined,
       since_ms: start(chosen.since, 0),
       before_ms: start(chosen.until, 1),
     };
