@@ -208,16 +208,16 @@ fn an_administrator_creates_and_deletes_subdomains() {
     let (_, stranger) = bench.domain("other.example.org");
     let below = |name| new_domain(name, PlanSource::Subdomain { of: root });
     let made = bench.run(Actor::Account(admin), Change::CreateDomain(below("shop.example.org")));
-    let Ok(Reply::Domain { id: shop, administrator: keeper, .. }) = made else { panic!("{made:?}") };
+    let Ok(Reply::Domain { id: shop, administrator: clerk, .. }) = made else { panic!("{made:?}") };
     assert_eq!(bench.directory.administered_domains(admin), [root, shop].into());
-    assert_eq!(bench.directory.administered_domains(keeper), [shop].into());
+    assert_eq!(bench.directory.administered_domains(clerk), [shop].into());
     let operator = Administrator::New(NewAccount { role: Role::Operator, ..new_account("root") });
     for (actor, change) in [
         (admin, Change::CreateDomain(below("www.other.example.org"))),
         (admin, Change::CreateDomain(NewDomain { administrator: operator, ..below("a.example.org") })),
         (admin, Change::CreateDomain(new_domain("a.example.org", PlanSource::Plan(PlanId(1))))),
-        (keeper, Change::CreateDomain(below("a.example.org"))),
-        (keeper, Change::DeleteDomain { domain: shop }),
+        (clerk, Change::CreateDomain(below("a.example.org"))),
+        (clerk, Change::DeleteDomain { domain: shop }),
         (stranger, Change::DeleteDomain { domain: shop }),
     ] {
         assert_eq!(bench.directory.allowed(actor, &change), NO, "{change:?}");
