@@ -12,9 +12,12 @@ impl Bench {
         reply
     }
 
-    /// All rows except the counters and the audit log.
+    /// All rows except the counters, the audit log and the sign-in record, where a restore ends
+    /// the earlier sessions.
     fn state(&self) -> MemoryRows {
-        MemoryRows(self.rows.0.clone().into_iter().filter(|(key, _)| ![1, 10].contains(&key[1])).collect())
+        MemoryRows(
+            self.rows.0.clone().into_iter().filter(|(key, _)| ![1, 10, 36, 44].contains(&key[1])).collect(),
+        )
     }
 
     fn limit_plan(&mut self, storage_bytes: Option<u64>, mailboxes: Option<u32>) {
