@@ -164,7 +164,7 @@ export function useSite(options: ServerOptions = {}): Site {
       ...options,
     });
     site.browser = await chromium.launch({
-      executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+      executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium-headless-shell',
     });
   });
   afterEach(async ({ task }) => {

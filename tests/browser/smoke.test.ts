@@ -1,9 +1,10 @@
 // What every screen relies on: sign-in, navigation, languages, themes and forms.
 
 import { expect, test } from 'vitest';
-import { axe, overflow, screenshot, useSite } from './harness';
+import { axe, overflow, screenshot, settled, useSite, type Role } from './harness';
 
 const site = useSite();
+const SIGNED_IN_SCRIPT_MAX_BYTES = 300_000;
 
 test('an operator signs in, moves about and signs out', async () => {
   const page = await site.signIn('operator');
@@ -16,7 +17,12 @@ test('an operator signs in, moves about and signs out', async () => {
   await page.goBack();
   await page.getByRole('tab', { name: 'By destination', selected: true }).waitFor();
 
-  await page.getByRole('button', { name: 'Menu of tester' }).click();
+  const menu = page.getByRole('button', { name: 'Menu of tester' });
+  await menu.press('ArrowUp');
+  await page.getByRole('menuitem', { name: 'Sign out' }).and(page.locator(':focus')).waitFor();
+  await page.keyboard.press('Escape');
+  await menu.and(page.locator(':focus')).waitFor();
+  await menu.click();
   await screenshot(page, 'user-menu');
   await page.getByRole('menuitem', { name: 'Sign out' }).click();
   await page.waitForURL('**/sign-in');
@@ -60,4 +66,23 @@ test('an owner on a phone gets a drawer, and keeps the chosen language and theme
   await other.getByRole('dialog').getByRole('link').first().click();
   await other.getByRole('dialog').waitFor({ state: 'detached' });
   expect(await overflow(other)).toBe(0);
+});
+
+test.each<[Role, string]>([
+  ['operator', '/operator'],
+  ['administrator', '/domains'],
+  ['owner', '/'],
+])('the first screen of the %s stays within its budget of script', async (role, path) => {
+  // French has the longer messages.
+  const page = await site.signIn(role, path, { language: 'fr' });
+  await page.reload();
+  await settled(page);
+  const bytes = await page.evaluate(() =>
+    (performance.getEntriesByType('resource') as PerformanceResourceTiming[])
+      .filter(({ name }) => name.endsWith('.js'))
+      .reduce((sum, entry) => sum + entry.encodedBodySize, 0),
+  );
+  console.log(`${new URL(page.url()).pathname} loads ${bytes} bytes of compressed script.`);
+  expect(bytes).toBeGreaterThan(0);
+  expect(bytes).toBeLessThan(SIGNED_IN_SCRIPT_MAX_BYTES);
 });

@@ -7,8 +7,10 @@ import { queryClient } from './api';
 import { router } from './app/router';
 import { startTheme } from './app/theme';
 import { preferredLanguage, setLanguage } from './i18n';
+import { preloadAria } from './ui/useAria';
 
 startTheme();
+preloadAria();
 void setLanguage(preferredLanguage()).then(() => {
   createRoot(document.getElementById('root') as HTMLElement).render(
     <QueryClientProvider client={queryClient}>

@@ -1,11 +1,10 @@
 // The frame of the screens that need a sign-in.
 
 import { useT } from '@/i18n';
-import { IconButton, Link } from '@/ui';
+import { IconButton, Link, useAria } from '@/ui';
 import { Outlet, useLocation } from '@tanstack/react-router';
 import { ChevronRight, Menu, X } from 'lucide-react';
 import { Suspense, useEffect, useRef, useState } from 'react';
-import * as Aria from 'react-aria-components';
 import { isOwner, useAccess } from './access';
 import { Bare, Brand } from './Bare';
 import { Navigation, usePlace, type Place } from './Navigation';
@@ -16,7 +15,7 @@ import { UserMenu } from './UserMenu';
 
 function Breadcrumbs({ screen, place }: { screen?: Screen; place: Place }) {
   const [t, access, params] = [useT(), useAccess(), useParams()];
-  const inOthersAccount = Boolean(params.account) && !isOwner(access, params);
+  const inOthersAccount = Boolean(params.account) && !params.domain && !isOwner(access, params);
   const above = inOthersAccount && place.domain ? '/domains/$domain/accounts' : '';
   const values = { ...params, domain: place.domain ?? '' };
   const trail = [above, screen?.path ?? ''].flatMap((leaf) =>
@@ -26,7 +25,7 @@ function Breadcrumbs({ screen, place }: { screen?: Screen; place: Place }) {
   );
   const label = ({ path: pattern, crumb, title }: Screen) => {
     if (pattern === '/domains/$domain') return place.domain;
-    if (pattern === '/accounts/$account') return place.address ?? params.account;
+    if (pattern.endsWith('/accounts/$account')) return place.address ?? params.account;
     return crumb?.(values) ?? t(title);
   };
   return (
@@ -52,6 +51,7 @@ export default function Layout({ screen }: { screen?: Screen }) {
   const { pathname } = useLocation();
   const place = usePlace();
   const [drawer, setDrawer] = useState(false);
+  const Aria = useAria(drawer);
   const main = useRef<HTMLElement>(null);
   const shown = useRef(pathname);
   useEffect(() => {
@@ -85,22 +85,24 @@ export default function Layout({ screen }: { screen?: Screen }) {
         </Link>
         <Navigation screen={screen} place={place} />
       </aside>
-      <Aria.ModalOverlay
-        className="backdrop left"
-        isOpen={drawer}
-        onOpenChange={setDrawer}
-        isDismissable
-      >
-        <Aria.Modal>
-          <Aria.Dialog className="sidebar drawer" aria-label={t('navigation')}>
-            <div className="row between">
-              <Brand />
-              <IconButton icon={X} label={t('close')} onPress={() => setDrawer(false)} />
-            </div>
-            <Navigation screen={screen} place={place} />
-          </Aria.Dialog>
-        </Aria.Modal>
-      </Aria.ModalOverlay>
+      {Aria && (
+        <Aria.ModalOverlay
+          className="backdrop left"
+          isOpen={drawer}
+          onOpenChange={setDrawer}
+          isDismissable
+        >
+          <Aria.Modal>
+            <Aria.Dialog className="sidebar drawer" aria-label={t('navigation')}>
+              <div className="row between">
+                <Brand />
+                <IconButton icon={X} label={t('close')} onPress={() => setDrawer(false)} />
+              </div>
+              <Navigation screen={screen} place={place} />
+            </Aria.Dialog>
+          </Aria.Modal>
+        </Aria.ModalOverlay>
+      )}
       <header className="topbar">
         <span className="drawer-button">
           <IconButton

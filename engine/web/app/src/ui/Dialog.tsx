@@ -1,10 +1,10 @@
 import { useT } from '@/i18n';
 import { X } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import * as Aria from 'react-aria-components';
 import { IconButton } from './Button';
 import { confirmDiscard, Drafts } from './Form';
 import { HeadingLevel } from './layout';
+import { useAria } from './useAria';
 
 export interface DialogProps {
   title: string;
@@ -17,11 +17,12 @@ export interface DialogProps {
 
 /** A modal dialog, open while it is rendered. It asks before it closes over unsaved input. */
 export function Dialog({ title, onClose, wide, role, children }: DialogProps) {
-  const t = useT();
+  const [t, Aria] = [useT(), useAria()];
   const [drafts] = useState(() => new Set<object>());
   const close = async () => {
     if (onClose && (drafts.size === 0 || (await confirmDiscard()))) onClose();
   };
+  if (!Aria) return null;
   return (
     <Aria.ModalOverlay className="backdrop" isOpen onOpenChange={() => void close()}>
       <Aria.Modal className={`modal${wide ? ' wide' : ''}`}>

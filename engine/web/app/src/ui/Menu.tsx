@@ -1,8 +1,8 @@
 import { useT } from '@/i18n';
 import { Check, ChevronDown, Ellipsis, type LucideIcon } from 'lucide-react';
-import type { ReactNode } from 'react';
-import * as Aria from 'react-aria-components';
+import { useId, useRef, useState, type KeyboardEvent, type ReactNode } from 'react';
 import { attempt } from './overlays';
+import { useAria } from './useAria';
 
 export interface MenuAction {
   label: string;
@@ -15,7 +15,8 @@ export interface MenuAction {
 
 export function MenuItem(props: Partial<MenuAction> & { id?: string; children?: ReactNode }) {
   const { id, label, icon: Icon, danger, hidden, disabled, onAction, children } = props;
-  if (hidden) return null;
+  const Aria = useAria();
+  if (hidden || !Aria) return null;
   return (
     <Aria.MenuItem
       id={id}
@@ -39,6 +40,8 @@ export function MenuItem(props: Partial<MenuAction> & { id?: string; children?: 
 export function MenuSection(props: { title?: string; selected?: string; children: ReactNode }) {
   const { title, selected, children } = props;
   const choice = selected ? { selectionMode: 'single' as const, selectedKeys: [selected] } : {};
+  const Aria = useAria();
+  if (!Aria) return null;
   return (
     <Aria.MenuSection className="menu-section" {...choice}>
       {title && <Aria.Header className="menu-title">{title}</Aria.Header>}
@@ -53,15 +56,49 @@ export function Menu(props: {
   label?: string;
   children: ReactNode;
 }) {
+  // While the menu is open, where its focus starts: on an item, or with `true` on the menu itself.
+  const [focus, setFocus] = useState<boolean | 'first' | 'last'>(false);
+  const [id, button, Aria] = [useId(), useRef<HTMLButtonElement>(null), useAria(Boolean(focus))];
+  const openByArrow = (event: KeyboardEvent) => {
+    if (event.key !== 'ArrowDown' && event.key !== 'ArrowUp') return;
+    event.preventDefault();
+    setFocus(event.key === 'ArrowDown' ? 'first' : 'last');
+  };
   return (
-    <Aria.MenuTrigger>
-      <Aria.Button className={props.className} aria-label={props.label}>
+    <>
+      <button
+        ref={button}
+        id={id}
+        type="button"
+        className={props.className}
+        aria-label={props.label}
+        aria-haspopup="menu"
+        aria-expanded={Boolean(focus)}
+        onKeyDown={openByArrow}
+        onClick={({ currentTarget, detail }) => {
+          // Safari does not focus a button that is clicked, and the focus must return here.
+          currentTarget.focus();
+          setFocus(detail === 0 ? 'first' : true);
+        }}
+      >
         {props.trigger}
-      </Aria.Button>
-      <Aria.Popover className="popover" placement="bottom end" offset={4}>
-        <Aria.Menu className="menu">{props.children}</Aria.Menu>
-      </Aria.Popover>
-    </Aria.MenuTrigger>
+      </button>
+      {Aria && focus && (
+        <Aria.MenuTrigger isOpen onOpenChange={() => setFocus(false)}>
+          <Aria.Popover
+            className="popover"
+            triggerRef={button}
+            aria-labelledby={id}
+            placement="bottom end"
+            offset={4}
+          >
+            <Aria.Menu className="menu" aria-labelledby={id} autoFocus={focus}>
+              {props.children}
+            </Aria.Menu>
+          </Aria.Popover>
+        </Aria.MenuTrigger>
+      )}
+    </>
   );
 }
 

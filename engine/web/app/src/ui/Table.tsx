@@ -67,7 +67,7 @@ export function Table<R>(props: TableProps<R> & Controls<R>) {
         <thead>
           <tr>
             {onSelect && (
-              <th className="select">
+              <th className="select" data-label={t('select-all')}>
                 <span className="sr-only">{t('selection')}</span>
                 <input
                   type="checkbox"

@@ -16,3 +16,4 @@ export * from './overlays';
 export * from './states';
 export * from './Table';
 export * from './Tabs';
+export * from './useAria';

@@ -20,7 +20,6 @@ export default [
   {
     path: '/domains/$domain/accounts/$account',
     title: 'account',
-    crumb: ({ account }) => account ?? '',
     load: () => import('./Account'),
     allow,
   },

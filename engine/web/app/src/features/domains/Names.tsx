@@ -35,6 +35,7 @@ export function DomainAliases({ domain }: { domain: Schemas['Domain'] }) {
       description={t('domains-aliases-help', { domain: domain.name })}
     >
       <Stack>
+        {domain.aliases.length === 0 && <p>{t('domains-aliases-none')}</p>}
         {domain.aliases.length > 0 && (
           <Table
             label={t('domains-aliases')}

@@ -69,6 +69,7 @@ domains-show-dns = Show the DNS records
 domains-show-log = Open the log
 domains-aliases = Domain aliases
 domains-aliases-help = Every address of { $domain } also works with these names.
+domains-aliases-none = This domain has no other name.
 domains-aliases-ask = The operator adds and removes domain aliases.
 domains-alias-new = New domain alias
 domains-alias-remove = Remove { $name }?

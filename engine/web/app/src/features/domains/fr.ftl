@@ -69,6 +69,7 @@ domains-show-dns = Voir les enregistrements DNS
 domains-show-log = Ouvrir le journal
 domains-aliases = Alias de domaine
 domains-aliases-help = Chaque adresse de { $domain } fonctionne aussi avec ces noms.
+domains-aliases-none = Ce domaine n’a pas d’autre nom.
 domains-aliases-ask = C’est l’opérateur qui ajoute et retire les alias de domaine.
 domains-alias-new = Nouvel alias de domaine
 domains-alias-remove = Retirer { $name } ?

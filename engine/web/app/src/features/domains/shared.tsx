@@ -34,7 +34,8 @@ export function SizeMeter(props: {
   const { label, used, max, hideLabel } = props;
   const amount =
     max == null ? f.size(used) : t('used-of', { used: f.size(used), total: f.size(max) });
-  const text = props.share && max ? `${amount} (${f.percent(used / max)})` : amount;
+  const share = props.share && max ? used / max : 0;
+  const text = share >= 0.01 ? `${amount} (${f.percent(share)})` : amount;
   return <Meter {...{ label, max, text, hideLabel }} value={used} />;
 }
 
