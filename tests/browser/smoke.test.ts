@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { axe, overflow, screenshot, settled, useSite, type Role } from './harness';
 
 const site = useSite();
-const SIGNED_IN_SCRIPT_MAX_BYTES = 300_000;
+const SCRIPT_MAX_BYTES = 200_000;
 
 test('an operator signs in, moves about and signs out', async () => {
   const page = await site.signIn('operator');
@@ -84,5 +84,5 @@ test.each<[Role, string]>([
   );
   console.log(`${new URL(page.url()).pathname} loads ${bytes} bytes of compressed script.`);
   expect(bytes).toBeGreaterThan(0);
-  expect(bytes).toBeLessThan(SIGNED_IN_SCRIPT_MAX_BYTES);
+  expect(bytes).toBeLessThan(SCRIPT_MAX_BYTES);
 });

@@ -21,7 +21,7 @@ declare module '@tanstack/react-router' {
   }
 }
 
-const Layout = lazy(async () => (await Promise.all([import('./Layout'), loadAllMessages()]))[0]);
+const Layout = lazy(() => import('./Layout'));
 const OverlayHost = lazy(() => import('@/ui/OverlayHost'));
 
 function Redirect({ to }: { to: string }) {
@@ -69,7 +69,10 @@ function Root() {
 }
 
 function component(screen: Screen) {
-  const Content: ComponentType = lazy(screen.load);
+  const Content: ComponentType = lazy(async () => {
+    const messages = screen.public || screen.light ? undefined : loadAllMessages();
+    return (await Promise.all([screen.load(), messages]))[0];
+  });
   function Guarded() {
     const [access, params] = [useAccess(), useParams()];
     if (screen.allow && !screen.allow(access, params)) return <Forbidden />;

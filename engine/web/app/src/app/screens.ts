@@ -21,6 +21,8 @@ export interface Screen {
   crumb?: (params: Params) => string;
   /** Needs no sign-in. Implies `bare`. */
   public?: boolean;
+  /** Needs only the messages that locales/en-public.ts lists. */
+  light?: boolean;
   /** Has no navigation. */
   bare?: boolean;
 }

@@ -11,6 +11,8 @@ export type Translate = (id: string, values?: Record<string, FluentVariable>) =>
 const PUBLIC = { en: () => import('@/locales/en-public'), fr: () => import('@/locales/fr-public') };
 const ALL = { en: () => import('@/locales/en'), fr: () => import('@/locales/fr') };
 let loaders = PUBLIC;
+let wanted: Language = 'en';
+let allLoaded = false;
 
 function translator(language: Language, sources: string[]) {
   const bundle = new FluentBundle(language, { useIsolating: false });
@@ -40,17 +42,22 @@ export function preferredLanguage(): Language {
   return [recall('language'), ...asked].find(isLanguage) ?? 'en';
 }
 
-export async function setLanguage(language: Language) {
-  const { default: sources } = await loaders[language]();
+export async function setLanguage(language: Language): Promise<void> {
+  wanted = language;
+  const load = loaders[language];
+  const { default: sources } = await load();
+  // Another language, or more messages, may have been asked for meanwhile.
+  if (load !== loaders[wanted]) return setLanguage(wanted);
+  allLoaded = loaders === ALL;
   document.documentElement.lang = language;
   remember('language', language);
   current.set(translator(language, Object.values(sources)));
 }
 
-/** Adds the messages of the screens that need a sign-in. */
-export function loadAllMessages() {
+/** Adds the messages of all features. */
+export async function loadAllMessages() {
   loaders = ALL;
-  return setLanguage(current.get().language);
+  if (!allLoaded) await setLanguage(wanted);
 }
 
 export const useLanguage = () => current.use().language;

@@ -1,6 +1,6 @@
-// The messages of the screens that need no sign-in, which keeps the first screen small.
+// The messages of the sign-in, the navigation and the dashboard, which keeps the first screen small.
 export default import.meta.glob<string>(
-  ['./{en,*.en}.ftl', '../features/{session,creds}/{en,*.en}.ftl'],
+  ['./{en,*.en}.ftl', '../features/{session,creds,dashboard}/{en,*.en}.ftl'],
   {
     query: '?raw',
     import: 'default',

@@ -1,6 +1,6 @@
-// The messages of the screens that need no sign-in, which keeps the first screen small.
+// The messages of the sign-in, the navigation and the dashboard, which keeps the first screen small.
 export default import.meta.glob<string>(
-  ['./{fr,*.fr}.ftl', '../features/{session,creds}/{fr,*.fr}.ftl'],
+  ['./{fr,*.fr}.ftl', '../features/{session,creds,dashboard}/{fr,*.fr}.ftl'],
   {
     query: '?raw',
     import: 'default',

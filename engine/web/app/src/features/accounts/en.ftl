@@ -1,4 +1,3 @@
-accounts-title = Accounts
 accounts-help = The people of this domain and their mailboxes. Select several to change them at once.
 accounts-account-help = The settings that you control. Forwarding, auto-replies and rules are among the owner’s settings.
 accounts-create = New account
@@ -81,7 +80,6 @@ accounts-sender-help = An address of one of your domains, or @ and the domain fo
 accounts-sender-add = Allow the sender
 accounts-lapsed = Lapsed: the domain has changed hands
 
-import-title = Import from CSV
 import-help = Create many accounts at once. You see a preview before anything is created.
 import-file = File
 import-rows = Rows

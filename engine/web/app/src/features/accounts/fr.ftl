@@ -1,4 +1,3 @@
-accounts-title = Comptes
 accounts-help = Les personnes de ce domaine et leurs boîtes. Sélectionnez-en plusieurs pour les modifier d’un coup.
 accounts-account-help = Les réglages qui vous reviennent. Le transfert, les réponses automatiques et les règles sont dans les réglages du titulaire.
 accounts-create = Nouveau compte
@@ -81,7 +80,6 @@ accounts-sender-help = Une adresse de l’un de vos domaines, ou @ suivi du doma
 accounts-sender-add = Autoriser l’expéditeur
 accounts-lapsed = Caduc : le domaine a changé de titulaire
 
-import-title = Importer un CSV
 import-help = Créez de nombreux comptes d’un coup. Un aperçu s’affiche avant toute création.
 import-file = Fichier
 import-rows = Lignes

@@ -1,4 +1,3 @@
-aliases-title = Aliases
 aliases-help = An alias passes mail on to one or more destinations. It needs no mailbox.
 aliases-create = New alias
 aliases-empty = No aliases yet

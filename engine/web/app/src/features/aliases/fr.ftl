@@ -1,4 +1,3 @@
-aliases-title = Alias
 aliases-help = Un alias transmet le courrier à une ou plusieurs destinations. Il n’a pas besoin de boîte.
 aliases-create = Nouvel alias
 aliases-empty = Aucun alias pour l’instant

@@ -1,4 +1,3 @@
-certificates-title = Certificates
 certificates-help = The TLS certificates that all nodes present. Those from a certificate authority (ACME) renew themselves; uploaded ones do not.
 certificates-names = Names
 certificates-issuer = Issuer

@@ -1,4 +1,3 @@
-certificates-title = Certificats
 certificates-help = Les certificats TLS que présentent tous les nœuds. Ceux d’une autorité de certification (ACME) se renouvellent seuls, contrairement aux certificats importés.
 certificates-names = Noms
 certificates-issuer = Émetteur

@@ -1,4 +1,3 @@
-cluster-title = Cluster
 cluster-help = The nodes of this server, and where the accounts are stored. Before you restart or upgrade a node, check that it is safe to stop.
 cluster-nodes = Nodes
 cluster-nodes-help = A node is safe to stop if every shard keeps a majority of its replicas without it.

@@ -1,4 +1,3 @@
-cluster-title = Cluster
 cluster-help = Les nœuds de ce serveur et l’emplacement des comptes. Avant de redémarrer ou de mettre à jour un nœud, vérifiez que son arrêt est sans risque.
 cluster-nodes = Nœuds
 cluster-nodes-help = Un nœud peut être arrêté sans risque si chaque partition conserve sans lui la majorité de ses répliques.

@@ -7,6 +7,7 @@ export default [
     title: 'dashboard-title',
     load: () => import('./Dashboard'),
     allow: isOperator,
+    light: true,
     nav: { icon: Gauge, order: 10 },
   },
 ] satisfies Screen[];

@@ -1,8 +1,5 @@
-domains-title = Domains
 domains-help = Each domain with the use of its plan, and what needs attention.
-domains-overview = Overview
 domains-overview-help = The use of the plan, and what needs attention in this domain.
-domains-settings = Settings
 domains-settings-help = The details of the domain, its other names and its sending limits.
 domains-general = General
 domains-create = New domain
@@ -81,7 +78,6 @@ domains-left = { $count ->
    *[other] The plan allows { $count } more.
 }
 
-plans-title = Plans
 plans-help = A plan limits a domain together with its subdomains. A plan in use cannot be deleted.
 plans-plan = Plan
 plans-create = New plan
@@ -116,7 +112,6 @@ limits-recipients-per-day = Recipients per day
 limits-new-recipients-per-hour = New recipients per hour
 limits-new-recipients-per-day = New recipients per day
 
-deleted-title = Recently deleted
 deleted-help = Deleted accounts and domains keep their mail and settings for a while, and can be restored.
 deleted-accounts = Deleted accounts
 deleted-domains = Deleted domains

@@ -1,8 +1,5 @@
-domains-title = Domaines
 domains-help = Chaque domaine, l’utilisation de son offre et ce qui demande votre attention.
-domains-overview = Vue d’ensemble
 domains-overview-help = L’utilisation de l’offre, et ce qui demande votre attention dans ce domaine.
-domains-settings = Réglages
 domains-settings-help = Les informations du domaine, ses autres noms et ses limites d’envoi.
 domains-general = Général
 domains-create = Nouveau domaine
@@ -81,7 +78,6 @@ domains-left = { $count ->
    *[other] L’offre en permet encore { $count }.
 }
 
-plans-title = Offres
 plans-help = Une offre limite un domaine et ses sous-domaines. Une offre utilisée ne peut pas être supprimée.
 plans-plan = Offre
 plans-create = Nouvelle offre
@@ -116,7 +112,6 @@ limits-recipients-per-day = Destinataires par jour
 limits-new-recipients-per-hour = Nouveaux destinataires par heure
 limits-new-recipients-per-day = Nouveaux destinataires par jour
 
-deleted-title = Suppressions récentes
 deleted-help = Les comptes et domaines supprimés gardent un temps leur courrier et leurs réglages, et peuvent être restaurés.
 deleted-accounts = Comptes supprimés
 deleted-domains = Domaines supprimés

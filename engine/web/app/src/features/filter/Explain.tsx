@@ -50,8 +50,10 @@ export function Explain() {
             tone={found.verdict === 'ham' ? 'success' : 'danger'}
             title={t(`filter-verdict-${found.verdict}`)}
           >
-            {t('filter-score-of', { score: found.score, threshold: found.threshold })}{' '}
-            <bdi lang="en">{found.reason}</bdi>
+            {t('filter-score-of', { score: found.score, threshold: found.threshold })}
+            <p className="filter-reason" lang="en">
+              {found.reason}
+            </p>
           </Alert>
           {found.stages.length > 0 && (
             <Card flush>

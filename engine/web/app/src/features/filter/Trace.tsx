@@ -82,11 +82,13 @@ function Event({ event }: { event: Schemas['TraceEvent'] }) {
         {event.copy_to && <span>{t('log-copy-to', { address: event.copy_to })}</span>}
         {event.attempt && <Muted>{t('log-attempt', { attempt: event.attempt })}</Muted>}
       </Row>
-      <div>
-        <Muted>
-          <bdi lang="en">{event.description}</bdi>
-        </Muted>
-      </div>
+      {event.description !== event.status && (
+        <div>
+          <Muted>
+            <bdi lang="en">{event.description}</bdi>
+          </Muted>
+        </div>
+      )}
       {event.reply && (
         <div>
           {event.remote_host

@@ -6,8 +6,6 @@ mail-to = To
 mail-no-subject = (no subject)
 
 ## The policy
-filter-title = Spam filter
-filter-account-title = Spam
 filter-help-account = Choose what happens to spam, and whose mail is always or never wanted.
 filter-help-domain = These settings apply to every account of the domain that has not chosen its own.
 filter-help-cluster = These are the defaults for all domains. A domain or an account can override them.
@@ -183,7 +181,6 @@ check-challenge = Sender notices
 check-challenge-help = Invites a verified sender to release a quarantined message by a human check.
 
 ## The quarantine
-quarantine-title = Quarantine
 quarantine-help-account = The filter held these messages back. Open one to read it safely, and release it if it is genuine.
 quarantine-help-domain = The messages that the filter held back for the accounts of this domain. A released one goes to its recipient’s inbox.
 quarantine-messages = Messages
@@ -237,8 +234,6 @@ quarantine-delete-body = { $count ->
 }
 
 ## The message log
-log-title = Message log
-log-account-title = Where is my mail?
 log-help-account = Every recent message to or from you, even if it was delayed or refused. Open one to see what became of it.
 log-help-domain = Mail to and from this domain, with the outcome for each recipient. The content is never shown.
 log-help-cluster = The mail of all domains, with the outcome for each recipient. The content is never shown.
@@ -313,7 +308,6 @@ log-cause-tls = No secure connection could be made to the receiving server.
 log-cause-connection = The receiving server could not be reached.
 
 ## Statistics
-statistics-title = Statistics
 statistics-help-address = The mail and the storage of this domain, by day (UTC). Choose an address to see only its figures.
 statistics-help-domain = The mail and the storage of all domains, by day (UTC). Choose a domain to see its addresses.
 statistics-period = Period

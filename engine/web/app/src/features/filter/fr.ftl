@@ -6,8 +6,6 @@ mail-to = À
 mail-no-subject = (sans objet)
 
 ## The policy
-filter-title = Filtre antispam
-filter-account-title = Indésirables
 filter-help-account = Choisissez le sort des indésirables, et les expéditeurs toujours ou jamais acceptés.
 filter-help-domain = Ces réglages s’appliquent à tous les comptes du domaine qui n’ont pas choisi les leurs.
 filter-help-cluster = Ce sont les valeurs par défaut de tous les domaines. Un domaine ou un compte peut les remplacer.
@@ -183,7 +181,6 @@ check-challenge = Avis à l’expéditeur
 check-challenge-help = Invite un expéditeur vérifié à libérer son message en prouvant qu’il est humain.
 
 ## The quarantine
-quarantine-title = Quarantaine
 quarantine-help-account = Le filtre a retenu ces messages. Ouvrez-en un pour le lire sans risque, et libérez-le s’il est légitime.
 quarantine-help-domain = Les messages que le filtre a retenus pour les comptes de ce domaine. Un message libéré rejoint la boîte de son destinataire.
 quarantine-messages = Messages
@@ -237,8 +234,6 @@ quarantine-delete-body = { $count ->
 }
 
 ## The message log
-log-title = Journal des messages
-log-account-title = Où est mon message ?
 log-help-account = Tous vos messages récents, reçus ou envoyés, même retardés ou refusés. Ouvrez-en un pour savoir ce qu’il est devenu.
 log-help-domain = Le courrier reçu et envoyé par ce domaine, avec le résultat pour chaque destinataire. Le contenu n’est jamais affiché.
 log-help-cluster = Le courrier de tous les domaines, avec le résultat pour chaque destinataire. Le contenu n’est jamais affiché.
@@ -316,7 +311,6 @@ log-cause-tls = Aucune connexion sécurisée n’a pu être établie avec le ser
 log-cause-connection = Le serveur destinataire est injoignable.
 
 ## Statistics
-statistics-title = Statistiques
 statistics-help-address = Le courrier et le stockage de ce domaine, par jour (UTC). Choisissez une adresse pour ne voir que ses chiffres.
 statistics-help-domain = Le courrier et le stockage de tous les domaines, par jour (UTC). Choisissez un domaine pour voir ses adresses.
 statistics-period = Période

@@ -18,7 +18,6 @@ own-folder-junk = Junk
 own-folder-trash = Trash
 
 ## Home
-own-home = Home
 own-home-help = The mailbox at a glance, and what happens to the mail that it receives.
 own-no-mailbox = This account manages the server and has no mailbox.
 own-address-main = Main address
@@ -69,7 +68,6 @@ own-member-of-help = Mail to these addresses also arrives here.
 own-member-of-none = This account is in no group.
 
 ## Forwarding
-own-forwarding = Forwarding
 own-forwarding-help = Send the mail that arrives here on to other addresses.
 own-forward = Forward all mail
 own-forward-help = For reading your mail at another address.
@@ -95,7 +93,6 @@ own-group-keep-copy = Keep the group’s mail here too
 own-group-save = Save the group
 
 ## Automatic replies
-own-replies = Automatic replies
 own-replies-help = Answer people automatically. Mailing lists, spam and other automatic mail never get a reply.
 own-vacation = Out of office
 own-vacation-help = Tell people that you are away. You still receive their mail.
@@ -147,7 +144,6 @@ own-file-in-use = { $count ->
 } this file.
 
 ## Rules
-own-rules = Rules
 own-rules-help = Sort mail as it arrives, for all your devices at once.
 own-rules-order = Rules run from top to bottom on each new message, except spam.
 own-rules-none = No rules yet
@@ -246,7 +242,6 @@ own-start-over = Start with an empty list
 own-start-over-help = The script stops sorting mail. It is kept as the previous script, so you can bring it back.
 
 ## Addresses
-own-addresses = Addresses
 own-disposables = Disposable addresses
 own-disposables-help = Give each shop or website its own address. Its mail arrives in this mailbox, and if it attracts spam, you switch it off.
 own-disposables-none = No disposable addresses yet
@@ -264,7 +259,6 @@ own-disposable-delete-help = Someone else could then take the address and receiv
 own-no-end = No end
 
 ## Storage
-own-storage = Storage
 own-storage-help = See what takes up space. When the mailbox is full, new mail is refused.
 own-storage-used = Space used
 own-storage-link = See what takes up space
@@ -289,7 +283,6 @@ own-emptied = { $count ->
 } deleted.
 
 ## Preferences
-own-preferences = Preferences
 own-preferences-help = These choices follow the account to every device.
 own-name-help = Shown on these pages, and as the sender of automatic replies.
 own-language-help = For these pages, and for the mail that the server writes to you.
@@ -298,7 +291,6 @@ own-time-zone-help = For all dates, including those of an absence.
 own-automatic = As the browser
 
 ## Devices
-own-devices = Set up a device
 own-devices-help = Most mail apps need only your address and password. This page shows no password, so it is safe to print.
 own-print = Print
 own-login = Your details

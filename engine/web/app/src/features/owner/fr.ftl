@@ -18,7 +18,6 @@ own-folder-junk = Indésirables
 own-folder-trash = Corbeille
 
 ## Home
-own-home = Accueil
 own-home-help = La boîte aux lettres en un coup d’œil, et ce que devient le courrier qu’elle reçoit.
 own-no-mailbox = Ce compte sert à gérer le serveur et n’a pas de boîte aux lettres.
 own-address-main = Adresse principale
@@ -69,7 +68,6 @@ own-member-of-help = Le courrier envoyé à ces adresses arrive aussi ici.
 own-member-of-none = Ce compte ne fait partie d’aucun groupe.
 
 ## Forwarding
-own-forwarding = Transfert
 own-forwarding-help = Transmettez à d’autres adresses le courrier qui arrive ici.
 own-forward = Transférer tout le courrier
 own-forward-help = Pour lire votre courrier à une autre adresse.
@@ -95,7 +93,6 @@ own-group-keep-copy = Garder aussi le courrier du groupe ici
 own-group-save = Enregistrer le groupe
 
 ## Automatic replies
-own-replies = Réponses automatiques
 own-replies-help = Répondez automatiquement à vos correspondants. Les listes de diffusion, le spam et les messages automatiques ne reçoivent jamais de réponse.
 own-vacation = Message d’absence
 own-vacation-help = Prévenez vos correspondants de votre absence. Vous recevez toujours leur courrier.
@@ -147,7 +144,6 @@ own-file-in-use = { $count ->
 } ce fichier.
 
 ## Rules
-own-rules = Règles
 own-rules-help = Triez le courrier dès son arrivée, pour tous vos appareils à la fois.
 own-rules-order = Les règles s’appliquent de haut en bas à chaque nouveau message, sauf au spam.
 own-rules-none = Aucune règle pour l’instant
@@ -246,7 +242,6 @@ own-start-over = Repartir d’une liste vide
 own-start-over-help = Le script ne triera plus le courrier. Il est conservé comme script précédent, et vous pourrez le rétablir.
 
 ## Addresses
-own-addresses = Adresses
 own-disposables = Adresses jetables
 own-disposables-help = Donnez à chaque boutique ou site sa propre adresse. Son courrier arrive dans cette boîte et, si elle attire du spam, vous la désactivez.
 own-disposables-none = Aucune adresse jetable pour l’instant
@@ -264,7 +259,6 @@ own-disposable-delete-help = Quelqu’un d’autre pourrait alors prendre l’ad
 own-no-end = Sans fin
 
 ## Storage
-own-storage = Stockage
 own-storage-help = Voyez ce qui prend de la place. Quand la boîte est pleine, le nouveau courrier est refusé.
 own-storage-used = Espace utilisé
 own-storage-link = Voir ce qui prend de la place
@@ -289,7 +283,6 @@ own-emptied = { $count ->
 }.
 
 ## Preferences
-own-preferences = Préférences
 own-preferences-help = Ces choix suivent le compte sur tous les appareils.
 own-name-help = Affiché sur ces pages, et comme expéditeur des réponses automatiques.
 own-language-help = Pour ces pages, et pour les messages que le serveur vous écrit.
@@ -298,7 +291,6 @@ own-time-zone-help = Pour toutes les dates, y compris celles d’une absence.
 own-automatic = Comme le navigateur
 
 ## Devices
-own-devices = Configurer un appareil
 own-devices-help = La plupart des applications de messagerie ne demandent que votre adresse et votre mot de passe. Cette page n’affiche aucun mot de passe : vous pouvez l’imprimer.
 own-print = Imprimer
 own-login = Vos informations

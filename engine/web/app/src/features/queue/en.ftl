@@ -1,4 +1,3 @@
-queue-title = Queue
 queue-help = Mail that has been accepted and is not delivered yet. The server retries by itself; step in when the cause is fixed, or when the mail should not leave.
 queue-by-destination = By destination
 queue-by-sender = By sender

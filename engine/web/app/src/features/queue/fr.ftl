@@ -1,4 +1,3 @@
-queue-title = File d’attente
 queue-help = Le courrier accepté qui n’est pas encore remis. Le serveur réessaie de lui-même ; intervenez lorsque la cause est corrigée ou que le courrier ne doit pas partir.
 queue-by-destination = Par destination
 queue-by-sender = Par expéditeur

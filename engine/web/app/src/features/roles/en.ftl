@@ -4,7 +4,6 @@ error-forward-outside = This account may not pass mail on outside its domain. Re
 error-no-rights = Choose at least one right.
 error-not-appointed = This account was not appointed in this domain. Check its role and the parent domain.
 
-delegates-title = Delegates
 delegates-help = A delegate does part of your work in this domain and its subdomains, with the rights that you choose.
 delegates-add = Add a delegate
 delegates-edit = Change the delegate’s rights
@@ -45,7 +44,6 @@ administrators-by-role = Role or parent domain
 administrators-remove = Remove { $address }
 administrators-removed = { $address } is no longer assigned to this domain.
 
-permissions-title = Permissions
 permissions-help = What the owner of this account may do. The defaults are those of the domain.
 permissions-default-title = Default permissions
 permissions-default-help = They apply to the existing and future accounts of this domain and its subdomains, unless an account has its own.
@@ -68,7 +66,6 @@ permission-change-filter-help = Its settings and lists, and the virus scan.
 permission-aliases = Number of own aliases
 permission-aliases-help = Leave empty for the default of { $count }; 0 allows none.
 
-dns-title = DNS
 dns-help = Publish these records at your DNS provider, so that mail arrives and other servers trust what you send.
 dns-records = Records
 dns-zone = Zone file
@@ -90,7 +87,7 @@ dns-summary-ok = All records are correct.
 dns-summary-warning = Mail works, but some records could be better.
 dns-summary-unknown = Some records could not be looked up. Check again in a moment.
 dns-summary-missing = Required records are missing.
-dns-summary-wrong = Some records are wrong. Each says what to change.
+dns-summary-wrong = Some records are missing or wrong. Each says what to change.
 dns-status-ok = Correct
 dns-status-warning = Could be better
 dns-status-unknown = Not checked
@@ -197,7 +194,6 @@ dmarc-identity = Authenticated as
 dmarc-empty = No reports yet
 dmarc-empty-help = Large providers send one a day once the DMARC record is published.
 
-audit-title = Audit log
 audit-help = Who changed or opened what in this domain and its subdomains, when, and from where.
 audit-help-operator = Who changed or opened what on this server, when, and from where.
 audit-export = Export as CSV

@@ -4,7 +4,6 @@ error-forward-outside = Ce compte ne peut pas transférer de courrier hors de so
 error-no-rights = Choisissez au moins un droit.
 error-not-appointed = Ce compte n’a pas été nommé dans ce domaine. Vérifiez son rôle et le domaine parent.
 
-delegates-title = Délégués
 delegates-help = Un délégué assure une partie de votre travail dans ce domaine et ses sous-domaines, avec les droits que vous choisissez.
 delegates-add = Ajouter un délégué
 delegates-edit = Modifier les droits du délégué
@@ -45,7 +44,6 @@ administrators-by-role = Rôle ou domaine parent
 administrators-remove = Retirer { $address }
 administrators-removed = { $address } n’est plus affecté à ce domaine.
 
-permissions-title = Autorisations
 permissions-help = Ce que le titulaire de ce compte peut faire. Les valeurs par défaut sont celles du domaine.
 permissions-default-title = Autorisations par défaut
 permissions-default-help = Elles s’appliquent aux comptes actuels et futurs de ce domaine et de ses sous-domaines, sauf si un compte a les siennes.
@@ -68,7 +66,6 @@ permission-change-filter-help = Ses réglages, ses listes et l’antivirus.
 permission-aliases = Nombre d’alias personnels
 permission-aliases-help = Laissez vide pour la valeur par défaut ({ $count }) ; 0 n’en permet aucun.
 
-dns-title = DNS
 dns-help = Publiez ces enregistrements chez votre fournisseur DNS pour que le courrier arrive et que vos envois soient jugés fiables.
 dns-records = Enregistrements
 dns-zone = Fichier de zone
@@ -90,7 +87,7 @@ dns-summary-ok = Tous les enregistrements sont corrects.
 dns-summary-warning = Le courrier fonctionne, mais certains enregistrements peuvent être améliorés.
 dns-summary-unknown = Certains enregistrements n’ont pas pu être consultés. Réessayez dans un instant.
 dns-summary-missing = Des enregistrements obligatoires sont absents.
-dns-summary-wrong = Certains enregistrements sont incorrects. Chacun indique quoi modifier.
+dns-summary-wrong = Certains enregistrements sont absents ou incorrects. Chacun indique quoi modifier.
 dns-status-ok = Correct
 dns-status-warning = À améliorer
 dns-status-unknown = Non vérifié
@@ -197,7 +194,6 @@ dmarc-identity = Authentifié comme
 dmarc-empty = Aucun rapport pour l’instant
 dmarc-empty-help = Les grands fournisseurs en envoient un par jour une fois l’enregistrement DMARC publié.
 
-audit-title = Journal d’audit
 audit-help = Qui a modifié ou consulté quoi dans ce domaine et ses sous-domaines, quand et depuis où.
 audit-help-operator = Qui a modifié ou consulté quoi sur ce serveur, quand et depuis où.
 audit-export = Exporter en CSV

@@ -1,7 +1,4 @@
-support-title = Support
 support-help = Ask for help with your mail. You are told by mail when someone answers.
-support-tickets = Tickets
-support-ticket = Ticket
 support-ticket-number = Ticket { $number }
 support-ticket-help = Each reply is announced by mail. Never write a password here.
 support-domain-help = Requests for help from the users of this domain. Pass a ticket to the provider if you cannot solve it.

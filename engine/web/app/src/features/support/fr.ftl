@@ -1,7 +1,4 @@
-support-title = Assistance
 support-help = Demandez de l’aide pour votre messagerie. Chaque réponse vous est annoncée par e-mail.
-support-tickets = Tickets
-support-ticket = Ticket
 support-ticket-number = Ticket { $number }
 support-ticket-help = Chaque réponse est annoncée par e-mail. N’écrivez jamais de mot de passe ici.
 support-domain-help = Les demandes d’aide des utilisateurs de ce domaine. Transmettez un ticket à l’hébergeur si vous ne pouvez pas le résoudre.

@@ -1,0 +1,34 @@
+# The names of screens, which the navigation shows before a feature's messages are loaded.
+
+accounts-title = Accounts
+import-title = Import from CSV
+aliases-title = Aliases
+certificates-title = Certificates
+cluster-title = Cluster
+domains-title = Domains
+domains-overview = Overview
+domains-settings = Settings
+plans-title = Plans
+deleted-title = Recently deleted
+filter-title = Spam filter
+quarantine-title = Quarantine
+log-title = Message log
+statistics-title = Statistics
+filter-account-title = Spam
+log-account-title = Where is my mail?
+own-home = Home
+own-forwarding = Forwarding
+own-replies = Automatic replies
+own-rules = Rules
+own-addresses = Addresses
+own-storage = Storage
+own-devices = Set up a device
+own-preferences = Preferences
+queue-title = Queue
+dns-title = DNS
+delegates-title = Delegates
+audit-title = Audit log
+permissions-title = Permissions
+support-title = Support
+support-tickets = Tickets
+support-ticket = Ticket

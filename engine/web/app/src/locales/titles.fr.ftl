@@ -1,0 +1,34 @@
+# The names of screens, which the navigation shows before a feature's messages are loaded.
+
+accounts-title = Comptes
+import-title = Importer un CSV
+aliases-title = Alias
+certificates-title = Certificats
+cluster-title = Cluster
+domains-title = Domaines
+domains-overview = Vue d’ensemble
+domains-settings = Réglages
+plans-title = Offres
+deleted-title = Suppressions récentes
+filter-title = Filtre antispam
+quarantine-title = Quarantaine
+log-title = Journal des messages
+statistics-title = Statistiques
+filter-account-title = Indésirables
+log-account-title = Où est mon message ?
+own-home = Accueil
+own-forwarding = Transfert
+own-replies = Réponses automatiques
+own-rules = Règles
+own-addresses = Adresses
+own-storage = Stockage
+own-devices = Configurer un appareil
+own-preferences = Préférences
+queue-title = File d’attente
+dns-title = DNS
+delegates-title = Délégués
+audit-title = Journal d’audit
+permissions-title = Autorisations
+support-title = Assistance
+support-tickets = Tickets
+support-ticket = Ticket
