@@ -109,12 +109,16 @@ describe('one server', () => {
       .getByRole('navigation', { name: 'Navigation' })
       .getByRole('link', { name: 'Dashboard' })
       .click();
-    await page.getByText('The outgoing mail of one account is stopped.').waitFor();
+    // The machine's disk may add a finding of its own.
+    const finding = page.locator('.alert', {
+      hasText: 'The outgoing mail of one account is stopped.',
+    });
+    await finding.waitFor();
     await screenshot(page, 'dashboard');
     await page.getByText('Show the figures').first().click();
     await page.getByRole('table', { name: 'Mail, last 30 days' }).waitFor();
     await axe(page);
-    await page.getByRole('link', { name: 'Look into it' }).click();
+    await finding.getByRole('link', { name: 'Look into it' }).click();
     await row.getByRole('button', { name: 'Let send' }).click();
     await expect.poll(() => relayed).toContain('second@far.example');
   });
