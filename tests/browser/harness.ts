@@ -2,7 +2,7 @@
 
 import { ImapFlow } from 'imapflow';
 import { rmSync } from 'node:fs';
-import nodemailer from 'nodemailer';
+import nodemailer, { type SendMailOptions } from 'nodemailer';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { screenshot, watch } from './checks';
@@ -105,7 +105,7 @@ export class Site {
   }
 
   /** Sends a message from outside, or with `login` through submission. */
-  async send(mail: Parameters<nodemailer.Transporter['sendMail']>[0], login?: Login) {
+  async send(mail: SendMailOptions, login?: Login) {
     const transport = nodemailer.createTransport({
       host: '127.0.0.1',
       port: this.node.port(login ? 'submissions' : 'smtp'),

@@ -49,7 +49,7 @@ export default function Domains() {
       cell: (row) => (
         <div>
           <Link to={path`/domains/${row.name}`}>{row.name}</Link>
-          <p className="muted">{t('domains-prefix-is', { prefix: row.prefix })}</p>
+          <p className="muted domain-note">{t('domains-prefix-is', { prefix: row.prefix })}</p>
         </div>
       ),
     },
@@ -60,7 +60,7 @@ export default function Domains() {
       cell: (row) => (
         <div>
           {row.plan}
-          <p className="muted">
+          <p className="muted domain-note">
             {t('domains-quota-is', { size: f.size(row.default_quota_bytes) })}
           </p>
         </div>
