@@ -16,6 +16,7 @@ own-folder-sent = Sent
 own-folder-archive = Archive
 own-folder-junk = Junk
 own-folder-trash = Trash
+own-folder-files = Attachments of automatic replies
 
 ## Home
 own-home-help = The mailbox at a glance, and what happens to the mail that it receives.

@@ -16,6 +16,7 @@ own-folder-sent = Envoyés
 own-folder-archive = Archives
 own-folder-junk = Indésirables
 own-folder-trash = Corbeille
+own-folder-files = Pièces jointes des réponses automatiques
 
 ## Home
 own-home-help = La boîte aux lettres en un coup d’œil, et ce que devient le courrier qu’elle reçoit.

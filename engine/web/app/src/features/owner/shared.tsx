@@ -85,10 +85,18 @@ export function StorageMeter({
 }
 
 const STANDARD_FOLDERS = ['INBOX', 'Drafts', 'Sent', 'Archive', 'Junk', 'Trash'];
+/** The server's own mailboxes and their labels. They take up space, but rules cannot use them. */
+const HIDDEN_FOLDERS = new Map([
+  ['#quarantine', 'quarantine-title'],
+  ['#files', 'own-folder-files'],
+]);
 
 /** A folder's name, translated if it is one that the server creates. */
-export const folderName = (name: string) =>
-  STANDARD_FOLDERS.includes(name) ? translate(`own-folder-${name.toLowerCase()}`) : name;
+export function folderName(name: string) {
+  const label = HIDDEN_FOLDERS.get(name);
+  if (label) return translate(label);
+  return STANDARD_FOLDERS.includes(name) ? translate(`own-folder-${name.toLowerCase()}`) : name;
+}
 
 /** The folders that can hold messages, the standard ones first. */
 export function foldersOf(list: Mailbox[]) {
@@ -100,7 +108,9 @@ export function foldersOf(list: Mailbox[]) {
 /** The options for choosing a folder. An account that has had no mail has the standard ones. */
 export function useFolderOptions() {
   const { data } = useGet('/accounts/{account}/mailboxes', { params: useParamsOfAccount() });
-  const names = foldersOf(data?.items ?? []).map(({ name }) => name);
+  const names = foldersOf(data?.items ?? [])
+    .map(({ name }) => name)
+    .filter((name) => !HIDDEN_FOLDERS.has(name));
   return (names.length > 0 ? names : ['INBOX']).map((value) => ({
     value,
     label: folderName(value),
