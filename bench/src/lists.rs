@@ -14,7 +14,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The accounts of each domain, including its administrator.
 const DOMAIN_ACCOUNTS: usize = 50;
@@ -22,13 +22,15 @@ const DOMAIN_ACCOUNTS: usize = 50;
 const FILLERS: usize = 32;
 /// The requests of each kind that are not measured.
 const WARM_UP: usize = 10;
+/// The time after which no further request of one kind is made.
+const KIND_TIME_MAX: Duration = Duration::from_secs(2);
 const PASSWORD: &str = "lists benchmark 1";
 const GIVEN_NAMES: [&str; 10] =
     ["Anne", "Bruno", "Chloe", "David", "Emma", "Farid", "Greta", "Hugo", "Marie", "Yann"];
 const FAMILY_NAMES: [&str; 7] = ["Bernard", "Dubois", "Fischer", "Garcia", "Martin", "Novak", "Rossi"];
 
 /// The requests, and whether the administrator of one domain makes them rather than an operator.
-const REQUESTS: [(&str, bool); 19] = [
+const REQUESTS: &[(&str, bool)] = &[
     ("/accounts?limit=50&sort=address", false),
     ("/accounts?limit=50&sort=used&order=desc", false),
     ("/accounts?limit=50&sort=name&domain=customer7.test", false),
@@ -45,6 +47,26 @@ const REQUESTS: [(&str, bool); 19] = [
     ("/search?search=martin", false),
     ("/search?search=customer7.test", false),
     ("/status", false),
+    ("/domains?limit=20&sort=used&order=desc", false),
+    ("/domains/customer7.test", false),
+    ("/domains/customer7.test/usage", false),
+    ("/domains/customer7.test/administrators", false),
+    ("/domains/customer7.test/delegates", false),
+    ("/domains/customer7.test/quarantine?limit=50", false),
+    ("/accounts/admin@customer7.test/links", false),
+    ("/operators", false),
+    ("/api-tokens", false),
+    ("/deleted/accounts?limit=50", false),
+    ("/deleted/domains?limit=50", false),
+    ("/audit?limit=50", false),
+    ("/audit?limit=50&domain=customer7.test", false),
+    ("/sessions?limit=50", false),
+    ("/tickets?limit=50", false),
+    ("/statistics?storage=true", false),
+    ("/statistics?storage=true&by=domain&limit=20", false),
+    ("/statistics?storage=true&domain=customer7.test", true),
+    ("/statistics?storage=true&domain=customer7.test&by=address&limit=50", true),
+    ("/aliases?limit=50&sort=address", true),
     ("/accounts?limit=50&sort=address", true),
     ("/domains?limit=20&sort=name", true),
     ("/search?search=martin", true),
@@ -65,7 +87,7 @@ pub(crate) struct Lists {
     /// Number of accounts in the large directory.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(400..))]
     large: u32,
-    /// Number of measured requests of each kind.
+    /// Number of measured requests of each kind. Fewer are made if they take more than two seconds.
     #[arg(long, default_value_t = 200)]
     requests: usize,
 }
@@ -76,9 +98,12 @@ impl Lists {
         let mut subjects = [self.start("small", self.small)?, self.start("large", self.large)?];
         let [small, large] = [self.small, self.large].map(|accounts| format!("{accounts} accounts (ms)"));
         let mut table = text::table(&["request", "caller", &small, &large, "ratio"], 2..5);
-        for (path, is_administrator) in REQUESTS {
-            let mut times = [Vec::new(), Vec::new()];
-            for _ in 0..WARM_UP + self.requests {
+        for &(path, is_administrator) in REQUESTS {
+            let (mut times, started) = ([Vec::new(), Vec::new()], Instant::now());
+            for turn in 0..WARM_UP + self.requests {
+                if turn >= 2 * WARM_UP && started.elapsed() > KIND_TIME_MAX {
+                    break;
+                }
                 for (subject, times) in subjects.iter_mut().zip(&mut times) {
                     let client =
                         if is_administrator { &mut subject.administrator } else { &mut subject.operator };
@@ -103,13 +128,14 @@ impl Lists {
         let server = Estafette::start(&self.program, &folder, 0, "auto", "[dkim]\nsign = false\n")?;
         let socket = folder.join("data/control.sock");
         Client::local(&socket).post("/plans", &json!({"name": "open"}))?;
-        let domains = accounts as usize / DOMAIN_ACCOUNTS;
+        let (domains, began) = (accounts as usize / DOMAIN_ACCOUNTS, Instant::now());
         std::thread::scope(|scope| {
             let socket = &socket;
             let start = |first| scope.spawn(move || fill(socket, (first..domains).step_by(FILLERS)));
             let fillers: Vec<_> = (0..FILLERS.min(domains)).map(start).collect();
             fillers.into_iter().try_for_each(|filler| filler.join().unwrap_or(Err(BenchError::Stopped)))
         })?;
+        writeln!(std::io::stderr(), "created {accounts} accounts in {:.1?}", began.elapsed())?;
         let password = json!({"password": PASSWORD}).to_string();
         Client::local(&socket).request("PUT", "/accounts/admin@customer7.test/password", &password)?;
         let login = BASE64_STANDARD.encode(format!("admin@customer7.test:{PASSWORD}"));

@@ -109,6 +109,7 @@ TESTS = {
     "test_limits.py": "default three_nodes any_driver",
     "test_limits.py::test_counts_and_holds_survive_a_restart": "full three_nodes any_driver",
     "test_limits.py::test_ordinary_use_is_not_held": "full three_nodes any_driver",
+    "test_list_orders.py": "full three_nodes any_driver",
     "test_lists.py": "default three_nodes any_driver",
     "test_lists.py::test_the_background_refresh_reaches_a_large_domain": "full any_driver",
     "test_login_blocks.py": "default three_nodes any_driver",

@@ -31,6 +31,9 @@ pub struct TraceQuery {
     pub since_ms: Option<u64>,
     /// Omits messages from this time on, in milliseconds since the Unix epoch.
     pub before_ms: Option<u64>,
+    /// The direction of the sort by time of arrival. The default is `desc`, newest first.
+    #[param(inline)]
+    pub order: Option<crate::Order>,
     /// The `next` cursor of the previous page.
     pub from: Option<String>,
     /// The maximum number of traces. The default is 100 and the upper bound 1,000.

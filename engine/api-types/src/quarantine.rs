@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// Selects a page of quarantined messages, which are ordered from newest to oldest.
+/// Selects a page of quarantined messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -11,6 +11,9 @@ pub struct QuarantineQuery {
     /// Part of the sender, the recipient or the subject. A search examines a bounded number of
     /// messages in each request, so a page can be empty although more follow.
     pub search: String,
+    /// The direction of the sort by time of arrival. The default is `desc`, newest first.
+    #[param(inline)]
+    pub order: Option<crate::Order>,
     /// The `next` of the previous page.
     pub after: Option<String>,
     /// The maximum number of messages. The default and the upper bound are 1,000.

@@ -20,9 +20,16 @@ pub struct QueueQuery {
     pub destination: Option<String>,
     /// Selects the entries that are held, or those that are not.
     pub held: Option<bool>,
-    /// The `id` of the last entry of the previous page.
+    /// The key to sort by: `arrival` or `next_attempt`. By `arrival`, the entries that the server
+    /// made itself, such as DSNs, follow all others. Without a key, the shards are listed in turn.
+    pub sort: Option<String>,
+    /// The direction of the sort.
+    #[param(inline)]
+    pub order: Option<crate::Order>,
+    /// The `next` of the previous page.
     pub after: Option<String>,
-    /// The maximum number of entries.
+    /// The maximum number of entries. A request examines a bounded number of entries, so a page can
+    /// be short or empty although more follow.
     pub limit: Option<usize>,
 }
 

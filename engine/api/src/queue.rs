@@ -1,8 +1,10 @@
 //! Handlers for `/queue`, the messages that wait for delivery.
 //!
-//! Every request walks the shards in order, one page at a time, so its memory does not depend on
-//! the length of the queue. An unreachable shard is skipped and named in the response.
+//! A request walks the shards in order, one page at a time, or merges one page of each, so its
+//! memory does not depend on the length of the queue. An unreachable shard is skipped and named in
+//! the response.
 
+mod sorted;
 pub(super) mod summary;
 
 use super::caller::Caller;
@@ -213,10 +215,15 @@ pub(super) async fn list(
     caller: Caller,
     QueryParams(query): QueryParams<wire::QueueQuery>,
 ) -> Result<Json<wire::QueuePage>, ApiError> {
-    let mut walk = Walk::new(&api, caller, &query)?;
     let limit = query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+    let names_entry = query.id.as_ref().is_some_and(|id| id.contains('-'));
+    if (query.sort.is_some() || query.order.is_some()) && !names_entry {
+        return sorted::page(&api, caller, query, limit).await.map(Json);
+    }
+    let mut walk = Walk::new(&api, caller, &query)?;
     let (mut items, mut recipients) = (Vec::new(), 0);
     while let Some((_, entries)) = walk.next().await? {
+        let is_sparse = entries.len() < FETCHED_ENTRIES_MAX && query.id.is_none();
         for entry in entries {
             if items.len() == limit || recipients >= PAGE_RECIPIENTS_MAX {
                 let next = items.last().map(|last: &wire::QueueEntry| last.id.clone());
@@ -224,6 +231,11 @@ pub(super) async fn list(
             }
             recipients += entry.recipients.len();
             items.push(to_wire(&api, entry));
+        }
+        // The shard has stopped at its limit of examined entries.
+        if is_sparse && let Some(cursor) = walk.cursor() {
+            let next = Some(cursor.to_string());
+            return Ok(Json(wire::QueuePage { items, more: true, next, missing_shards: walk.missing }));
         }
     }
     Ok(Json(wire::QueuePage { items, more: false, next: None, missing_shards: walk.missing }))

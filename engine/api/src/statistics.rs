@@ -8,7 +8,7 @@ use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types::{self as wire, StatisticsGrouping};
-use estafette_directory::{Directory, Right};
+use estafette_directory::{Account, Directory, Right};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::Gathered;
 use estafette_msglog::{Counters, CountersQuery, DAY_MS, Grouping, Party, Total, Viewer, day_of};
@@ -23,7 +23,7 @@ const DAYS_DEFAULT: u32 = 30;
 /// The default and the maximum number of rows in a response.
 const ROWS_MAX: usize = 1000;
 /// The most accounts whose present storage a request reads. Beyond it, the hourly sample is used.
-const MEASURED_MAX: usize = 10_000;
+const MEASURED_MAX: usize = 1_000;
 
 const ROWS: ShortList<wire::StatisticsRow> = ShortList {
     id: |row| row.name.as_str().into(),
@@ -102,12 +102,8 @@ async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total
                 && party.account.is_none_or(|id| one.account == Some(id))
         })
     };
-    let present: Vec<(Party, AccountRef)> = {
+    let present = {
         let directory = api.directory();
-        let party = |account: &estafette_directory::Account| Party {
-            domain: account.domain,
-            account: Some(account.id),
-        };
         if let Some(address) = query.address.take() {
             // Only an account stores mail, and only those of the caller may be asked about.
             let account = Address::parse(&address).ok().and_then(|address| directory.account_at(&address));
@@ -117,15 +113,11 @@ async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total
                 .into_iter()
                 .collect();
         }
-        let located = directory
-            .all_accounts()
-            .filter(|one| includes(&query.parties, party(one)))
-            .filter_map(|one| Some((party(one), AccountRef { shard: one.shard?, account: one.id })));
-        located.take(MEASURED_MAX + 1).collect()
+        measured(&directory, &query.parties)
     };
     let (grouping, has_today) = (query.grouping, query.days.contains(&today));
     let mut sums = api.mail.log_storage(query).await;
-    if has_today && present.len() <= MEASURED_MAX {
+    if has_today && let Some(present) = present {
         let (parties, accounts): (Vec<Party>, Vec<AccountRef>) = present.into_iter().unzip();
         sums.value.retain(|total, _| matches!(total, Total::Day(day) if *day != today));
         for (party, usage) in parties.into_iter().zip(api.mail.usage(&accounts).await) {
@@ -135,6 +127,29 @@ async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total
         }
     }
     sums
+}
+
+fn party(account: &Account) -> Party {
+    Party { domain: account.domain, account: Some(account.id) }
+}
+
+/// Lists the mailboxes of these parties, unless they are more than [`MEASURED_MAX`].
+fn measured(directory: &Directory, parties: &[Party]) -> Option<Vec<(Party, AccountRef)>> {
+    let mut found = Vec::new();
+    for one in parties {
+        let accounts: Box<dyn Iterator<Item = _>> = match (one.account, one.domain) {
+            (Some(account), _) => Box::new(directory.account(account).into_iter()),
+            (None, Some(domain)) => Box::new(directory.accounts_of(domain)),
+            (None, None) => Box::new(directory.all_accounts()),
+        };
+        let located =
+            accounts.filter_map(|one| Some((party(one), AccountRef { shard: one.shard?, account: one.id })));
+        found.extend(located.take(MEASURED_MAX + 1));
+        if found.len() > MEASURED_MAX {
+            return None;
+        }
+    }
+    Some(found)
 }
 
 fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result<CountersQuery, ApiError> {

@@ -7,13 +7,14 @@
 use super::caller::Caller;
 use super::error::Coded;
 use super::extract::{self, JsonBody, PathParams, QueryParams};
-use super::paging::ShortList;
+use super::paging::{ShortList, decode_cursor, encode_cursor};
 use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{Directory, Refusal, Right};
+use estafette_lists::fold;
 use estafette_notify::Notice;
 use estafette_tickets::{self as tickets, Answer, Command, Comment, Query, Response, Scope, Transition};
 use estafette_types::{AccountId, Address};
@@ -26,10 +27,17 @@ const URL_MAX_CHARS: usize = 2000;
 /// The most administrators and delegates who are told about one comment.
 const NOTIFIED_MAX: usize = 20;
 
+/// The number of tickets that one request searches in the order of the index.
+const SEARCHED_MAX: usize = 2000;
+/// The default sort key, which is the order of the index.
+const INDEXED: &str = "open";
+
+/// The other sort keys order the first [`tickets::LISTED_MAX`] tickets of the index.
 const LIST: ShortList<wire::TicketSummary> = ShortList {
     id: |ticket| ticket.number.into(),
     text: |ticket| format!("{} {} {}", ticket.number, ticket.subject, ticket.account),
     sorts: &[
+        (INDEXED, |ticket| u64::from(ticket.state != wire::TicketState::Closed).into()),
         ("updated", |ticket| ticket.updated_ms.into()),
         ("number", |ticket| ticket.number.into()),
         ("subject", |ticket| ticket.subject.as_str().into()),
@@ -51,7 +59,11 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(show_settings, set_settings))
 }
 
-/// Lists the tickets of an account. Sort keys: `updated`, `number`, `subject`, `account`, `state`.
+/// Lists the tickets of an account.
+///
+/// The default sort key is `open`, descending: the open tickets and then the closed ones, each from
+/// the newest. The keys `updated`, `number`, `subject`, `account` and `state` sort the first 5,000
+/// tickets of that order.
 #[utoipa::path(
     get, path = "/accounts/{account}/tickets", operation_id = "list_account_tickets", tag = "support",
     params(("account" = String, Path, description = "The username or an address of the account."), wire::ListQuery),
@@ -98,11 +110,45 @@ async fn list_escalated(
 }
 
 async fn list(api: &Api, scope: Scope, query: &wire::ListQuery) -> TicketPage {
+    if query.sort.as_ref().is_none_or(|sort| sort == INDEXED) {
+        return list_indexed(api, scope, query).await;
+    }
     let Answer::List(found) = api.mail.tickets(Query::List(scope)).await? else {
         return Err(ApiError::Unexpected);
     };
     let directory = api.directory();
     LIST.page(found.into_iter().map(|ticket| summary(&directory, ticket)), query).map(Json)
+}
+
+async fn list_indexed(api: &Api, scope: Scope, query: &wire::ListQuery) -> TicketPage {
+    let (search, limit) = (fold(query.search.trim()), extract::page_limit(query));
+    let page = tickets::Page {
+        scope,
+        descending: query.order.map_or(query.sort.is_none(), |order| order == wire::Order::Desc),
+        after: query.after.as_deref().map(decode_cursor).transpose()?,
+        // One ticket beyond the page shows that another page follows.
+        limit: if search.is_empty() { limit + 1 } else { SEARCHED_MAX },
+    };
+    let Answer::List(found) = api.mail.tickets(Query::Page(page)).await? else {
+        return Err(ApiError::Unexpected);
+    };
+    let (mut items, mut last, mut more) = (Vec::new(), None, found.len() == page.limit);
+    let directory = api.directory();
+    for ticket in found {
+        let position: tickets::Position = (ticket.is_open, ticket.number);
+        let item = summary(&directory, ticket);
+        if fold(&(LIST.text)(&item)).contains(&search) {
+            if items.len() == limit {
+                more = true;
+                break;
+            }
+            items.push(item);
+        }
+        last = Some(position);
+    }
+    let total = (!more && page.after.is_none()).then_some(items.len() as u64);
+    let next = last.as_ref().filter(|_| more).map(encode_cursor);
+    Ok(Json(wire::Page { items, more, next, total }))
 }
 
 /// Opens a ticket. It goes to the domain's administrators, or to the provider if the account is one.

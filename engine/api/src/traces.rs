@@ -69,6 +69,11 @@ async fn find(api: &Api, search: Search) -> Gathered<TracePage> {
     api.mail.search_log(search).await
 }
 
+fn cursor(text: &str) -> Result<Position, ApiError> {
+    let message = "invalid cursor; pass the 'next' value of the previous page";
+    Position::parse(text).ok_or_else(|| ApiError::invalid("from", "invalid-cursor", message))
+}
+
 fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Search, ApiError> {
     let directory = api.directory();
     let text =
@@ -117,21 +122,16 @@ fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Sea
             domains.iter().copied().map(Scope::Domain).chain([Scope::Account(*account)]).collect()
         }
     };
-    let invalid = || {
-        ApiError::invalid(
-            "from",
-            "invalid-cursor",
-            "invalid cursor; pass the 'next' value of the previous page",
-        )
-    };
-    let cursor = params.from.as_deref().map(|from| Position::parse(from).ok_or_else(invalid)).transpose()?;
+    let cursor = params.from.as_deref().map(cursor).transpose()?;
     let before = Position::at(params.before_ms.unwrap_or(u64::MAX));
     let oldest_ms = api.mail.shards().recorder().settings().oldest_ms(now_ms());
+    let oldest_first = params.order == Some(wire::Order::Asc);
     Ok(Search {
         scopes,
         viewer,
         filter,
-        before: cursor.map_or(before, |cursor| cursor.min(before)),
+        before: cursor.filter(|_| !oldest_first).map_or(before, |cursor| cursor.min(before)),
+        after: oldest_first.then(|| cursor.unwrap_or(Position::at(0))),
         since_ms: params.since_ms.unwrap_or(0).max(oldest_ms),
         limit: params.limit.unwrap_or(LIMIT_DEFAULT).clamp(1, LIMIT_MAX),
     })

@@ -18,6 +18,12 @@ pub enum QueueCommand {
         /// List only messages whose sender or recipients contain this text
         #[arg(long, default_value = "")]
         search: String,
+        /// Sort by this key: arrival or next_attempt; by default the shards are listed in turn
+        #[arg(long, value_name = "KEY")]
+        sort: Option<String>,
+        /// Sort in descending order
+        #[arg(long)]
+        reverse: bool,
     },
     /// Count the queued messages by destination and by sender
     Summary,
@@ -188,8 +194,10 @@ impl QueueCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let client = &mut context.client().await?;
         let (action, is_confirmed) = match self {
-            QueueCommand::List { conditions, search } => {
-                return list(context, client, conditions, search).await;
+            QueueCommand::List { conditions, search, sort, reverse } => {
+                let order = reverse.then_some(wire::Order::Desc);
+                let query = wire::QueueQuery { search, sort, order, ..wire::QueueQuery::default() };
+                return list(context, client, conditions, query).await;
             }
             QueueCommand::Summary => return crate::activity::queue(context, client).await,
             QueueCommand::Destinations => return crate::shaping::list(context).await,
@@ -296,11 +304,11 @@ async fn list(
     context: &Context,
     client: &mut Client,
     conditions: Conditions,
-    search: String,
+    query: wire::QueueQuery,
 ) -> Result<(), CliError> {
     let Conditions { id, sender, account, destination, held } = conditions;
     let (held, limit) = (held.then_some(true), Some(PAGE));
-    let mut query = wire::QueueQuery { search, id, sender, account, destination, held, after: None, limit };
+    let mut query = wire::QueueQuery { id, sender, account, destination, held, limit, ..query };
     let (mut pages, mut missing) = (context.output.pages(&COLUMNS), Vec::new());
     let (mut count, mut held, mut size) = (0, 0, 0);
     loop {
@@ -310,8 +318,8 @@ async fn list(
         held += page.items.iter().filter(|entry| entry.hold.is_some()).count();
         size += page.items.iter().map(|entry| entry.size).sum::<u64>();
         missing.extend(page.missing_shards);
-        query.after = page.items.last().map(|last| last.id.clone());
-        if !page.more || query.after.is_none() {
+        query.after = page.next;
+        if query.after.is_none() {
             break;
         }
     }

@@ -47,6 +47,9 @@ pub struct TraceArguments {
     /// The maximum number of messages, newest first
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
     limit: u32,
+    /// Show the oldest messages first
+    #[arg(long)]
+    reverse: bool,
     /// Continue an earlier search at the cursor that it printed
     #[arg(long, value_name = "CURSOR")]
     from: Option<String>,
@@ -87,6 +90,7 @@ pub(crate) fn print_unreachable(context: &Context, shards: &[u32]) -> Result<(),
 impl TraceArguments {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let without = self.without.join(", ");
+        let further = if self.reverse { "newer" } else { "older" };
         let page = self.search(context).await?;
         if context.output.is_json() {
             return print_json(&page);
@@ -99,7 +103,7 @@ impl TraceArguments {
         }
         match &page.next {
             Some(next) => {
-                context.output.line(&format!("older messages may match; continue with --from {next}"))?
+                context.output.line(&format!("{further} messages may match; continue with --from {next}"))?
             }
             None if page.items.is_empty() => context.output.line(NONE)?,
             None => {}
@@ -122,6 +126,7 @@ impl TraceArguments {
             direction: self.direction,
             since_ms: self.since,
             before_ms: self.before,
+            order: self.reverse.then_some(wire::Order::Asc),
             from: self.from,
             limit: None,
             without: self.without.join(","),

@@ -220,6 +220,12 @@ impl Directory {
         self.accounts.values()
     }
 
+    /// The accounts of a domain, in the order of their IDs.
+    pub fn accounts_of(&self, domain: DomainId) -> impl Iterator<Item = &Arc<Account>> {
+        let ids = self.domains.get(&domain).into_iter().flat_map(|entry| &entry.accounts);
+        ids.filter_map(|id| self.account(*id))
+    }
+
     /// All aliases, in arbitrary order.
     pub fn all_aliases(&self) -> impl Iterator<Item = &Arc<Alias>> {
         self.aliases.values()

@@ -168,6 +168,24 @@ pub(crate) struct SignInTables {
     pub(crate) accounts: BTreeMap<AccountId, Arc<SignInRecord>>,
     /// The epochs of domains that have been suspended.
     pub(crate) domains: BTreeMap<DomainId, u64>,
+    /// The target and the holder of each link.
+    links: BTreeSet<(AccountId, AccountId)>,
+    /// The accounts that have API tokens.
+    token_holders: BTreeSet<AccountId>,
+}
+
+impl SignInTables {
+    /// Replaces or removes the record of an account.
+    pub(crate) fn set(&mut self, id: AccountId, record: Option<SignInRecord>) {
+        self.token_holders.remove(&id);
+        for link in self.accounts.remove(&id).iter().flat_map(|old| &old.links) {
+            self.links.remove(&(link.to, id));
+        }
+        let Some(record) = record else { return };
+        self.links.extend(record.links.iter().map(|link| (link.to, id)));
+        self.token_holders.extend((!record.tokens.is_empty()).then_some(id));
+        self.accounts.insert(id, Arc::new(record));
+    }
 }
 
 impl Directory {
@@ -179,6 +197,19 @@ impl Directory {
     /// All accounts that have sign-in state, by ID.
     pub fn sign_in_records(&self) -> impl Iterator<Item = (AccountId, &SignInRecord)> {
         self.sign_in.accounts.iter().map(|(id, record)| (*id, &**record))
+    }
+
+    /// The accounts that hold a link to this one, with that link, by ID.
+    pub fn links_to(&self, to: AccountId) -> impl Iterator<Item = (AccountId, &AccountLink)> {
+        let links = self.sign_in.links.range((to, AccountId(0))..=(to, AccountId(u64::MAX)));
+        links.filter_map(move |(_, holder)| {
+            Some((*holder, self.sign_in(*holder)?.links.iter().find(|link| link.to == to)?))
+        })
+    }
+
+    /// The accounts that have API tokens, with their sign-in state, by ID.
+    pub fn token_holders(&self) -> impl Iterator<Item = (AccountId, &SignInRecord)> {
+        self.sign_in.token_holders.iter().filter_map(|id| Some((*id, &**self.sign_in(*id)?)))
     }
 
     /// The epochs of an account and of its domain. A web session ends when either changes.

@@ -25,6 +25,7 @@ use crate::srs::SrsSettings;
 use crate::user_rules::{UserRules, UserRulesRecord};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart, ShardId, Username};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::Hash;
 use std::sync::Arc;
 
 /// All directory records and their indexes.
@@ -48,6 +49,8 @@ pub struct Directory {
     pub(crate) operators: BTreeSet<AccountId>,
     /// For each account, the records that name it as a destination.
     pub(crate) mentions: HashMap<AccountId, BTreeSet<Mention>>,
+    /// For each domain name, the records that have an address in it as a destination.
+    pub(crate) domain_mentions: HashMap<Domain, BTreeSet<Mention>>,
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
     pub(crate) access: AccessTables,
     pub(crate) certificates: CertificateTables,
@@ -243,7 +246,7 @@ impl Directory {
             }
             Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
             Record::Srs(srs) => self.srs = srs,
-            Record::SignIn(id, record) => drop(self.sign_in.accounts.insert(id, Arc::new(record))),
+            Record::SignIn(id, record) => self.sign_in.set(id, Some(record)),
             Record::DomainEpoch(id, epoch) => drop(self.sign_in.domains.insert(id, epoch)),
             Record::Certificate(record) => self.certificates.set(record),
             Record::Credentials(id, all) => drop(self.credentials.accounts.insert(id, all)),
@@ -303,7 +306,7 @@ impl Directory {
                 }
             }
             RecordName::Dkim(name) => drop(self.dkim.remove(name)),
-            RecordName::SignIn(id) => drop(self.sign_in.accounts.remove(id)),
+            RecordName::SignIn(id) => self.sign_in.set(*id, None),
             RecordName::DomainEpoch(id) => drop(self.sign_in.domains.remove(id)),
             RecordName::Certificate(key) => self.certificates.remove(key),
             RecordName::Credentials(id) => drop(self.credentials.accounts.remove(id)),
@@ -446,23 +449,28 @@ impl Directory {
 
     fn mention<'a>(&mut self, to: impl Iterator<Item = &'a Destination>, by: Mention) {
         for destination in to {
-            if let Destination::Account(id) = destination {
-                self.mentions.entry(*id).or_default().insert(by);
-            }
+            match destination {
+                Destination::Account(id) => self.mentions.entry(*id).or_default().insert(by),
+                Destination::Address(to) => {
+                    self.domain_mentions.entry(to.domain.clone()).or_default().insert(by)
+                }
+            };
         }
     }
 
     fn unmention<'a>(&mut self, to: impl Iterator<Item = &'a Destination>, by: Mention) {
         for destination in to {
-            if let Destination::Account(id) = destination
-                && let Some(set) = self.mentions.get_mut(id)
-            {
-                set.remove(&by);
-                if set.is_empty() {
-                    self.mentions.remove(id);
-                }
+            match destination {
+                Destination::Account(id) => remove_mention(&mut self.mentions, id, by),
+                Destination::Address(to) => remove_mention(&mut self.domain_mentions, &to.domain, by),
             }
         }
+    }
+}
+
+fn remove_mention<K: Eq + Hash>(mentions: &mut HashMap<K, BTreeSet<Mention>>, of: &K, by: Mention) {
+    if mentions.get_mut(of).is_some_and(|set| set.remove(&by) && set.is_empty()) {
+        mentions.remove(of);
     }
 }
 

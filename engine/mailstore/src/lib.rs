@@ -49,7 +49,7 @@ pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;
 pub use message_log::{Gathered, Recorder, TracePage};
 pub use proxy::PROXY_TIMEOUT;
-pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantinePosition};
+pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantineOrder, QuarantinePosition};
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{AccountActivity, MailboxInfo, Usage};
 pub use session::{

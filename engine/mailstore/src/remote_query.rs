@@ -106,6 +106,7 @@ enum Query {
     Quarantine(quarantine::Query),
     Activity(Vec<AccountId>),
     Tickets(estafette_tickets::Query),
+    QueueList(estafette_queue::Listing),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -131,6 +132,7 @@ enum Response {
     Quarantine(quarantine::Answer),
     Activity(Vec<AccountActivity>),
     Tickets(estafette_tickets::Answer),
+    QueueList(estafette_queue::Listed),
 }
 
 impl MailStore {
@@ -250,6 +252,21 @@ impl MailStore {
         }
     }
 
+    /// Returns a shard's part of one page of a sorted listing of the queue.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_list(
+        &self,
+        shard: ShardId,
+        listing: estafette_queue::Listing,
+    ) -> Result<estafette_queue::Listed, Error> {
+        match self.query(shard, Query::QueueList(listing)).await? {
+            Response::QueueList(listed) => Ok(listed),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
     /// Returns the transcript of the last unsuccessful attempt for each destination of an entry.
     ///
     /// # Errors
@@ -356,6 +373,7 @@ impl MailStore {
                     Response::Quarantine(query.run(&store, &index, &directory, shard)?)
                 }
                 Query::Tickets(query) => Response::Tickets(query.run(&view, shard)?),
+                Query::QueueList(listing) => Response::QueueList(listing.run(&view, shard)?),
                 Query::QueueCount => Response::QueueCount(read::counters(&view, shard)?),
                 Query::QueuePage { after, limit } => {
                     let items =

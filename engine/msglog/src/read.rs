@@ -1,6 +1,6 @@
 //! Queries on the rows of one shard.
 //!
-//! A search has two steps. Each shard finds the [`Position`]s of its newest matches, and
+//! A search has two steps. Each shard finds the [`Position`]s of its first matches, and
 //! [`Hits::merge`] combines them. Then all shards are asked for their records of these messages.
 
 use crate::key::{self, Section};
@@ -11,6 +11,7 @@ use crate::{
 use estafette_storage::{Direction, Read};
 use estafette_types::{AccountId, ShardId};
 use serde::{Deserialize, Serialize};
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -47,7 +48,7 @@ impl fmt::Display for Position {
     }
 }
 
-/// A search for messages, from the newest to the oldest.
+/// A search for messages, in the order of their arrival.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Search {
     /// The indexes to walk. They must hold only messages that the viewer may see, because a cursor
@@ -59,6 +60,8 @@ pub struct Search {
     pub filter: Filter,
     /// Only messages before this position.
     pub before: Position,
+    /// If set, only messages after this position, oldest first. Otherwise the newest are first.
+    pub after: Option<Position>,
     /// Only messages from this time on, in ms since 1970.
     pub since_ms: u64,
     /// The number of messages that are wanted.
@@ -68,7 +71,7 @@ pub struct Search {
 /// The matches of a search.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hits {
-    /// The matches, newest first.
+    /// The matches, in order.
     pub positions: Vec<Position>,
     /// The last position that was examined, if there may be more matches beyond it.
     pub next: Option<Position>,
@@ -76,11 +79,13 @@ pub struct Hits {
 
 impl Hits {
     /// Combines the matches of several indexes or shards, as far as all of them were examined.
-    pub fn merge(all: Vec<Hits>, limit: usize) -> Hits {
-        let next = all.iter().filter_map(|hits| hits.next).max();
+    pub fn merge(all: Vec<Hits>, limit: usize, oldest_first: bool) -> Hits {
+        let compare =
+            |one: &Position, other: &Position| if oldest_first { one.cmp(other) } else { other.cmp(one) };
+        let next = all.iter().filter_map(|hits| hits.next).min_by(compare);
         let mut positions: Vec<Position> = all.into_iter().flat_map(|hits| hits.positions).collect();
-        positions.retain(|position| Some(*position) >= next);
-        positions.sort_unstable_by(|one, other| other.cmp(one));
+        positions.retain(|position| next.is_none_or(|next| compare(position, &next) != Ordering::Greater));
+        positions.sort_unstable_by(compare);
         positions.dedup();
         if positions.len() <= limit {
             return Hits { positions, next };
@@ -129,7 +134,8 @@ impl Query {
             Query::Search(search) => {
                 let days = days(rows, shard, Section::Log)?;
                 let all = search.scopes.iter().map(|scope| walk(rows, shard, &days, *scope, search));
-                return Ok(Answer::Hits(Hits::merge(all.collect::<Result<_, _>>()?, search.limit)));
+                let all = all.collect::<Result<_, _>>()?;
+                return Ok(Answer::Hits(Hits::merge(all, search.limit, search.after.is_some())));
             }
             Query::Counters(query) => return counters::sum(rows, shard, query).map(Answer::Counters),
             Query::Storage(query) => return crate::storage::sum(rows, shard, query).map(Answer::Storage),
@@ -147,14 +153,25 @@ impl Query {
 /// Walks one index until it has one match more than the limit, which shows that a page follows.
 fn walk(rows: &dyn Read, shard: ShardId, days: &[u32], scope: Scope, search: &Search) -> Result<Hits, Error> {
     let mut budget = (EXAMINED_MAX / search.scopes.len().max(1)).max(EXAMINED_MIN);
-    let wanted = day_of(search.since_ms)..=day_of(search.before.time_ms);
+    let first = Position::at(search.since_ms).max(search.after.unwrap_or(Position::at(0)));
+    if first >= search.before {
+        return Ok(Hits::default());
+    }
+    let wanted = day_of(first.time_ms)..=day_of(search.before.time_ms);
+    let mut days: Vec<u32> = days.iter().copied().filter(|day| wanted.contains(day)).collect();
+    let direction = if search.after.is_some() { Direction::Forward } else { Direction::Backward };
+    if direction == Direction::Backward {
+        days.reverse();
+    }
     let mut positions = Vec::new();
-    for day in days.iter().rev().filter(|day| wanted.contains(day)) {
-        let index = key::index(shard, *day, scope);
-        let end = index.clone().u64(search.before.time_ms).bytes(&search.before.id.0);
-        for row in rows.scan(FAMILY, index.u64(search.since_ms).build()..end.build(), Direction::Backward)? {
+    for day in days {
+        let key_at = |at: Position| key::index(shard, day, scope).u64(at.time_ms).bytes(&at.id.0).build();
+        for row in rows.scan(FAMILY, key_at(first)..key_at(search.before), direction)? {
             let entry = row?.key;
             let at = key::position_in(&entry).ok_or_else(|| Error::Damaged(entry.to_vec()))?;
+            if search.after == Some(at) {
+                continue;
+            }
             let records = records_near(rows, shard, at)?.into_iter().map(|(_, record)| record).collect();
             if Trace::assemble(records, &search.viewer).is_some_and(|trace| search.filter.matches(&trace)) {
                 positions.push(at);

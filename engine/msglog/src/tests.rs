@@ -203,11 +203,19 @@ fn pages_cover_all_days_and_shards_once() {
             bench.apply(*shard, &Command::Record(vec![submission(*time_ms)]));
         }
     }
-    for limit in [1, 3, 20, 21] {
+    for (limit, oldest_first) in [1, 3, 20, 21].into_iter().flat_map(|limit| [(limit, false), (limit, true)])
+    {
         let scopes = vec![Scope::Account(AccountId(11)), Scope::Domain(DomainId(1))];
-        let before = Position::at(u64::MAX);
-        let mut search =
-            Search { scopes, viewer: viewer(ANN), filter: Filter::default(), before, since_ms: 0, limit };
+        let (before, after) = (Position::at(u64::MAX), oldest_first.then_some(Position::at(0)));
+        let mut search = Search {
+            scopes,
+            viewer: viewer(ANN),
+            filter: Filter::default(),
+            before,
+            after,
+            since_ms: 0,
+            limit,
+        };
         let mut found = Vec::new();
         for page in 1..=20 {
             let hits = [SHARD, OTHER].map(|shard| {
@@ -216,11 +224,14 @@ fn pages_cover_all_days_and_shards_once() {
                     other => panic!("{other:?}"),
                 }
             });
-            let hits = Hits::merge(hits.into(), limit);
+            let hits = Hits::merge(hits.into(), limit, oldest_first);
             found.extend(hits.positions.iter().map(|at| at.time_ms));
             assert_eq!(hits.next.is_some(), page * limit < 20);
             let Some(next) = hits.next else { break };
-            search.before = next;
+            *search.after.as_mut().unwrap_or(&mut search.before) = next;
+        }
+        if oldest_first {
+            found.reverse();
         }
         assert_eq!(found, times);
     }
@@ -232,7 +243,8 @@ fn a_shard_that_stopped_early_hides_older_matches_of_others() {
         positions: times.iter().copied().map(Position::at).collect(),
         next: next.map(Position::at),
     };
-    assert_eq!(Hits::merge(vec![hits(&[9, 2], None), hits(&[], Some(5))], 10), hits(&[9], Some(5)));
+    assert_eq!(Hits::merge(vec![hits(&[9, 2], None), hits(&[], Some(5))], 10, false), hits(&[9], Some(5)));
+    assert_eq!(Hits::merge(vec![hits(&[2, 9], None), hits(&[], Some(5))], 10, true), hits(&[2], Some(5)));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The keys of queue rows: shard, row kind, and a kind-specific suffix. Numbers are big-endian.
 
-use super::{EntryId, Lane};
+use super::{Destination, EntryId, Lane};
 use estafette_storage::{Key, prefix_range};
 use estafette_types::ShardId;
 use std::ops::Range;
@@ -71,6 +71,16 @@ pub(crate) fn due(shard: ShardId, lane: &Lane, time_ms: u64, id: EntryId) -> Vec
 /// Returns the range of the due rows of a lane.
 pub(crate) fn lane_range(shard: ShardId, lane: &Lane) -> Range<Vec<u8>> {
     prefix_range(&lane_start(shard, lane).build())
+}
+
+/// Returns the range of the due rows of all lanes to a destination, rerouted or not.
+pub(crate) fn destination_range(shard: ShardId, destination: &Destination) -> Range<Vec<u8>> {
+    // The encoding of a lane begins with the variant of its destination, and then the domain.
+    let prefix = match destination {
+        Destination::Local => postcard::to_allocvec(&0_u8),
+        Destination::Remote { domain, .. } => postcard::to_allocvec(&(1_u8, domain)),
+    };
+    start(shard, Kind::Due).bytes(&prefix.unwrap_or_default()).range()
 }
 
 pub(crate) fn transcript(shard: ShardId, id: EntryId, destination: &str) -> Vec<u8> {
@@ -148,6 +158,7 @@ mod tests {
         assert!(shard_range(shard).contains(&key) && !shard_range(ShardId(0x0103)).contains(&key));
         assert!(lane_range(shard, &lane).contains(&key));
         assert!(!lane_range(shard, &Lane { forwarded: true, ..lane }).contains(&key));
+        assert!(destination_range(shard, &Destination::Local).contains(&key));
         assert!(known_before(shard, 4).contains(&known(shard, 3, id)));
         assert!(!known_before(shard, 3).contains(&known(shard, 3, id)));
         for bad in [&[][..], &[0, 0, 0, 1], &[0, 0, 0, 1, 9], &[0, 0, 0, 1, 2, 3], &[0, 0, 0, 1, 3, 3]] {

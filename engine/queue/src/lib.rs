@@ -32,6 +32,7 @@ mod id;
 mod info;
 mod key;
 mod lane;
+mod listing;
 mod local_action;
 pub mod read;
 #[cfg(any(test, feature = "samples"))]
@@ -52,6 +53,7 @@ pub use id::{EntryId, EntryKey, EntryKeyError};
 pub use info::{EntryInfo, EntryPage, RecipientInfo};
 pub use key::shard_range;
 pub use lane::{Destination, Lane};
+pub use listing::{Listed, Listing, Place, Sort};
 pub use local_action::{AutoReply, FileTarget, LocalAction, TextKind};
 pub use read::{Counters, LeaseRow};
 pub use select::{Filter, Selection, select};

@@ -220,7 +220,7 @@ pub fn lane<R: Read + ?Sized>(
     found.map(|row| Ok(due_row(&row?.key)?.1)).collect()
 }
 
-fn due_row(key: &[u8]) -> Result<(Lane, Position), Error> {
+pub(super) fn due_row(key: &[u8]) -> Result<(Lane, Position), Error> {
     match Parsed::of(key) {
         Some(Parsed::Due { lane, time_ms, id }) => Ok((lane, (time_ms, id))),
         _ => Err(damaged(Kind::Due, key)),

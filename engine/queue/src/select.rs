@@ -1,14 +1,9 @@
 //! Selects queue entries for operators, page by page and in bounded time.
 
-use crate::{Entry, EntryId, EntryInfo, EntryKey, Error, read};
+use crate::{Entry, EntryId, EntryInfo, Error, Listed, Listing};
 use estafette_storage::Read;
 use estafette_types::{AccountId, Address, Domain, ReversePath, ShardId};
 use serde::{Deserialize, Serialize};
-
-/// The maximum number of entries that one call examines.
-const EXAMINED_MAX: usize = 10_000;
-/// The number of entries that are in memory at one time.
-const READ_ENTRIES: usize = 250;
 
 /// The conditions that an entry must all meet. The default selects every entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,7 +61,15 @@ impl Pattern {
 }
 
 impl Filter {
-    fn predicate(&self) -> impl Fn(&Entry) -> bool {
+    /// The domain that a pending recipient must have.
+    pub(crate) fn destination_domain(&self) -> Option<Domain> {
+        match Pattern::parse(self.destination.as_deref()?) {
+            Pattern::Address(Address { domain, .. }) | Pattern::Domain(domain) => Some(domain),
+            Pattern::Null | Pattern::Invalid => None,
+        }
+    }
+
+    pub(crate) fn predicate(&self) -> impl Fn(&Entry) -> bool {
         let sender = self.sender.as_deref().map(Pattern::parse);
         let destination = self.destination.as_deref().map(Pattern::parse);
         let search = self.search.to_lowercase();
@@ -99,23 +102,9 @@ pub fn select<R: Read + ?Sized>(
     after: Option<EntryId>,
     limit: usize,
 ) -> Result<Selection, Error> {
-    let matches = filter.predicate();
-    let mut selection = Selection { entries: Vec::new(), next: after };
-    for _ in 0..EXAMINED_MAX / READ_ENTRIES {
-        let page = read::list(rows, shard, selection.next, READ_ENTRIES)?;
-        for (id, entry) in &page {
-            if matches(entry) {
-                if selection.entries.len() >= limit.max(1) {
-                    return Ok(selection);
-                }
-                selection.entries.push(EntryInfo::new(EntryKey { shard, id: *id }, entry));
-            }
-            selection.next = Some(*id);
-        }
-        if page.len() < READ_ENTRIES {
-            selection.next = None;
-            break;
-        }
-    }
-    Ok(selection)
+    let (filter, after) = (filter.clone(), after.map(|id| (0, id, shard)));
+    let listing = Listing { filter, after, limit, recipients_max: usize::MAX, ..Listing::default() };
+    let Listed { entries, next } = listing.run(rows, shard)?;
+    let entries = entries.into_iter().map(|(_, entry)| entry).collect();
+    Ok(Selection { entries, next: next.map(|(_, id, _)| id) })
 }

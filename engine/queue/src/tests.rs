@@ -3,6 +3,7 @@
 mod control;
 mod fixtures;
 mod leases;
+mod listing;
 
 use super::command::AttemptResult;
 use super::*;

@@ -15,7 +15,7 @@ mod rows;
 mod tests;
 
 pub use apply::{Command, Refusal, Response, apply};
-pub use rows::{Answer, FAMILY, Query, Scope, shard_range};
+pub use rows::{Answer, FAMILY, Page, Position, Query, Scope, shard_range};
 
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 pub const OPEN_MAX: usize = 20;
 /// The most comments of one ticket. A ticket that has them all can still be closed.
 pub const COMMENTS_MAX: usize = 100;
-/// The most tickets that a list shows: the open ones, then the newest closed ones.
+/// The most tickets that a query returns.
 pub const LISTED_MAX: usize = 5000;
 
 /// Why rows could not be read or written.

@@ -52,7 +52,7 @@ pub fn shard_range(shard: ShardId) -> Range<Vec<u8>> {
 /// The keys of a ticket's summaries.
 pub(crate) fn index_keys(shard: ShardId, summary: &Summary) -> impl Iterator<Item = Vec<u8>> + use<> {
     let scopes = [Scope::Account(summary.account), Scope::Domain(summary.domain)];
-    let suffix = [&[u8::from(summary.is_open)][..], &summary.number.to_be_bytes()].concat();
+    let suffix = suffix((summary.is_open, summary.number));
     let scopes = scopes.into_iter().chain(summary.is_escalated.then_some(Scope::Provider));
     scopes.map(move |scope| [scope.prefix(shard), suffix.clone()].concat())
 }
@@ -68,8 +68,42 @@ pub(crate) fn list(
     scope: Scope,
     limit: usize,
 ) -> Result<Vec<Summary>, Error> {
-    let range = scope.prefix(shard)..[scope.prefix(shard), vec![u8::MAX]].concat();
-    rows.scan(FAMILY, range, Direction::Backward)?.take(limit).map(|row| decode(&row?.value)).collect()
+    Page { scope, descending: true, after: None, limit }.read(rows, shard)
+}
+
+/// The place of a ticket in an index: whether it is open, and its number.
+pub type Position = (bool, u64);
+
+/// Selects a page of an index.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Page {
+    /// The index.
+    pub scope: Scope,
+    /// Whether the open tickets come first and then the closed ones, each from the newest.
+    pub descending: bool,
+    /// The last ticket of the previous page.
+    pub after: Option<Position>,
+    /// The maximum number of tickets, up to [`LISTED_MAX`].
+    pub limit: usize,
+}
+
+impl Page {
+    fn read(self, rows: &dyn Read, shard: ShardId) -> Result<Vec<Summary>, Error> {
+        let prefix = self.scope.prefix(shard);
+        let mut range = prefix.clone()..[&prefix[..], &[u8::MAX]].concat();
+        match self.after.map(|after| [prefix, suffix(after)].concat()) {
+            Some(cursor) if self.descending => range.end = cursor,
+            Some(cursor) => range.start = [cursor, vec![0]].concat(),
+            None => {}
+        }
+        let direction = if self.descending { Direction::Backward } else { Direction::Forward };
+        let found = rows.scan(FAMILY, range, direction)?.take(self.limit.min(LISTED_MAX));
+        found.map(|row| decode(&row?.value)).collect()
+    }
+}
+
+fn suffix((is_open, number): Position) -> Vec<u8> {
+    [&[u8::from(is_open)][..], &number.to_be_bytes()].concat()
 }
 
 /// A request for rows.
@@ -83,12 +117,14 @@ pub enum Query {
     Settings,
     /// At most [`LISTED_MAX`] accounts that have tickets, in ascending order from this one.
     Accounts(AccountId),
+    /// A page of summaries, as [`Answer::List`].
+    Page(Page),
 }
 
 /// The result of the [`Query`] of the same name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// The open tickets and then the closed ones, each from the newest.
+    /// The summaries, in the order of their index.
     List(Vec<Summary>),
     /// `None` if no ticket has the number.
     Ticket(Option<Ticket>),
@@ -106,6 +142,7 @@ impl Query {
     pub fn run(&self, rows: &dyn Read, shard: ShardId) -> Result<Answer, Error> {
         Ok(match self {
             Query::List(scope) => Answer::List(list(rows, shard, *scope, LISTED_MAX)?),
+            Query::Page(page) => Answer::List(page.read(rows, shard)?),
             Query::Ticket(number) => Answer::Ticket(row(rows, &key(shard, TICKET, &number.to_be_bytes()))?),
             Query::Settings => Answer::Settings(row(rows, &key(shard, SETTINGS, &[]))?.unwrap_or_default()),
             Query::Accounts(first) => {

@@ -75,3 +75,18 @@ fn tickets_and_comments_are_limited() {
         assert!(matches!(add(tx, 1, 101, Some(Transition::Close)), Response::Ticket(_)));
     });
 }
+
+#[test]
+fn pages_continue_at_their_cursor_in_both_directions() {
+    with_transaction(|tx| {
+        (1..=4).for_each(|id| drop(open(tx, 7, id)));
+        add(tx, 3, 9, Some(Transition::Close));
+        let page = |descending, after| {
+            let page = Page { scope: Scope::Domain(DomainId(1)), descending, after, limit: 2 };
+            let Answer::List(list) = Query::Page(page).run(tx, SHARD).unwrap() else { unreachable!() };
+            list.iter().map(|summary| summary.number).collect::<Vec<_>>()
+        };
+        assert_eq!([page(true, None), page(true, Some((true, 2)))], [[4, 2], [1, 3]]);
+        assert_eq!([page(false, None), page(false, Some((true, 1)))], [[3, 1], [2, 4]]);
+    });
+}

@@ -13,7 +13,7 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::Right;
 use estafette_filter::Message;
-use estafette_mailstore::{Error, Gathered, QuarantineCount, QuarantinePosition};
+use estafette_mailstore::{Error, Gathered, QuarantineCount, QuarantineOrder, QuarantinePosition};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -44,7 +44,7 @@ fn complete<T>(gathered: Gathered<T>) -> Result<T, Error> {
     gathered.unreachable.first().map_or(Ok(gathered.value), |shard| Err(Error::NoShard(*shard)))
 }
 
-/// Lists the quarantined messages of an account, newest first.
+/// Lists the quarantined messages of an account, by default newest first.
 #[utoipa::path(
     get, path = "/accounts/{account}/quarantine",
     operation_id = "list_quarantined_messages", tag = "quarantine",
@@ -64,7 +64,7 @@ async fn of_account(
     Ok(Json(page(&api, &[(account, u64::MAX)], &query).await?))
 }
 
-/// Lists the quarantined messages of all accounts of a domain, newest first.
+/// Lists the quarantined messages of all accounts of a domain, by default newest first.
 #[utoipa::path(
     get, path = "/domains/{domain}/quarantine",
     operation_id = "list_domain_quarantine", tag = "quarantine",
@@ -140,7 +140,8 @@ async fn page(
     let batch = if search.is_empty() { limit + 1 } else { SEARCH_BATCH };
     let mut items = Vec::new();
     'batches: for _ in 0..SEARCH_BATCHES_MAX {
-        let entries = complete(api.mail.quarantine_entries(accounts, last, batch).await)?;
+        let order = QuarantineOrder { oldest_first: query.order == Some(wire::Order::Asc), after: last };
+        let entries = complete(api.mail.quarantine_entries(accounts, order, batch).await)?;
         for entry in &entries {
             let item =
                 describe::summary(api, entry.position, entry.size, &Message::read(&entry.header, false));

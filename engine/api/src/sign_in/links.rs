@@ -37,9 +37,7 @@ fn links(directory: &Directory, account: AccountId) -> wire::LinkedAccounts {
         })
     };
     let own = directory.sign_in(account);
-    let from = directory
-        .sign_in_records()
-        .filter_map(|(holder, record)| to_wire(holder, record.links.iter().find(|link| link.to == account)?));
+    let from = directory.links_to(account).filter_map(|(holder, link)| to_wire(holder, link));
     let holder = directory.account(account).filter(|_| own.is_some_and(|own| own.shared_password.is_some()));
     wire::LinkedAccounts {
         links: own.into_iter().flat_map(|own| &own.links).filter_map(|link| to_wire(link.to, link)).collect(),

@@ -78,9 +78,9 @@ async fn list(
 ) -> Result<Json<wire::Page<wire::ApiToken>>, ApiError> {
     let directory = api.directory();
     let only = query.account.map(|name| caller.managed_account(&directory, &name)).transpose()?;
-    let records = directory.sign_in_records().filter(|(id, record)| {
-        !record.tokens.is_empty() && only.is_none_or(|only| only == *id) && caller.manages(&directory, *id)
-    });
+    let records = directory
+        .token_holders()
+        .filter(|(id, _)| only.is_none_or(|only| only == *id) && caller.manages(&directory, *id));
     let mut tokens = records.flat_map(|(id, record)| record.tokens.iter().map(move |token| (id, token)));
     let items = tokens.by_ref().take(LISTED_MAX).map(|(id, token)| to_wire(&directory, id, token)).collect();
     Ok(Json(wire::Page::partial(items, tokens.next().is_some())))

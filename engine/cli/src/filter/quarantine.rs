@@ -20,6 +20,9 @@ pub enum QuarantineCommand {
         /// List only messages whose sender, recipient or subject contains this text
         #[arg(long, value_name = "TEXT")]
         search: Option<String>,
+        /// List the oldest messages first
+        #[arg(long)]
+        reverse: bool,
     },
     /// Count the quarantined messages of each account of a domain
     Count {
@@ -89,12 +92,14 @@ impl QuarantineCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let (mut client, output) = (context.client().await?, context.output);
         match self {
-            QuarantineCommand::List { account, domain, search } => {
+            QuarantineCommand::List { account, domain, search, reverse } => {
                 let path = match domain {
                     Some(domain) => format!("/domains/{}/quarantine", escape(&domain)),
                     None => format!("/accounts/{}/quarantine", escape(&account.unwrap_or_default())),
                 };
-                let query = wire::ListQuery { search: search.unwrap_or_default(), ..Default::default() };
+                let order = reverse.then_some(wire::Order::Asc);
+                let query =
+                    wire::ListQuery { search: search.unwrap_or_default(), order, ..Default::default() };
                 output.list(&client.list(&path, query).await?, &COLUMNS)
             }
             QuarantineCommand::Count { domain } => {

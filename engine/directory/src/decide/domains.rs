@@ -9,7 +9,7 @@ use crate::model::{
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::rows::{DomainAlias, Record, RecordName};
-use crate::tables::{Directory, Usage, destinations_of};
+use crate::tables::{Directory, Mention, Usage};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart};
 
 /// The longest explicit prefix, and the longest derived one before its suffix is added.
@@ -300,12 +300,14 @@ impl Draft<'_> {
 impl Directory {
     /// The accounts and aliases that have a destination in the domain `name`.
     fn nodes_naming(&self, name: &Domain) -> Vec<Node> {
-        let names = |to: &Destination| matches!(to, Destination::Address(a) if a.domain == *name);
-        let accounts = self.accounts.values().filter(|account| destinations_of(account).any(names));
-        let aliases = self.aliases.values().filter(|alias| alias.destinations.iter().any(names));
-        let mut nodes: Vec<Node> = accounts.map(|account| Node::Account(account.id)).collect();
-        nodes.extend(aliases.map(|alias| Node::Alias(alias.id)));
-        // Hash maps have no stable order, and every replica must report the same loop.
+        let mentions = self.domain_mentions.get(name).into_iter().flatten();
+        let nodes = mentions.filter_map(|mention| match mention {
+            Mention::Account(id) => Some(Node::Account(*id)),
+            Mention::Alias(id) => Some(Node::Alias(*id)),
+            Mention::UserRules(_) => None,
+        });
+        let mut nodes: Vec<Node> = nodes.collect();
+        // The order decides which loop is reported, and must be the same on every replica.
         nodes.sort_unstable();
         nodes
     }

@@ -3,7 +3,7 @@
 use super::{Draft, check_text};
 use crate::command::Reply;
 use crate::hosting::HostingKey;
-use crate::model::{Plan, PlanFields, PlanId, PlanSource, Settings};
+use crate::model::{Plan, PlanFields, PlanId, Settings};
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
 
@@ -28,8 +28,7 @@ impl Draft<'_> {
 
     pub(super) fn delete_plan(&mut self, id: PlanId) -> Result<Reply, Refusal> {
         let plan = self.directory.plan(id).ok_or(Refusal::UnknownPlan)?;
-        let has = |plan_source| plan_source == PlanSource::Plan(id);
-        let domains = self.directory.domains.values().filter(|entry| has(entry.record.plan_source)).count();
+        let domains = self.directory.domains_with_plan(id).count();
         if domains > 0 {
             return Err(Refusal::PlanInUse { domains: u32::try_from(domains).unwrap_or(u32::MAX) });
         }

@@ -16,6 +16,8 @@ fn link(bench: &mut Bench, account: AccountId, to: AccountId) {
     let change = SignInChange::Link { to, verified: set_password(bench, Actor::Console, to) };
     bench.run(Actor::Account(account), Change::SignIn { account, change }).unwrap();
     assert!(bench.directory.link(account, to).is_some() && bench.directory.link(to, account).is_none());
+    assert_eq!(Vec::from_iter(bench.directory.links_to(to).map(|(holder, _)| holder)), [account]);
+    assert_eq!(bench.directory.links_to(account).count(), 0);
 }
 
 fn token(id: u32) -> SignInChange {
@@ -82,6 +84,7 @@ fn an_administrator_revokes_tokens_but_creates_only_its_own() {
     assert_eq!(run(ann, admin, SignInChange::RevokeToken { id: 1 }), Err(Refusal::NotAllowed));
     (0..50).for_each(|id| assert_eq!(run(admin, admin, token(id)), Ok(Reply::Done)));
     assert!(matches!(run(admin, admin, token(50)), Err(Refusal::TooMany { .. })));
+    assert_eq!(Vec::from_iter(bench.directory.token_holders().map(|(holder, _)| holder)), [admin]);
 }
 
 #[test]

@@ -24,7 +24,7 @@ pub struct Gathered<T> {
 /// One page of a search.
 #[derive(Clone, Debug, Default)]
 pub struct TracePage {
-    /// The matches, newest first.
+    /// The matches, in order.
     pub traces: Vec<Trace>,
     /// Where the next page begins, if there may be one.
     pub next: Option<Position>,
@@ -39,7 +39,7 @@ impl MailStore {
             Answer::Hits(hits) => Some(hits),
             _ => None,
         });
-        let Hits { positions, next } = Hits::merge(hits.collect(), search.limit);
+        let Hits { positions, next } = Hits::merge(hits.collect(), search.limit, search.after.is_some());
         let mut records = BTreeMap::<QueueId, Vec<Record>>::new();
         if !positions.is_empty() {
             for record in self.records(Query::Records(positions.clone()), &mut unreachable).await {

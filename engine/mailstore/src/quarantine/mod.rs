@@ -1,8 +1,8 @@
-//! Lists the quarantines of many accounts as one, newest first, wherever their shards are.
+//! Lists the quarantines of many accounts as one, in order of time, wherever their shards are.
 //!
 //! A listing has two steps. The [`index`] tells which accounts hold messages, and how recent these
 //! are. Each shard then merges the quarantines of its accounts, and opens one only when its newest
-//! message could be next.
+//! message could be next. To list the oldest first, it opens them all.
 
 mod index;
 
@@ -48,6 +48,22 @@ pub struct QuarantinePosition {
     pub uid: u32,
 }
 
+/// The direction of a listing, and its cursor.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct QuarantineOrder {
+    /// Whether the oldest messages come first.
+    pub oldest_first: bool,
+    /// The last message of the previous page.
+    pub after: Option<QuarantinePosition>,
+}
+
+impl QuarantineOrder {
+    /// Returns a value that is the greater the earlier a position is listed.
+    fn rank(self, QuarantinePosition { time_ms, account, uid }: QuarantinePosition) -> (u64, u64, u32) {
+        if self.oldest_first { (!time_ms, !account.0, !uid) } else { (time_ms, account.0, uid) }
+    }
+}
+
 /// A quarantined message in a listing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuarantineEntry {
@@ -67,7 +83,7 @@ pub(crate) enum Query {
     /// `accounts` pairs each account with a time that none of its messages exceeds.
     Entries {
         accounts: Vec<(AccountId, u64)>,
-        before: Option<QuarantinePosition>,
+        order: QuarantineOrder,
         limit: usize,
     },
 }
@@ -95,47 +111,46 @@ impl Query {
                 counts.retain(|count| home(count.account) == Some((domain, shard)));
                 Ok(Answer::Counts(counts))
             }
-            Query::Entries { accounts, before, limit } => {
-                merge(&store.view(), shard, accounts, before, limit).map(Answer::Entries)
+            Query::Entries { accounts, order, limit } => {
+                merge(&store.view(), shard, accounts, order, limit).map(Answer::Entries)
             }
         }
     }
 }
 
-/// An open quarantine, which is read from its end.
+/// An open quarantine.
 struct Reader {
     mailbox: MailboxRef,
     uids: UidSet,
-    /// The sequence number of the next message; 0 after the oldest.
-    next: u32,
+    oldest_first: bool,
+    /// The number of messages that have not been read.
+    left: u32,
 }
 
 impl Reader {
-    /// Opens a quarantine at its newest message before `before`.
-    fn open(
-        view: &View,
-        at: AccountRef,
-        before: Option<QuarantinePosition>,
-    ) -> Result<Option<Reader>, Error> {
+    /// Opens a quarantine at its first message beyond the cursor.
+    fn open(view: &View, at: AccountRef, order: QuarantineOrder) -> Result<Option<Reader>, Error> {
         let Some((mailbox, _)) = read::mailbox_by_name(view, at, &MailboxName::quarantine())? else {
             return Ok(None);
         };
         let uids = read::uids(view, mailbox)?;
-        let mut reader = Reader { mailbox, next: uids.len(), uids };
-        let Some(before) = before else { return Ok(Some(reader)) };
+        let mut reader = Reader { mailbox, left: uids.len(), uids, oldest_first: order.oldest_first };
+        let Some(after) = order.after else { return Ok(Some(reader)) };
         // Save dates are log times, which grow with the UID.
         let mut low = 0;
-        while low < reader.next {
-            let middle = low + (reader.next - low).div_ceil(2);
+        while low < reader.left {
+            let middle = low + (reader.left - low).div_ceil(2);
             match reader.message(view, middle)? {
-                Some((position, _)) if position < before => low = middle,
-                _ => reader.next = middle - 1,
+                Some((position, _)) if order.rank(position) < order.rank(after) => low = middle,
+                _ => reader.left = middle - 1,
             }
         }
         Ok(Some(reader))
     }
 
-    fn message(&self, view: &View, sequence: u32) -> Result<Option<(QuarantinePosition, MessageRow)>, Error> {
+    /// Returns the message that is next when `left` messages have not been read.
+    fn message(&self, view: &View, left: u32) -> Result<Option<(QuarantinePosition, MessageRow)>, Error> {
+        let sequence = if self.oldest_first && left > 0 { self.uids.len() - left + 1 } else { left };
         let Some(uid) = self.uids.uid_at(sequence) else { return Ok(None) };
         let (account, row) = (self.mailbox.account, read::message(view, self.mailbox, uid)?);
         Ok(row.map(|row| (QuarantinePosition { time_ms: row.save_date_ms, account, uid: uid.value() }, row)))
@@ -146,27 +161,29 @@ fn merge(
     view: &View,
     shard: ShardId,
     accounts: Vec<(AccountId, u64)>,
-    before: Option<QuarantinePosition>,
+    order: QuarantineOrder,
     limit: usize,
 ) -> Result<Vec<QuarantineEntry>, Error> {
-    // The next message of each open quarantine, and an upper bound for each of the others.
-    let bound = |(account, time_ms)| QuarantinePosition { time_ms, account, uid: u32::MAX };
-    let mut heads: BinaryHeap<QuarantinePosition> = accounts.into_iter().map(bound).collect();
+    // The rank of the next message of each open quarantine, and an upper bound for each of the others.
+    let bound = |(account, newest_ms)| {
+        ((if order.oldest_first { u64::MAX } else { newest_ms }, u64::MAX, u32::MAX), account)
+    };
+    let mut heads: BinaryHeap<_> = accounts.into_iter().map(bound).collect();
     let (mut readers, mut entries) = (HashMap::<AccountId, Reader>::new(), Vec::new());
-    while let Some(QuarantinePosition { account, .. }) = heads.pop().filter(|_| entries.len() < limit) {
+    while let Some((_, account)) = heads.pop().filter(|_| entries.len() < limit) {
         let reader = match readers.remove(&account) {
             Some(reader) => {
-                if let Some((position, row)) = reader.message(view, reader.next)? {
+                if let Some((position, row)) = reader.message(view, reader.left)? {
                     entries.push(QuarantineEntry { position, size: row.size, header: header(view, &row) });
                 }
-                Some(Reader { next: reader.next.saturating_sub(1), ..reader })
+                Some(Reader { left: reader.left.saturating_sub(1), ..reader })
             }
-            None => Reader::open(view, AccountRef { shard, account }, before)?,
+            None => Reader::open(view, AccountRef { shard, account }, order)?,
         };
         if let Some(reader) = reader
-            && let Some((position, _)) = reader.message(view, reader.next)?
+            && let Some((position, _)) = reader.message(view, reader.left)?
         {
-            heads.push(position);
+            heads.push((order.rank(position), account));
             readers.insert(account, reader);
         }
     }
@@ -202,12 +219,12 @@ impl MailStore {
         Gathered { value: counts.collect(), unreachable }
     }
 
-    /// Lists the newest `limit` messages before `before` in the quarantines of `accounts`. Each
+    /// Lists the first `limit` messages beyond the cursor in the quarantines of `accounts`. Each
     /// account comes with a time that none of its messages exceeds, in ms since 1970.
     pub async fn quarantine_entries(
         &self,
         accounts: &[(AccountId, u64)],
-        before: Option<QuarantinePosition>,
+        order: QuarantineOrder,
         limit: usize,
     ) -> Gathered<Vec<QuarantineEntry>> {
         let mut by_shard = BTreeMap::<ShardId, Vec<_>>::new();
@@ -216,7 +233,7 @@ impl MailStore {
                 by_shard.entry(at.shard).or_default().push((*account, *newest_ms));
             }
         }
-        let query = |(shard, accounts)| (shard, Query::Entries { accounts, before, limit });
+        let query = |(shard, accounts)| (shard, Query::Entries { accounts, order, limit });
         let queries: Vec<_> = by_shard.into_iter().map(query).collect();
         let Gathered { value, unreachable } = self.ask_quarantines(queries).await;
         let mut entries = Vec::new();
@@ -225,7 +242,7 @@ impl MailStore {
                 entries.extend(some);
             }
         }
-        entries.sort_unstable_by_key(|entry| std::cmp::Reverse(entry.position));
+        entries.sort_unstable_by_key(|entry| std::cmp::Reverse(order.rank(entry.position)));
         entries.truncate(limit);
         Gathered { value: entries, unreachable }
     }

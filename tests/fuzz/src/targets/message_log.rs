@@ -26,7 +26,8 @@ pub(super) fn run(data: &[u8]) {
     let mut tx = super::shard_apply::store().transaction();
     Writer::new(SHARD, &mut tx).apply(&command).expect("rows that can be read");
     let (viewer, filter, before) = (Viewer::Operator, Filter::default(), Position::at(u64::MAX));
-    let search = Search { scopes: vec![Scope::All], viewer, filter, before, since_ms: 0, limit: 10 };
+    let search =
+        Search { scopes: vec![Scope::All], viewer, filter, before, after: None, since_ms: 0, limit: 10 };
     let (parties, days) = (vec![Party::default()], 0..=u32::MAX);
     let counters = CountersQuery { parties, address: None, days, grouping: Grouping::Address };
     for query in [Query::Search(Box::new(search)), Query::Counters(counters)] {

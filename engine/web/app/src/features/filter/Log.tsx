@@ -35,11 +35,11 @@ export default function Log() {
   const start = (day: string | undefined, later: number) =>
     startOf(day, later, (time) => f.date(new Date(time)), f.date);
   const load = async (
-    { search, limit, after }: ListQuery,
+    { search, order, limit, after }: ListQuery,
     chosen: Record<string, string | undefined>,
   ) => {
     const query = {
-      ...{ search, limit, account: scope.account, domain: scope.domain },
+      ...{ search, order, limit, account: scope.account, domain: scope.domain },
       status: chosen.status as Status | undefined,
       direction: chosen.direction as 'in' | 'out' | undefined,
       since_ms: start(chosen.since, 0),
@@ -76,6 +76,7 @@ export default function Log() {
         deps={[scope]}
         load={load}
         filters={filters}
+        defaultSort={{ sort: 'date', order: 'desc' }}
         search={t('log-search')}
         rowKey={(row) => row.id}
         columns={[
@@ -115,7 +116,12 @@ export default function Log() {
               </Row>
             ),
           },
-          { id: 'date', header: t('date'), cell: (row) => <Time value={new Date(row.time_ms)} /> },
+          {
+            id: 'date',
+            header: t('date'),
+            sortable: true,
+            cell: (row) => <Time value={new Date(row.time_ms)} />,
+          },
         ]}
         empty={
           <Empty icon={MailSearch} title={t('log-empty')}>

@@ -36,9 +36,9 @@ function Messages({ scope: { account, domain = '' } }: { scope: Scope }) {
   const [t, actions, causes] = [useT(), useActions(), useCauses()];
   const [opened, open] = useSearchParam('message');
   const [owner, id] = opened.split('/');
-  const load = ({ search, limit, after: first }: ListQuery) =>
+  const load = ({ search, order, limit, after: first }: ListQuery) =>
     filledPage(first, (after) => {
-      const query = { search, limit, after };
+      const query = { search, order, limit, after };
       return account
         ? call(api.GET('/accounts/{account}/quarantine', { params: { path: { account }, query } }))
         : call(api.GET('/domains/{domain}/quarantine', { params: { path: { domain }, query } }));
@@ -70,7 +70,12 @@ function Messages({ scope: { account, domain = '' } }: { scope: Scope }) {
         </div>
       ),
     },
-    { id: 'date', header: t('date'), cell: (row) => <Time value={new Date(row.time_ms)} /> },
+    {
+      id: 'date',
+      header: t('date'),
+      sortable: true,
+      cell: (row) => <Time value={new Date(row.time_ms)} />,
+    },
     { id: 'left', header: t('quarantine-days-left'), align: 'end', cell: daysLeft },
   ];
   return (
@@ -84,6 +89,7 @@ function Messages({ scope: { account, domain = '' } }: { scope: Scope }) {
         rowKey={key}
         rowName={name}
         columns={columns}
+        defaultSort={{ sort: 'date', order: 'desc' }}
         rowActions={(row) =>
           actions.map((action) => ({
             label: action.label,

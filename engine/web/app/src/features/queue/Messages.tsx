@@ -19,6 +19,7 @@ import {
 } from '@/ui';
 import { Info } from 'lucide-react';
 import { useState } from 'react';
+import { filledPage } from '../filter/scope';
 import { EmptyQueue, REFRESH_MS, useQueueActions } from './actions';
 
 type Entry = Schemas['QueueEntry'];
@@ -84,15 +85,12 @@ export function Messages() {
     ({ id }) => ({ id }),
     () => 1,
   );
-  const load = async (
-    { search, after, limit }: ListQuery,
-    filters: Record<string, string | undefined>,
-  ) => {
-    const page = await call(
-      api.GET('/queue', { params: { query: { search, after, limit, ...filters } } }),
+  const load = async (query: ListQuery, filters: Record<string, string | undefined>) => {
+    const page = await filledPage(query.after, (after) =>
+      call(api.GET('/queue', { params: { query: { ...query, ...filters, after } } })),
     );
     setIncomplete(page.missing_shards.length > 0);
-    return { items: page.items, next: page.more ? page.items.at(-1)?.id : null };
+    return page;
   };
   const recipients = (row: Entry) => {
     const reply = waiting(row).find(({ last_reply }) => last_reply)?.last_reply;
@@ -121,6 +119,7 @@ export function Messages() {
         load={load}
         refetchInterval={REFRESH_MS}
         rowKey={(row) => row.id}
+        defaultSort={{ sort: 'arrival', order: 'asc' }}
         filters={[
           { id: 'destination', label: t('queue-destination') },
           { id: 'sender', label: t('queue-sender') },
@@ -133,8 +132,9 @@ export function Messages() {
             cell: (row) => row.sender || t('queue-null-sender'),
           },
           {
-            id: 'arrived',
+            id: 'arrival',
             header: t('queue-arrived'),
+            sortable: true,
             cell: (row) => <Time relative value={new Date(row.created_ms)} />,
           },
           {
@@ -143,7 +143,7 @@ export function Messages() {
             align: 'end',
             cell: (row) => row.attempts,
           },
-          { id: 'next', header: t('queue-next'), cell: next },
+          { id: 'next_attempt', header: t('queue-next'), sortable: true, cell: next },
         ]}
         empty={<EmptyQueue />}
         {...actions}

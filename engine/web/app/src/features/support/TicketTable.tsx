@@ -63,7 +63,6 @@ export function TicketTable({ scope, load, showAccount, empty }: Props) {
       rowKey={(row) => String(row.number)}
       rowName={(row) => row.subject}
       columns={columns.filter(({ id }) => showAccount || id !== 'account')}
-      defaultSort={{ sort: 'updated', order: 'desc' }}
       empty={
         <Empty icon={LifeBuoy} title={t('support-empty')}>
           {empty}
