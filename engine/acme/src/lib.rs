@@ -84,11 +84,15 @@ impl CertificateService {
         Arc::new(CertificateService { settings, hostname, server_names, peers, net, source, files })
     }
 
-    /// Supplies the directory's certificates to the listeners that use `files`, and starts the
-    /// renewal task.
-    pub fn start(self: &Arc<Self>, files: &Arc<Certificates>, tasks: &mut JoinSet<()>) {
+    /// Supplies the directory's certificates to the listeners that use `files`.
+    pub fn attach(&self, files: &Arc<Certificates>) {
         files.add_source(Arc::clone(&self.source) as _);
         let _ = self.files.set(Arc::clone(files));
+    }
+
+    /// Starts the renewal task. The listeners must be bound, because the CA connects to them at
+    /// once, and a failed validation is not tried again for minutes.
+    pub fn start_renewal(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
         tasks.spawn(renewal::run(Arc::clone(self)));
     }
 

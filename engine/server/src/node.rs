@@ -182,7 +182,7 @@ impl Node {
         let certificates = tls::Certificates::load(files)?;
         let (stop, stopping) = watch::channel(false);
         let mut tasks = tokio::task::JoinSet::new();
-        services.certificates.start(&certificates, &mut tasks);
+        services.certificates.attach(&certificates);
         let mut session_settings = config.sessions.clone();
         session_settings.max = session_settings.max.min(limits.sessions);
         let sessions = session_settings.share(threads, stopping.clone());
@@ -190,6 +190,7 @@ impl Node {
         let protocols = Protocols::new(&services, &config);
         let bound =
             listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks)?;
+        services.certificates.start_renewal(&mut tasks);
         let sender = background::start(&services, &config, data, Arc::clone(&certificates), &mut tasks)?;
         let (queue, sender) = (sender.handle(), tokio::spawn(sender.run(stopping)));
         let shutdown = Shutdown::new(Arc::clone(peers));
