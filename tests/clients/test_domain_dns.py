@@ -8,7 +8,8 @@ import pytest
 
 from api import local
 from internet import txt
-from tenants import Tenant, call
+from mail import wait_for
+from tenants import Tenant, call, console
 
 DOMAIN = "customer.test"
 ALIASES = [f"{label}.{DOMAIN}" for label in ("mta-sts", "autoconfig", "autodiscover")]
@@ -99,6 +100,23 @@ def test_valid_variants_pass(internet, site, zone, values):
         internet.set(f"autoconfig.{DOMAIN}", "A", site.nodes[0].public)
         internet.set(f"_pop3s._tcp.{DOMAIN}", "SRV", "0 0 0 .")
     assert check(site) == (0, {})
+
+
+def test_the_warnings_of_a_domain_name_its_faulty_records(internet, site, zone):
+    node = site.nodes[0]
+
+    def warnings():
+        found = console(node, "GET", f"/domains/{DOMAIN}/warnings")
+        return found["dns"] and (found["dns"], found["dns_faults"])
+
+    with published(internet, zone):
+        internet.set(f"_dmarc.{DOMAIN}", "TXT")
+        internet.set(f"_smtp._tls.{DOMAIN}", "TXT")
+    assert wait_for(warnings, "the check in the background") == ("missing", ["dmarc"])
+    internet.zone(DOMAIN, zone)
+    assert warnings() == ("missing", ["dmarc"]), "the result is remembered"
+    assert check(node) == (0, {})
+    assert warnings() == ("ok", [])
 
 
 def test_each_fault_is_named(internet, site, zone, values):

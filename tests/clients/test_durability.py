@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import shutil
+import signal
 import smtplib
 import subprocess
 import threading
@@ -143,15 +144,13 @@ def until(what, happened, seconds=30):
 
 
 def fill(folder, left=0):
-    """Fills the disk except for the given number of bytes. Returns the elapsed seconds."""
-    begin = time.monotonic()
+    """Fills the disk except for the given number of bytes."""
     with open(folder / "filler", "wb") as filler:
         while (free := (disk := os.statvfs(folder)).f_bavail * disk.f_frsize - left) >= 4096:
             try:
                 os.posix_fallocate(filler.fileno(), filler.seek(0, os.SEEK_END), free)
             except OSError as error:
                 assert error.errno == errno.ENOSPC
-    return time.monotonic() - begin
 
 
 def test_mail_is_removed_while_the_disk_is_full(small_disk, tmp_path):
@@ -171,7 +170,12 @@ def test_mail_is_removed_while_the_disk_is_full(small_disk, tmp_path):
             os.posix_fallocate(taken.fileno(), 0, 100 << 20)
         load = Load(node, [account["address"] for account in [second, *others]])
         until("deliveries", lambda: len(load.acknowledged) > 100)
-        assert fill(small_disk) < 1
+        # For the node the disk fills in an instant, however busy the machine is.
+        node.process.send_signal(signal.SIGSTOP)
+        try:
+            fill(small_disk)
+        finally:
+            node.process.send_signal(signal.SIGCONT)
         seen = len(load.refused)
         until("452", lambda: len(load.refused) > seen + 20)
         status, gone = client.expunge()

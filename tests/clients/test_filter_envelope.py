@@ -54,6 +54,24 @@ def test_sender_lists_ignore_case(new_server):
         send(node, node.accounts[1]["address"], "denied", "text", "Foe@other.test")
 
 
+def test_a_denied_sender_is_spam_if_it_cannot_be_rejected(new_server):
+    """A relay in `filter.allow_clients` would bounce the message, and From is unknown at RCPT."""
+    node = new_server(config=CONFIG.replace("allow_clients = []", 'allow_clients = ["127.0.1.1"]'))
+    person = node.accounts[1]
+    ask(node, "PATCH", f"/domains/{node.domain}/filter", {"deny": ["*@bad.test"]})
+
+    def deliver(client, sender, author):
+        with smtplib.SMTP(*node.address("smtp"), "mail.sender.test", 60, (client, 0)) as session:
+            session.sendmail(sender, [person["address"]], f"From: <{author}>\r\nSubject: {client}\r\n\r\nHello\r\n")
+
+    with pytest.raises(smtplib.SMTPRecipientsRefused, match="550, b'5.7.1"):
+        deliver("127.0.0.1", "a@bad.test", "a@other.test")
+    deliver("127.0.1.1", "a@bad.test", "a@other.test")
+    deliver("127.0.0.1", "a@other.test", "a@bad.test")
+    with mail.imap(node, person) as client:
+        assert [b"X-Denylist-Reason" in stored for stored in mail.bodies(client, "Junk")] == [True, True]
+
+
 @needs("gcc")
 def test_a_spamtrap_stops_its_message_and_its_client_for_a_day(new_server, tmp_path):
     """Regression: a spamtrap hit took effect only after it had been replicated to all nodes."""

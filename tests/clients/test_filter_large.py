@@ -1,6 +1,7 @@
 """Tests that the headers of a large message report the full scan and the recipient's own result."""
 
 import email
+import email.policy
 
 import dkim
 import pytest
@@ -63,6 +64,38 @@ def test_recipients_see_only_their_own_verdict_and_list_match(new_server):
         assert (fields["X-Spam-Status"][:2], fields["X-Spam-Flag"], fields["X-Allowlist-Reason"]) == ("No", None, None)
     deliver(node, [alone])
     assert "*@plain.test" in added(node, alone, "INBOX")["X-Allowlist-Reason"]
+
+
+def test_tagged_mail_gets_its_warning(new_server):
+    """Regression: only mail below the spool threshold got one."""
+    node = new_server(accounts=6)
+    own, silent, usual, *mixed = node.accounts
+    for person, warning in zip(node.accounts, ("Méfiez-vous.", "", None, "One.", "Two.", None)):
+        policy(node, person, mode="tag", deny=["plain.test"], warning_text=warning)
+    text = b"Content-Type: text/html\r\n" + LARGE
+    body = text.partition(b"\r\n\r\n")[2]
+
+    def warning(person):
+        with mail.imap(node, person) as client:
+            (stored,) = mail.bodies(client)
+            second = client.fetch("1", "(BODY.PEEK[2])")[1][0]
+        message = email.message_from_bytes(stored, policy=email.policy.default)
+        assert message["Subject"] == "SPAM: large"
+        if not message.is_multipart():
+            is_whole = stored.endswith(body)
+            assert is_whole
+            return None
+        notice, content = message.get_payload()
+        is_whole = second[1] == body
+        assert is_whole and content.get_content_type() == "text/html" and not message.defects
+        return notice.get_content().strip()
+
+    assert [deliver(node, people, text) for people in ([silent], [own], [usual], mixed)] == [0, 1, 2, 3]
+    assert (warning(own), warning(silent)) == ("Méfiez-vous.", None)
+    default, reason = warning(usual).split("Reason:")
+    assert default.strip() and "plain.test" in reason
+    # One copy serves all, so it has the default text and reveals nobody's denylist.
+    assert [warning(person) for person in mixed] == [default.strip()] * 3
 
 
 @pytest.mark.parametrize("padding", [0, 1_000_000])

@@ -23,7 +23,7 @@ NEW_PASSWORD = "violet tractor on the moon"
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    made = Server(tmp_path_factory.mktemp("sign-in"), accounts=1, shards=1, config=CONFIG).start()
+    made = Server(tmp_path_factory.mktemp("sign-in"), accounts=1, shards=2, config=CONFIG).start()
     yield made
     made.stop()
 
@@ -294,6 +294,21 @@ def test_the_history_merges_equal_attempts_of_all_protocols(server, tenant):
     mail.wait_for(lambda: history(tenant.ann["address"]) == wanted, "the history")
     mail.wait_for(lambda: history("historian") == [("web", "success", 1)], "the history of an operator")
     assert call(server, tenant.bob, "GET", path_of(tenant.ann, "/sign-ins"))[0] == 403
+
+
+def test_the_history_moves_with_its_account(server, tenant):
+    node, ann = server.nodes[0], tenant.ann
+
+    def history():
+        return console(node, "GET", path_of(ann, "/sign-ins"))["items"]
+
+    mail.pop3(node, ann).quit()
+    before = mail.wait_for(history, "the history")
+    other = 1 if console(node, "GET", path_of(ann))["shard"] != 1 else 2
+    node.command("cluster", "migrate", ann["username"], "--to", str(other))
+    assert (console(node, "GET", path_of(ann))["shard"], history()) == (other, before)
+    mail.imap(node, ann).logout()
+    mail.wait_for(lambda: [item["protocol"] for item in history()] == ["imap", "pop3"], "the next sign-in")
 
 
 def test_a_link_leads_one_way_until_the_other_password_changes(server, tenant):

@@ -143,6 +143,8 @@ pub(super) async fn disk_full(world: &mut World, node: Node) -> Result<Node, Sto
 
 async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     let mut node = world.start("on an empty disk").await?;
+    // The first login of an account is a write, which a store that has failed would refuse.
+    world.verify(&mut node).await?;
     disk.take()?;
     let load = world.load(&node)?;
     world.some_time().await;

@@ -35,6 +35,9 @@ pub(super) async fn sync_fails(world: &mut World, node: Node) -> Result<Node, St
 }
 
 async fn failing(world: &mut World, node: &mut Node, trigger: &Path) -> Result<(), Stop> {
+    // The first login creates the mailboxes of an account that the load has not reached. That is a
+    // write, so it must precede the fault.
+    world.verify(node).await?;
     let load = world.load(node)?;
     world.some_time().await;
     std::fs::write(trigger, b"").map_err(ChaosError::file(trigger))?;

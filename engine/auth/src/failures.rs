@@ -7,6 +7,7 @@
 //! Format 1 counted by address alone. Its commands and rows are read as [`Subject::Unspecified`].
 
 use crate::limits::{Pair, Selection, Subject, Tally};
+use crate::pending::Pending;
 use crate::totp::UsedCodes;
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
@@ -35,10 +36,18 @@ const COUNTERS_MAX: usize = 1_000_000;
 /// Failed logins since the last command.
 pub(crate) type Failures = Vec<(Pair, u32)>;
 
+/// Identifies a batch of failed logins, so that its node recognises it in the replica.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BatchId {
+    pub(crate) node: u64,
+    /// The node's clock in ms since 1970. It grows from batch to batch.
+    pub(crate) time_ms: u64,
+}
+
 /// A Raft command that changes the shared counters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum FailureCommand {
-    /// Adds a node's failed logins.
+    /// Adds failed logins. Only older logs have this command.
     Add {
         /// The length of a counting window, in milliseconds.
         window_ms: u64,
@@ -48,6 +57,8 @@ pub(crate) enum FailureCommand {
     Reset(Selection),
     /// Uses the TOTP code of one generator and time step. The response says whether it was unused.
     UseCode { step: u64, generator: [u8; 16] },
+    /// Adds a node's failed logins, like [`FailureCommand::Add`].
+    AddBatch { id: BatchId, window_ms: u64, failures: Failures },
 }
 
 impl FailureCommand {
@@ -76,16 +87,36 @@ impl FailureCommand {
 /// The counters by the number of their window.
 type Windows = BTreeMap<u64, Tally>;
 
+#[derive(Debug, Default)]
+struct Replica {
+    windows: Windows,
+    /// The time of each node's last batch. It is not stored, so applying a command must not read it.
+    last_batches: BTreeMap<u64, u64>,
+}
+
+impl Replica {
+    fn includes(&self, batch: BatchId) -> bool {
+        self.last_batches.get(&batch.node) == Some(&batch.time_ms)
+    }
+}
+
 /// A read handle to the replicated counts of failed logins.
 #[derive(Clone, Debug, Default)]
-pub struct FailureView(Arc<RwLock<Windows>>);
+pub struct FailureView(Arc<RwLock<Replica>>);
 
 impl FailureView {
-    /// Calls `read` with the counters of the current and the previous window, and with `pending`.
-    pub(crate) fn with<T>(&self, window: u64, pending: &Tally, read: impl FnOnce(&[&Tally]) -> T) -> T {
-        let windows = self.0.read();
-        let current = windows.range(window.saturating_sub(1)..=window).map(|(_, tally)| tally);
-        read(&current.chain([pending]).collect::<Vec<_>>())
+    /// Calls `read` with the counters of the current and the previous window, and with those of
+    /// `pending` that they do not include.
+    pub(crate) fn with<T>(&self, window: u64, pending: &Pending, read: impl FnOnce(&[&Tally]) -> T) -> T {
+        let replica = self.0.read();
+        let current = replica.windows.range(window.saturating_sub(1)..=window).map(|(_, tally)| tally);
+        let proposed = (!replica.includes(pending.batch)).then_some(&pending.proposed);
+        read(&current.chain(proposed).chain([&pending.collected]).collect::<Vec<_>>())
+    }
+
+    /// Whether `batch` is the last one of its node that this replica has applied.
+    pub(crate) fn includes(&self, batch: BatchId) -> bool {
+        self.0.read().includes(batch)
     }
 }
 
@@ -160,16 +191,20 @@ impl Machine for FailureMachine {
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let command = FailureCommand::decode(command)?;
-        let mut windows = self.view.0.write();
+        let mut replica = self.view.0.write();
         match command {
             FailureCommand::Add { window_ms, failures } => {
-                add(&mut windows, context.time_ms / window_ms.max(1), failures, tx);
+                add(&mut replica.windows, context.time_ms / window_ms.max(1), failures, tx);
+            }
+            FailureCommand::AddBatch { id, window_ms, failures } => {
+                add(&mut replica.windows, context.time_ms / window_ms.max(1), failures, tx);
+                replica.last_batches.insert(id.node, id.time_ms);
             }
             FailureCommand::UseCode { step, generator } => {
                 return Ok(self.codes.record(context.time_ms, step, &generator, tx));
             }
             FailureCommand::Reset(selection) => {
-                for (window, tally) in windows.iter_mut() {
+                for (window, tally) in &mut replica.windows {
                     for pair in tally.remove(selection) {
                         tx.delete(Family::SharedState, key(*window, pair));
                     }
@@ -196,7 +231,7 @@ impl Machine for FailureMachine {
             let (window, pair, count) = parse(&row.key, &row.value).ok_or_else(bad)?;
             windows.entry(window).or_default().add(pair, count);
         }
-        *self.view.0.write() = windows;
+        self.view.0.write().windows = windows;
         self.codes = UsedCodes::load(rows)?;
         Ok(())
     }
@@ -225,9 +260,16 @@ mod tests {
             failures: vec![((ADDRESS, Subject::Account(account)), 5)],
         };
         let reset = FailureCommand::Reset(Selection { address: None, account: Some(account) });
-        for (command, bytes) in
-            [(add, &[3, 0, 0xe8, 7, 1, 0, 192, 0, 2, 1, 1, 7, 5][..]), (reset, &[3, 1, 0, 1, 7])]
-        {
+        let batch = FailureCommand::AddBatch {
+            id: BatchId { node: 2, time_ms: 9 },
+            window_ms: 1000,
+            failures: vec![((ADDRESS, Subject::Account(account)), 5)],
+        };
+        for (command, bytes) in [
+            (add, &[3, 0, 0xe8, 7, 1, 0, 192, 0, 2, 1, 1, 7, 5][..]),
+            (reset, &[3, 1, 0, 1, 7]),
+            (batch, &[3, 3, 2, 9, 0xe8, 7, 1, 0, 192, 0, 2, 1, 1, 7, 5]),
+        ] {
             assert_eq!(command.encode(), bytes);
             assert_eq!(FailureCommand::decode(bytes).unwrap(), command);
             (0..bytes.len()).for_each(|end| assert!(FailureCommand::decode(&bytes[..end]).is_err()));

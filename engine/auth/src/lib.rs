@@ -20,6 +20,7 @@ mod failures;
 mod guard;
 mod history;
 mod limits;
+mod pending;
 pub mod secrets;
 mod sessions;
 mod settings;
@@ -45,12 +46,11 @@ use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
 use estafette_directory::{Account, Directory, Login};
 use estafette_peers::Peers;
-use estafette_raft::{Group, Proposal};
+use estafette_raft::Group;
 use estafette_reactor::{Peer, Revocation};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, client_network};
-use failures::{FailureCommand, Failures};
-use limits::{Counts, Pair, Selection, Tally};
+use limits::{Counts, Pair};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use std::collections::BTreeSet;
@@ -63,9 +63,6 @@ use zeroize::Zeroizing;
 
 /// The maximum number of concurrent checks of [`Authenticator::guard`].
 const GUARDED_CHECKS_MAX: usize = 4;
-/// The maximum number of counters with unreplicated failures. Failures of further pairs of address
-/// and account are not counted until the next flush.
-const PENDING_COUNTERS_MAX: usize = 100_000;
 /// The maximum number of pairs of address and account whose successful login is remembered.
 const FAMILIAR_MAX: usize = 200_000;
 /// The log shows at most this many bytes of a login name.
@@ -96,7 +93,9 @@ pub struct Authenticator {
     attempts: history::Attempts,
     verified: Arc<CredentialCache>,
     /// Locked before `failures`.
-    pending: Mutex<Tally>,
+    pending: Mutex<pending::Pending>,
+    /// Held while failures or their reset are proposed.
+    flushing: tokio::sync::Mutex<()>,
     /// The pairs with a successful login on this node since it started.
     familiar: Cache<Pair, ()>,
     sessions: Arc<SessionRegistry>,
@@ -163,6 +162,7 @@ impl Authenticator {
             attempts: history::Attempts::default(),
             verified: cache,
             pending: Mutex::default(),
+            flushing: tokio::sync::Mutex::default(),
             familiar: Cache::new(FAMILIAR_MAX),
             sessions,
             used_app_passwords: Mutex::default(),
@@ -206,45 +206,6 @@ impl Authenticator {
         });
     }
 
-    /// Proposes the failed logins that have not been replicated yet. On an error they stay pending.
-    pub async fn flush(&self) {
-        let failures = self.unreplicated();
-        if failures.is_empty() {
-            return;
-        }
-        let command = FailureCommand::Add { window_ms: self.window_ms(), failures: failures.clone() };
-        match self.propose(&command).await {
-            Ok(()) => self.mark_replicated(&failures),
-            Err(error) => tracing::warn!(%error, "cannot replicate failed logins; will retry"),
-        }
-    }
-
-    async fn propose(&self, command: &FailureCommand) -> Result<(), estafette_raft::Error> {
-        let proposal = Proposal { command: command.encode().into(), blobs: Vec::new() };
-        self.shared_state.propose(proposal).await.map(drop)
-    }
-
-    /// Returns the blocks that are in force. This examines every counter, so it blocks.
-    pub fn blocks(&self) -> Vec<Block> {
-        // A copy, so that logins do not wait for the lock meanwhile.
-        let pending = self.pending.lock().clone();
-        self.failures.with(self.window(), &pending, |tallies| limits::blocks(tallies, &self.settings()))
-    }
-
-    /// Forgets the failed logins of `client` to `account` on all nodes. `None` matches all.
-    ///
-    /// # Errors
-    /// If the shared-state group cannot commit the change. The call can be repeated.
-    pub async fn reset_failures(
-        &self,
-        client: Option<IpAddr>,
-        account: Option<AccountId>,
-    ) -> Result<(), estafette_raft::Error> {
-        let selection = Selection { address: client.map(client_network), account };
-        self.pending.lock().remove(selection);
-        self.propose(&FailureCommand::Reset(selection)).await
-    }
-
     /// Returns the authenticated sessions of this node.
     pub fn sessions(&self) -> &SessionRegistry {
         &self.sessions
@@ -277,33 +238,6 @@ impl Authenticator {
     fn delay(&self, failures: u32) -> Duration {
         let doubled = self.settings().failure_delay.millis().saturating_mul(1u64 << failures.min(16));
         Duration::from_millis(doubled.min(self.settings().max_failure_delay.millis()))
-    }
-
-    /// Counts a failure. `pair` is `None` for an exempt client.
-    fn record_failure(&self, pair: Option<Pair>) {
-        let mut pending = self.pending.lock();
-        if let Some(pair) = pair.filter(|pair| pending.len() < PENDING_COUNTERS_MAX || pending.get(*pair) > 0)
-        {
-            pending.add(pair, 1);
-        }
-    }
-
-    /// Retracts a recorded failure, unless it has been replicated already.
-    fn retract_failure(&self, pair: Option<Pair>) {
-        if let Some(pair) = pair {
-            self.pending.lock().subtract(pair, 1);
-        }
-    }
-
-    /// Returns the unreplicated failures. They stay pending until
-    /// [`Authenticator::mark_replicated`], so that they count towards the limit without a gap.
-    fn unreplicated(&self) -> Failures {
-        self.pending.lock().iter().collect()
-    }
-
-    fn mark_replicated(&self, failures: &Failures) {
-        let mut pending = self.pending.lock();
-        failures.iter().for_each(|(pair, count)| pending.subtract(*pair, *count));
     }
 
     /// Checks a login from the address `client` that is valid for one request, and delays the
@@ -413,11 +347,6 @@ impl Authenticator {
             Err(Revocation::PasswordChanged | Revocation::AccountDeleted) => Outcome::InvalidCredentials,
             Err(_) => Outcome::Disabled,
         }
-    }
-
-    fn counts(&self, pair: Option<Pair>) -> Counts {
-        let Some(pair) = pair else { return Counts::default() };
-        self.failures.with(self.window(), &self.pending.lock(), |tallies| Counts::of(pair, tallies))
     }
 
     fn is_blocked(&self, pair: Option<Pair>, counts: Counts) -> bool {

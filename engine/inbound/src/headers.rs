@@ -62,11 +62,7 @@ impl Pipeline<'_> {
         let tag = group.marking.as_ref().map(|marking| marking.tag.as_str());
         if let Some(marking) = &group.marking {
             text.tag_subject(&marking.tag);
-            let mut warning = marking.warning.clone();
-            if !warning.is_empty() {
-                if marking.adds_reason {
-                    warning = format!("{warning}\r\n\r\n{}", tag_notice(&group.verdict, &group.results));
-                }
+            if let Some(warning) = warning(&marking.warning, marking.adds_reason.then_some(group)) {
                 text.prepend_warning(&warning, self.queue_id);
             }
         }
@@ -152,4 +148,12 @@ impl Pipeline<'_> {
         add("X-Queue-ID", self.queue_id);
         fields.into()
     }
+}
+
+/// Returns `text`, followed by the reason for the verdict of `explained`. An empty text gives `None`.
+pub(crate) fn warning(text: &str, explained: Option<&Group>) -> Option<String> {
+    (!text.is_empty()).then(|| match explained {
+        Some(group) => format!("{text}\r\n\r\n{}", tag_notice(&group.verdict, &group.results)),
+        None => text.to_owned(),
+    })
 }

@@ -2,14 +2,15 @@
 //!
 //! The header must be written before the filter has seen the whole message, so it is based on a
 //! scan of the beginning. If the rescan changes the result, or the results differ between
-//! recipients, the message is copied under another header. This happens at most four times,
-//! regardless of the number of recipients (decision 027).
+//! recipients, the message is copied under another header. A warning text is added by the same
+//! copy. This happens at most four times, regardless of the number of recipients (decision 027).
 
+use crate::headers::warning;
 use crate::pipeline::{Content, Pipeline, Transaction};
 use crate::replies;
 use bytes::Bytes;
 use estafette_antispam::{Disposition, Group, ScanResult};
-use estafette_delivery::compose::Text;
+use estafette_delivery::compose::{Text, encoded_words};
 use estafette_mailstore::{Error, Spool};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
@@ -34,6 +35,14 @@ pub(crate) struct Prefix {
     trace_headers: [Bytes; 2],
     /// The whole header as it was spooled.
     written: Bytes,
+}
+
+/// What surrounds the spooled body, which begins with its empty line.
+struct Frame {
+    /// The header, and the part with the warning if there is one.
+    head: Bytes,
+    /// The closing boundary if there is a warning.
+    tail: Bytes,
 }
 
 impl Pipeline<'_> {
@@ -96,7 +105,7 @@ impl Pipeline<'_> {
         let mut prefix =
             Prefix { scan: None, received, trace_headers: self.trace_headers(), written: Bytes::new() };
         if let Some(first) = groups.first() {
-            prefix.written = self.header_for(first, &groups, &prefix, &scan);
+            prefix.written = self.frame_for(first, &groups, &prefix, &scan, None).head;
         }
         let pieces = [prefix.written.clone()].into_iter().chain(pieces.cloned()).collect();
         Ok((Some(Box::new(Prefix { scan: Some(scan), ..prefix })), pieces))
@@ -116,39 +125,52 @@ impl Pipeline<'_> {
                 blobs.push(shared.clone());
                 continue;
             }
-            let header = self.header_for(group, groups, prefix, scan);
+            let frame = self.frame_for(group, groups, prefix, scan, Some(blob));
             let (store, blob, from) =
                 (self.inbound.mail.store().clone(), blob.clone(), prefix.written.len() as u64);
-            blobs.push(match header == prefix.written {
+            blobs.push(match frame.head == prefix.written {
                 true => blob,
-                false => blocking(move || copy(Spool::new(&store)?, header, &blob, from)).await?,
+                false => blocking(move || copy(Spool::new(&store)?, frame, &blob, from)).await?,
             });
         }
         Ok(blobs)
     }
 
-    /// The header for `group` and for the groups that share its blob.
-    fn header_for(&self, group: &Group, all: &[Group], prefix: &Prefix, scan: &ScanResult) -> Bytes {
-        let is_private = all.iter().filter(|other| share_blob(other, group)).count() == 1;
-        // A copy for each tag would be unbounded, so recipients with different tags get the default one.
-        let tag = group.marking.as_ref().map(|own| {
-            let mut sharing = all.iter().filter(|other| share_blob(other, group));
-            match sharing.all(|other| other.marking.as_ref().is_some_and(|other| other.tag == own.tag)) {
+    /// The frame for `group` and for the groups that share its blob. It has a warning only with the
+    /// complete `blob`, from whose hash the MIME boundary is made.
+    fn frame_for(
+        &self,
+        group: &Group,
+        all: &[Group],
+        prefix: &Prefix,
+        scan: &ScanResult,
+        blob: Option<&NewBlob>,
+    ) -> Frame {
+        let sharing = || all.iter().filter(|other| share_blob(other, group));
+        let is_private = sharing().count() == 1;
+        let (mut received, mut tag, mut wrapped) = (prefix.received.clone(), None, None);
+        let defaults = self.inbound.antispam.settings();
+        if let Some(own) = &group.marking {
+            // A copy for each marking would be unbounded, so recipients who differ get the default.
+            let others = || sharing().filter_map(|other| other.marking.as_ref());
+            let subject_tag = match others().all(|other| other.tag == own.tag) {
                 true => own.tag.clone(),
-                false => self.inbound.antispam.settings().tag.clone(),
+                false => encoded_words(&defaults.tag),
+            };
+            let is_common = others().all(|other| other.warning == own.warning);
+            let text = if is_common { &own.warning } else { &defaults.tag_text };
+            // The reason may name an entry of the recipient's own denylist.
+            let text = warning(text, (own.adds_reason && is_private).then_some(group));
+            received.tag_subject(&subject_tag);
+            tag = Some(subject_tag);
+            if let Some((text, blob)) = text.zip(blob) {
+                wrapped = received.wrap_header(&text, self.queue_id, &blob.hash().0);
             }
-        });
+        }
+        let [before, tail] = wrapped.unwrap_or_default();
         let results = self.result_headers(scan, group, tag.as_deref(), is_private);
-        let mut received = prefix.received.clone();
-        received.tag_subject(tag.as_deref().unwrap_or_default());
-        prefix
-            .trace_headers
-            .iter()
-            .chain([&results])
-            .chain(received.pieces().next())
-            .flatten()
-            .copied()
-            .collect()
+        let header = prefix.trace_headers.iter().chain([&results]).chain(received.pieces().next());
+        Frame { head: header.chain([&before]).flatten().copied().collect(), tail }
     }
 }
 
@@ -157,13 +179,14 @@ fn share_blob(one: &Group, other: &Group) -> bool {
     key(one) == key(other)
 }
 
-/// Writes `header`, and then `blob` from the offset `from`. Blocks.
-fn copy(mut into: Spool, header: Bytes, blob: &NewBlob, from: u64) -> Result<NewBlob, Error> {
+/// Writes `blob` from the offset `from`, within `frame`. Blocks.
+fn copy(mut into: Spool, frame: Frame, blob: &NewBlob, from: u64) -> Result<NewBlob, Error> {
     metrics::counter!("estafette_filter_header_rewrites_total").increment(1);
-    into.push(&[header])?;
+    into.push(&[frame.head])?;
     for start in (from..blob.len()).step_by(COPY_BYTES) {
         into.push(&blob.read(start..start + COPY_BYTES as u64)?)?;
     }
+    into.push(&[frame.tail])?;
     into.finish()
 }
 

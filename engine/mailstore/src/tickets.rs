@@ -43,7 +43,11 @@ impl MailStore {
         }
     }
 
-    async fn forget_purged_authors(&self) -> Result<(), Error> {
+    /// Makes one pass of [`MailStore::clean_up_tickets`].
+    ///
+    /// # Errors
+    /// As [`MailStore::tickets`] and [`MailStore::change_ticket`].
+    pub async fn forget_purged_authors(&self) -> Result<(), Error> {
         let mut first = AccountId(0);
         while let Answer::Accounts(mut accounts) = self.tickets(Query::Accounts(first)).await? {
             let Some(last) = accounts.last() else { break };

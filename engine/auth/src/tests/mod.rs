@@ -213,14 +213,27 @@ async fn a_failure_counts_while_pending_and_is_replicated_once() {
     let pair = (from(), Subject::Account(fixture.account));
     logins.record_failure(Some(pair));
     logins.record_failure(Some(pair));
-    let batch = logins.unreplicated();
-    assert_eq!(batch, vec![(pair, 2)]);
+    let batch = logins.next_batch().unwrap();
     assert_eq!(fixture.failures(), 2, "it counts while it is being shared");
     logins.record_failure(Some(pair));
-    logins.mark_replicated(&batch);
+    logins.propose(&batch).await.unwrap();
+    assert_eq!(fixture.failures(), 3, "it counts once between the apply and the response");
     assert_eq!(logins.unreplicated(), vec![(pair, 1)]);
-    logins.mark_replicated(&vec![(pair, 1)]);
+    logins.flush().await;
+    assert_eq!(fixture.failures(), 3, "a batch whose response was lost is not repeated");
     assert!(logins.unreplicated().is_empty());
+
+    logins.record_failure(Some(pair));
+    logins.next_batch().unwrap();
+    tokio::join!(logins.flush(), logins.flush());
+    assert_eq!(fixture.failures(), 4, "a batch that was rejected is repeated once");
+    assert_eq!(logins.next_batch(), None);
+
+    logins.record_failure(Some(pair));
+    logins.next_batch().unwrap();
+    logins.reset_failures(Some(from()), None).await.unwrap();
+    logins.flush().await;
+    assert_eq!(fixture.failures(), 0, "a reset covers a rejected batch");
     fixture.end().await;
 }
 

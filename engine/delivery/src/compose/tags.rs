@@ -74,17 +74,31 @@ impl Text {
     /// boundary holds `name` and a hash of the content, so that a sender cannot put it into the
     /// message and thereby create parts that the filter has not seen.
     pub fn prepend_warning(&mut self, text: &str, name: &str) {
-        if !self.whole || self.rest.is_empty() {
+        if self.rest.is_empty() {
             return;
+        }
+        let mut hasher = blake3::Hasher::new();
+        self.pieces().for_each(|piece| _ = hasher.update(piece));
+        if let Some([before, after]) = self.wrap_header(text, name, hasher.finalize().as_bytes()) {
+            self.rest.insert(0, before);
+            self.rest.push(after);
+        }
+    }
+
+    /// Changes only the header as [`Text::prepend_warning`] does, for a message whose body is not in
+    /// memory. `hash` must cover the body. Returns what must follow the header, ahead of the empty
+    /// line, and what must follow the body; `None` if the header is too long to be changed.
+    pub fn wrap_header(&mut self, text: &str, name: &str, hash: &[u8; 32]) -> Option<[Bytes; 2]> {
+        if !self.whole {
+            return None;
         }
         let (mut header, mut content) = (BytesMut::with_capacity(self.header.len() + 160), BytesMut::new());
         for field in fields(&self.header).filter(|field| !field.is("MIME-Version")) {
             let to = if is_of_content(&field) { &mut content } else { &mut header };
             to.extend_from_slice(field.raw());
         }
-        let mut hasher = blake3::Hasher::new();
-        self.pieces().for_each(|piece| _ = hasher.update(piece));
-        let boundary = format!("{BOUNDARY}{name}_{:.HASH_DIGITS$}", hasher.finalize().to_hex().as_str());
+        let hash = blake3::Hash::from_bytes(*hash).to_hex();
+        let boundary = format!("{BOUNDARY}{name}_{:.HASH_DIGITS$}", hash.as_str());
         header.extend_from_slice(
             format!(
                 "MIME-Version: 1.0\r\nContent-Type: multipart/mixed;\r\n\tboundary=\"{boundary}\"\r\n\
@@ -97,10 +111,8 @@ impl Text {
             "\r\n--{boundary}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n\
              {text}\r\n--{boundary}\r\n"
         );
-        let end = Bytes::from(format!("\r\n--{boundary}--\r\n"));
         self.header = header.freeze();
-        let rest = std::mem::take(&mut self.rest);
-        self.rest = [Bytes::from(first), content.freeze()].into_iter().chain(rest).chain([end]).collect();
+        Some([[first.as_bytes(), &content[..]].concat().into(), format!("\r\n--{boundary}--\r\n").into()])
     }
 
     /// Reverses [`Text::tag_subject`] and [`Text::prepend_warning`]. `name` must be the value given
