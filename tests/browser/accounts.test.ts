@@ -69,7 +69,11 @@ test('its administrator creates an account that receives mail', async () => {
 });
 
 test('an alias delivers, and a loop shows its path', async () => {
-  const page = await site.signIn(admin, `/domains/${DOMAIN}/aliases`);
+  const page = await site.signIn(admin, `/domains/${DOMAIN}`);
+  // The API names the administrator by username, here and in the default aliases.
+  await page.getByRole('main').getByText(admin.address).waitFor();
+  await page.getByRole('main').getByRole('link', { name: 'Aliases' }).click();
+  await page.getByRole('row', { name: 'postmaster@' }).getByText(admin.address).waitFor();
   const create = async (name: string, destinations: string) => {
     await press(page, 'New alias');
     await field(page, 'Address').fill(name);

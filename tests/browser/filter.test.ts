@@ -199,6 +199,7 @@ test('the operator blocks a file, has a message explained, and reads the log', a
   await check(phone, 'log-phone');
   await button(phone, 'Your invoice').click();
   await phone.getByText('Le filtre a trouvé un virus').waitFor();
+  await phone.getByText('est bloquée pour la pièce jointe invoice.bin').waitFor();
   await check(phone, 'trace-phone');
   await phone.goto('/operator/statistics');
   await check(phone, 'statistics-phone');

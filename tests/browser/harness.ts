@@ -24,6 +24,16 @@ export interface View {
 const PASSWORD = 'violet tractor on the moon 7';
 const ACTION_MS = 20_000;
 
+const schemeOf = ({ dark }: View) => (dark ? 'dark' : 'light');
+const viewportOf = ({ phone }: View) =>
+  phone ? { width: 360, height: 740 } : { width: 1280, height: 800 };
+
+/** Gives an open page the theme and the width of a view. */
+export async function changeView(page: Page, view: View) {
+  await page.emulateMedia({ colorScheme: schemeOf(view) });
+  await page.setViewportSize(viewportOf(view));
+}
+
 export class Site {
   readonly nodes: Node[] = [];
   /** What the browser has logged as errors. A test fails if any remain at its end. */
@@ -81,9 +91,9 @@ export class Site {
       ignoreHTTPSErrors: true,
       locale: view.language === 'fr' ? 'fr-FR' : 'en-GB',
       timezoneId: 'Europe/Paris',
-      colorScheme: view.dark ? 'dark' : 'light',
+      colorScheme: schemeOf(view),
       reducedMotion: 'reduce',
-      viewport: view.phone ? { width: 360, height: 740 } : { width: 1280, height: 800 },
+      viewport: viewportOf(view),
       permissions: ['clipboard-read', 'clipboard-write'],
     });
     context.setDefaultTimeout(ACTION_MS);

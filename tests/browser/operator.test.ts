@@ -236,7 +236,7 @@ describe('a cluster', () => {
 
     await site.nodes[2].kill();
     await nodes.getByText('Unreachable').waitFor();
-    await expect.poll(() => nodes.getByText('needed for a majority').count()).toBe(2);
+    await expect.poll(() => nodes.getByText('needed for a quorum').count()).toBe(2);
     await page.goto('/operator');
     await page.getByText('Node 3 is down.').waitFor();
     await page.getByRole('link', { name: 'Look into it' }).first().click();

@@ -2,9 +2,11 @@
 
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
-import { axe, screenshot, useSite } from './harness';
+import { axe, screenshot, settled, useSite } from './harness';
 
 const site = useSite({ accounts: 2 });
+const SPAM =
+  'Claim your prize now. You have won the lottery. Viagra without prescription. This message is not spam. Be your own boss. Lose weight. Bulk email. Risk free offer, act now.';
 const MARKUP = '<img src=x onerror=alert(1)>';
 
 async function open(name: string, screen: string) {
@@ -123,6 +125,71 @@ test('a rule files new mail, Apply moves old mail, and Trash is emptied', async 
   await page.getByRole('alertdialog').getByRole('button', { name: 'Delete' }).click();
   await page.getByText('2 messages deleted.').waitFor();
   expect([await subjects(), await subjects('Trash')]).toEqual([['Lunch'], []]);
+});
+
+test('rules are searched, and switched off and deleted together', async () => {
+  const { login, page } = await open('tidy', '');
+  const path = `/accounts/${login.username}/rules`;
+  type Stored = { revision: number; rules: { name: string; enabled: boolean }[] };
+  const read = () => site.api<Stored>('GET', path);
+  const states = async () => (await read()).rules.map(({ name, enabled }) => `${name} ${enabled}`);
+  const rules = ['Bank', 'Family', 'Shop'].map((name) => ({
+    name,
+    enabled: true,
+    conditions: [
+      { field: 'subject', comparison: 'contains', value: name === 'Family' ? 'photo' : 'invoice' },
+    ],
+    actions: { flag: true },
+  }));
+  await site.api('PUT', path, { revision: (await read()).revision, rules });
+  await page.getByRole('link', { name: 'Rules', exact: true }).first().click();
+  await page.getByText('2. Family').waitFor();
+  await page.getByRole('main').getByRole('searchbox').fill('invoice');
+  await page.getByText('2. Family').waitFor({ state: 'detached' });
+  await page.getByRole('checkbox', { name: 'Select all' }).check();
+  await axe(page);
+  await screenshot(page, 'owner-rules-selected');
+  await press(page, 'Switch off');
+  await saved(page);
+  expect(await states()).toEqual(['Bank false', 'Family true', 'Shop false']);
+  await page.getByRole('checkbox', { name: 'Select all' }).check();
+  await press(page, 'Delete');
+  await expect.poll(states).toEqual(['Family true']);
+});
+
+test("the server's own mailboxes have labels in the storage, and rules cannot use them", async () => {
+  const { login, page } = await open('hidden', '');
+  const path = `/accounts/${login.username}`;
+  await site.api('PUT', `${path}/files/prices.txt`, 'Chairs: 90');
+  await site.api('PATCH', `${path}/filter`, { mode: 'quarantine', threshold: 6 });
+  await site.send({ to: login.address, subject: 'Cheap pills', text: SPAM });
+  const { items } = await site.api<{ items: { name: string }[] }>('GET', `${path}/mailboxes`);
+  expect(items.map(({ name }) => name)).toEqual(expect.arrayContaining(['#quarantine', '#files']));
+
+  await page.goto(`${path}/storage`);
+  const folders = page.getByRole('table', { name: 'Folders' });
+  await folders.getByText('Quarantine').waitFor();
+  await folders.getByText(/attachments/i).waitFor();
+  await settled(page);
+  expect(await page.getByRole('main').innerText()).not.toMatch(/#quarantine|#files/);
+
+  await page.goto(`${path}/rules`);
+  await press(page, 'New rule');
+  const options = field(page, 'Where the message goes').locator('option');
+  await expect.poll(() => options.allTextContents()).toContainEqual(expect.stringMatching(/Trash/));
+  expect((await options.allTextContents()).join()).not.toMatch(/#|quarantine|attachments/i);
+
+  // A delegate sees them only with the right to the accounts.
+  const helper = await site.createAccount(`helper@${site.domain}`);
+  const grant = (rights: string[]) =>
+    site.api('PUT', `/domains/${site.domain}/delegates/${helper.username}`, { rights });
+  await grant(['aliases', 'log']);
+  const other = await site.signIn(helper);
+  const listed = () =>
+    other.evaluate(async (url) => (await fetch(url)).text(), `/api/v1${path}/mailboxes`);
+  expect(await listed()).not.toMatch(/#quarantine|#files/);
+  await grant(['accounts']);
+  await expect.poll(listed).toMatch(/#quarantine/);
 });
 
 test('a disposable address delivers until it is switched off', async () => {

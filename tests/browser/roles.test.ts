@@ -48,6 +48,17 @@ test('a withheld permission keeps mail in the mailbox, and appears in the audit 
   expect(await readFile(await (await download).path(), 'utf8')).toContain('forward-outside: false');
 });
 
+test('an operator without a mailbox is offered no screens about mail', async () => {
+  const page = await site.signIn('operator');
+  const navigation = page.getByRole('navigation', { name: 'Navigation' });
+  await navigation.getByRole('link', { name: 'My account' }).click();
+  await page.getByRole('heading', { name: 'Security', level: 1 }).waitFor();
+  expect(await navigation.locator('a[href^="/accounts/"]').allInnerTexts()).toEqual([
+    'Security',
+    'Preferences',
+  ]);
+});
+
 test('the DNS page shows the records and rotates a key, in French on a phone', async () => {
   const view = { language: 'fr', dark: true, phone: true } as const;
   const page = await site.signIn('administrator', `/domains/${site.domain}/dns`, view);
@@ -60,4 +71,10 @@ test('the DNS page shows the records and rotates a key, in French on a phone', a
   await page.getByRole('radio', { name: 'Ed25519' }).check({ force: true });
   await page.getByRole('button', { name: 'Créer' }).click();
   await page.getByText('Attend son enregistrement').waitFor();
+
+  await page.goto(`/domains/${site.domain}/audit`);
+  await page
+    .getByText(/^Clé DKIM ed25519/)
+    .first()
+    .waitFor();
 });

@@ -9,19 +9,29 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { violations } from './checks';
-import { overflow, screenshot, settled, useSite, type Page, type Role, type View } from './harness';
+import {
+  changeView,
+  overflow,
+  screenshot,
+  settled,
+  useSite,
+  type Page,
+  type Role,
+  type View,
+} from './harness';
 
 const SELECTED = new RegExp(process.env.SCREENS ?? '');
 const SCREENS_MAX = 200;
 const TOUR_MS = 1_200_000;
 const PUBLIC = ['/sign-in', '/forgot', '/reset', '/setup'];
 const BOTH = [false, true];
-const VIEWS: View[] =
+/** The views of each language. They share a page, whose theme and width are changed in place. */
+const VIEWS: View[][] =
   process.env.VIEWS === 'all'
-    ? (['en', 'fr'] as const).flatMap((language) =>
-        BOTH.flatMap((dark) => BOTH.map((phone) => ({ language, dark, phone }))),
+    ? (['en', 'fr'] as const).map((language) =>
+        BOTH.flatMap((phone) => BOTH.map((dark) => ({ language, dark, phone }))),
       )
-    : [{ language: 'en' }, { language: 'fr', dark: true, phone: true }];
+    : [[{ language: 'en' }], [{ language: 'fr', dark: true, phone: true }]];
 
 const site = useSite();
 beforeAll(() => {
@@ -62,16 +72,21 @@ async function discover(page: Page) {
   return [...found.values()];
 }
 
-async function inspect(page: Page, role: string, path: string, view: View) {
+async function inspect(page: Page, role: string, path: string, views: View[]) {
   await go(page, path);
   const tabs = page.getByRole('tab');
   for (let tab = 0; tab < Math.max(1, await tabs.count()); tab++) {
     if (tab > 0) await tabs.nth(tab).click();
-    const look = [view.language, view.dark ? 'dark' : 'light', view.phone ? 'phone' : 'desktop'];
-    const name = [role, ...screenOf(path).split('/'), tab || '', ...look].filter(Boolean).join('-');
-    await screenshot(page, name);
-    expect.soft(await violations(page), name).toEqual([]);
-    expect.soft(await overflow(page), `${name} is too wide`).toBeLessThanOrEqual(0);
+    for (const view of views) {
+      if (views.length > 1) await changeView(page, view);
+      const look = [view.language, view.dark ? 'dark' : 'light', view.phone ? 'phone' : 'desktop'];
+      const name = [role, ...screenOf(path).split('/'), tab || '', ...look]
+        .filter(Boolean)
+        .join('-');
+      await screenshot(page, name);
+      expect.soft(await violations(page), name).toEqual([]);
+      expect.soft(await overflow(page), `${name} is too wide`).toBeLessThanOrEqual(0);
+    }
   }
 }
 
@@ -82,11 +97,11 @@ test.each<Role | 'public'>(['public', 'operator', 'administrator', 'owner'])(
       role === 'public' ? site.open('/sign-in', view) : site.signIn(login(role), '/', view);
     const all = role === 'public' ? PUBLIC : [...(await discover(await start({}))), '/nowhere'];
     const paths = all.filter((path) => SELECTED.test(`${role} ${path}`));
-    for (const view of paths.length > 0 ? VIEWS : []) {
-      const page = await start(view);
-      for (const path of paths) await inspect(page, role, path, view);
+    for (const views of paths.length > 0 ? VIEWS : []) {
+      const page = await start(views[0]);
+      for (const path of paths) await inspect(page, role, path, views);
       await page.context().close();
     }
   },
-  TOUR_MS,
+  TOUR_MS * VIEWS[0].length,
 );

@@ -59,6 +59,10 @@ export const mayInAccount =
   (access, params) =>
     isOwner(access, params) || mayInDomain(right)(access, {});
 
+/** False for an operator's own login without an address, which receives no mail. */
+export const hasAddress: Allow = (access, { account }) =>
+  account !== access.account || Boolean(access.address);
+
 export const useIsOwner = () => isOwner(useAccess(), { account: useAccount() });
 
 /** The screen that a user starts on. */

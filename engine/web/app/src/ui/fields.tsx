@@ -153,13 +153,21 @@ export function NumberField(props: FieldProps<number | null> & NumberOptions) {
 }
 
 /** A number of bytes, entered with a unit. */
-export function SizeField(props: FieldProps<number | null> & { placeholder?: string }) {
+export function SizeField(
+  props: FieldProps<number | null> & {
+    placeholder?: string;
+    /** An empty field begins with megabytes instead of gigabytes. */
+    small?: boolean;
+  },
+) {
   const { value, onChange } = props;
   const [t, units] = [useT(), SIZE_UNITS[useLanguage()]];
   const [chosen, setPower] = useState<number>();
   const fitting = value
     ? [4, 3, 2].find((n) => value >= 1024 ** n && (value * 4) % 1024 ** n === 0)
-    : 3;
+    : props.small
+      ? 2
+      : 3;
   const power = chosen ?? fitting ?? (value && value >= 1024 ** 2 ? 2 : 1);
   const amount = value === null ? null : Number((value / 1024 ** power).toFixed(3));
   const change = (number: number | null, unit: number) => {

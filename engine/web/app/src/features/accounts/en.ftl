@@ -10,7 +10,8 @@ accounts-messages = Messages
 accounts-unknown = Unknown for now
 accounts-left = { $count ->
     [0] The plan allows no more mailboxes.
-   *[other] Further mailboxes that the plan allows: { $count }.
+    [one] The plan allows one more mailbox.
+   *[other] The plan allows { $count } more mailboxes.
 }
 accounts-no-limit = The plan does not limit the number of mailboxes.
 accounts-empty = No accounts yet

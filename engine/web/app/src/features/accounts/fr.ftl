@@ -10,7 +10,8 @@ accounts-messages = Messages
 accounts-unknown = Inconnu pour l’instant
 accounts-left = { $count ->
     [0] L’offre ne permet plus de boîte supplémentaire.
-   *[other] Boîtes supplémentaires permises par l’offre : { $count }.
+    [one] L’offre permet encore une boîte.
+   *[other] L’offre permet encore { $count } boîtes.
 }
 accounts-no-limit = L’offre ne limite pas le nombre de boîtes.
 accounts-empty = Aucun compte pour l’instant

@@ -1,5 +1,6 @@
 import { api, call, type Schemas } from '@/api';
 import { path, useDomain, useNavigate } from '@/app';
+import { AccountAddress } from '@/features/domains/AccountAddress';
 import { fullAddress, inDomain, useDomainDetails } from '@/features/domains/shared';
 import { useT } from '@/i18n';
 import {
@@ -23,7 +24,7 @@ import {
   type Column,
 } from '@/ui';
 import { AtSign, Plus } from 'lucide-react';
-import { useState } from 'react';
+import { Fragment, useState } from 'react';
 import { AddressTest } from './AddressTest';
 
 type Alias = Schemas['Alias'];
@@ -112,7 +113,16 @@ function List({
       header: t('aliases-destinations'),
       cell: ({ destinations, options }) => (
         <Row>
-          {destinations.slice(0, SHOWN).join(', ')}
+          {destinations.length > 0 && (
+            <span>
+              {destinations.slice(0, SHOWN).map((name, index) => (
+                <Fragment key={name}>
+                  {index > 0 && ', '}
+                  <AccountAddress name={name} domain={domain} />
+                </Fragment>
+              ))}
+            </span>
+          )}
           {destinations.length > SHOWN && (
             <span className="muted">
               {t('aliases-more', { count: destinations.length - SHOWN })}

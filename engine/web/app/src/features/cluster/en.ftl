@@ -1,6 +1,6 @@
-cluster-help = The nodes of this server, and where the accounts are stored. Before you restart or upgrade a node, check that it is safe to stop.
+cluster-help = The nodes, and where the accounts are stored. Before you restart a node, check that it is safe to stop.
 cluster-nodes = Nodes
-cluster-nodes-help = A node is safe to stop if every shard keeps a majority of its replicas without it.
+cluster-nodes-help = A node is safe to stop if every shard keeps a quorum (more than half of its replicas) without it.
 cluster-standalone = This server is a single node. With three, it keeps working when one fails.
 cluster-node = Node { $node }
 cluster-version = Version
@@ -8,7 +8,7 @@ cluster-disk = Disk
 cluster-disk-free = { $free } free of { $total }
 cluster-replica-count = Replicas
 cluster-safe = Safe to stop
-cluster-unsafe = No, needed for a majority
+cluster-unsafe = No, needed for a quorum
 cluster-only = No, the only node
 cluster-state-active = Active
 cluster-state-unreachable = Unreachable

@@ -1,6 +1,6 @@
-cluster-help = Les nœuds de ce serveur et l’emplacement des comptes. Avant de redémarrer ou de mettre à jour un nœud, vérifiez que son arrêt est sans risque.
+cluster-help = Les nœuds et l’emplacement des comptes. Avant de redémarrer un nœud, vérifiez que son arrêt est sans risque.
 cluster-nodes = Nœuds
-cluster-nodes-help = Un nœud peut être arrêté sans risque si chaque partition conserve sans lui la majorité de ses répliques.
+cluster-nodes-help = Un nœud peut être arrêté sans risque si chaque partition conserve sans lui le quorum (plus de la moitié de ses répliques).
 cluster-standalone = Ce serveur n’a qu’un nœud. Avec trois, il continue de fonctionner si l’un d’eux tombe en panne.
 cluster-node = Nœud { $node }
 cluster-version = Version
@@ -8,7 +8,7 @@ cluster-disk = Disque
 cluster-disk-free = { $free } libres sur { $total }
 cluster-replica-count = Répliques
 cluster-safe = Arrêt sans risque
-cluster-unsafe = Non, requis pour la majorité
+cluster-unsafe = Non, requis pour le quorum
 cluster-only = Non, seul nœud
 cluster-state-active = Actif
 cluster-state-unreachable = Injoignable

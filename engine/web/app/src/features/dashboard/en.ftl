@@ -15,7 +15,7 @@ dashboard-urgent = { $count ->
 }
 dashboard-look = Look into it
 dashboard-finding-deferring = This node defers incoming mail. Senders will try again later.
-dashboard-finding-leaderless = No leader for { $names }. Bring a majority of the nodes back.
+dashboard-finding-leaderless = No leader for { $names }. Bring enough nodes back for a quorum.
 dashboard-finding-store = { $count ->
     [one] Node { $names } cannot write to its store.
    *[other] Nodes { $names } cannot write to their stores.

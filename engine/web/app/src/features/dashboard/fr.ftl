@@ -15,7 +15,7 @@ dashboard-urgent = { $count ->
 }
 dashboard-look = Examiner
 dashboard-finding-deferring = Ce nœud diffère le courrier entrant. Les expéditeurs réessaieront plus tard.
-dashboard-finding-leaderless = Aucun leader pour { $names }. Rétablissez une majorité des nœuds.
+dashboard-finding-leaderless = Aucun leader pour { $names }. Rétablissez assez de nœuds pour atteindre le quorum.
 dashboard-finding-store = { $count ->
     [one] Le nœud { $names } ne peut pas écrire ses données.
    *[other] Les nœuds { $names } ne peuvent pas écrire leurs données.

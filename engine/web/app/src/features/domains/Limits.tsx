@@ -40,6 +40,7 @@ export function Limits({ limits, enforced, help, save }: Props) {
         {size && (
           <SizeField
             {...control(SIZE)}
+            small
             disabled={!operator}
             help={t('limits-size-help', { size: f.size(size.limit ?? 0) })}
           />

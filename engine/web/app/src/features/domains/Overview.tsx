@@ -3,6 +3,7 @@ import { administers, mayInDomain, path, useAccess, useDomain, type Right } from
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, Details, Grid, Link, Loaded, Muted, Page, Stack } from '@/ui';
 import { AtSign, Users } from 'lucide-react';
+import { AccountAddress } from './AccountAddress';
 import {
   CountMeter,
   hasDnsFault,
@@ -135,13 +136,14 @@ function Usage({ details }: { details: Schemas['DomainDetails'] }) {
 function Facts({ domain }: { domain: Schemas['Domain'] }) {
   const [t, f] = [useT(), useFormat()];
   const { subdomain_of: parent } = domain;
+  const address = (name: string) => <AccountAddress name={name} domain={domain.name} />;
   return (
     <Card title={t('domain')} description={domain.description || undefined}>
       <Details
         items={[
           [t('domains-prefix'), domain.prefix],
           [t('domains-default-quota'), f.size(domain.default_quota_bytes)],
-          [t('domains-administrator'), domain.administrator],
+          [t('domains-administrator'), address(domain.administrator)],
           [t('domains-contact'), domain.contact ?? t('none')],
           parent
             ? [
@@ -151,7 +153,7 @@ function Facts({ domain }: { domain: Schemas['Domain'] }) {
                 </Link>,
               ]
             : [t('domains-aliases'), f.list(domain.aliases) || t('none')],
-          [t('aliases-catch-all'), domain.catch_all ?? t('none')],
+          [t('aliases-catch-all'), domain.catch_all ? address(domain.catch_all) : t('none')],
           [
             t('domains-created-label'),
             t('domains-when-by', {

@@ -7,7 +7,10 @@ domains-created = { $domain } is created
 domains-created-next = Next, publish its DNS records, so that mail finds this server.
 domains-created-label = Created
 domains-created-on = Created on { $created }
-domains-when-by = { $date } by { $name }
+domains-when-by = { $date } { $name ->
+    [console] on the command line
+   *[other] by { $name }
+}
 domains-name = Domain name
 domains-prefix = Username prefix
 domains-prefix-help = “shop” gives shop0001, shop0002 and so on. Leave it empty to derive it from the name.

@@ -7,7 +7,10 @@ domains-created = Le domaine { $domain } est créé
 domains-created-next = Publiez maintenant ses enregistrements DNS, pour que le courrier trouve ce serveur.
 domains-created-label = Création
 domains-created-on = Créé le { $created }
-domains-when-by = { $date } par { $name }
+domains-when-by = { $date } { $name ->
+    [console] en ligne de commande
+   *[other] par { $name }
+}
 domains-name = Nom de domaine
 domains-prefix = Préfixe des identifiants
 domains-prefix-help = « boutique » donne boutique0001, boutique0002, etc. Laissez vide pour le déduire du nom.

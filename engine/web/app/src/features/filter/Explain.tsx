@@ -1,4 +1,5 @@
 import { upload, type Schemas } from '@/api';
+import { Phrase } from '@/features/phrases/phrase';
 import { useT } from '@/i18n';
 import { Alert, Card, FileField, Form, TextField, useForm } from '@/ui';
 import { useState } from 'react';
@@ -51,8 +52,8 @@ export function Explain() {
             title={t(`filter-verdict-${found.verdict}`)}
           >
             {t('filter-score-of', { score: found.score, threshold: found.threshold })}
-            <p className="filter-reason" lang="en">
-              {found.reason}
+            <p className="filter-reason">
+              <Phrase text={found.reason} />
             </p>
           </Alert>
           {found.stages.length > 0 && (

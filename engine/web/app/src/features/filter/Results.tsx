@@ -1,3 +1,4 @@
+import { Phrase } from '@/features/phrases/phrase';
 import { useFormat, useT } from '@/i18n';
 import { Muted, Table } from '@/ui';
 import { useCheckName } from './scope';
@@ -30,7 +31,7 @@ export function Results({ label, results }: { label: string; results: Result[] }
             <div className="mail-summary">
               <span>{nameOf(row.stage)}</span>
               <Muted>
-                <bdi lang="en">{row.description}</bdi>
+                <Phrase text={row.description} />
               </Muted>
             </div>
           ),

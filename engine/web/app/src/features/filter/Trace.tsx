@@ -2,6 +2,7 @@
 
 import { useGet, type Schemas } from '@/api';
 import { path } from '@/app';
+import { Phrase } from '@/features/phrases/phrase';
 import { useFormat, useT } from '@/i18n';
 import {
   Alert,
@@ -85,7 +86,7 @@ function Event({ event }: { event: Schemas['TraceEvent'] }) {
       {event.description !== event.status && (
         <div>
           <Muted>
-            <bdi lang="en">{event.description}</bdi>
+            <Phrase text={event.description} />
           </Muted>
         </div>
       )}

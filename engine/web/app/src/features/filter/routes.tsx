@@ -1,4 +1,4 @@
-import { administers, isOperator, mayInAccount, mayInDomain, type Screen } from '@/app';
+import { administers, hasAddress, isOperator, mayInAccount, mayInDomain, type Screen } from '@/app';
 import { ChartColumn, MailSearch, ShieldAlert, ShieldCheck } from 'lucide-react';
 
 const policy = () => import('./Policy');
@@ -46,21 +46,21 @@ export default [
     title: 'filter-account-title',
     load: policy,
     allow: inAccount('filter'),
-    nav: { icon: ShieldCheck, order: 240 },
+    nav: { icon: ShieldCheck, order: 240, show: hasAddress },
   },
   {
     path: '/accounts/$account/quarantine',
     title: 'quarantine-title',
     load: quarantine,
     allow: inAccount('quarantine'),
-    nav: { icon: ShieldAlert, order: 250 },
+    nav: { icon: ShieldAlert, order: 250, show: hasAddress },
   },
   {
     path: '/accounts/$account/log',
     title: 'log-account-title',
     load: log,
     allow: mayInAccount(),
-    nav: { icon: MailSearch, order: 255 },
+    nav: { icon: MailSearch, order: 255, show: hasAddress },
   },
   {
     path: '/operator/log',

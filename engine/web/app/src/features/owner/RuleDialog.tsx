@@ -281,7 +281,12 @@ function ConditionRow({ form, index }: { form: FormState<Values>; index: number 
         }))}
       />
       {field === 'size' ? (
-        <SizeField {...entry} value={bytes ?? null} onChange={(size) => change({ bytes: size })} />
+        <SizeField
+          {...entry}
+          small
+          value={bytes ?? null}
+          onChange={(size) => change({ bytes: size })}
+        />
       ) : (
         <TextField {...entry} value={value} onChange={(text) => change({ value: text })} />
       )}

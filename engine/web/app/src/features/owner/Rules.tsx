@@ -7,6 +7,7 @@ import {
   Button,
   Card,
   confirm,
+  DataTable,
   Empty,
   Form,
   Loaded,
@@ -15,7 +16,6 @@ import {
   Pre,
   Row,
   Stack,
-  Table,
   Tabs,
   TextArea,
   toast,
@@ -89,6 +89,9 @@ function List({ revision, rules }: { revision: number; rules: Rule[] }) {
     ...rules.slice(index + count),
   ];
   const swap = (index: number) => change(spliced(index, 2, rules[index + 1], rules[index]));
+  const has = (rows: { rule: Rule }[], rule: Rule) => rows.some((row) => row.rule === rule);
+  const enable = (rows: { rule: Rule }[], enabled: boolean) =>
+    change(rules.map((rule) => (has(rows, rule) ? { ...rule, enabled } : rule)));
   // The list may have been read again since the dialog opened, so the rule is found by its content.
   const original = editing?.rule;
   const found =
@@ -113,10 +116,25 @@ function List({ revision, rules }: { revision: number; rules: Rule[] }) {
             {t('own-rules-none-help')}
           </Empty>
         ) : (
-          <Table
+          <DataTable
             label={t('own-rules')}
             rows={rules.map((rule, index) => ({ rule, index }))}
-            rowKey={({ index }) => index}
+            // After a change the positions mean other rules, so the selection must not survive it.
+            rowKey={({ index }) => `${revision} ${index}`}
+            bulk={[
+              { label: t('own-switch-on'), icon: Power, all: (rows) => enable(rows, true) },
+              { label: t('own-switch-off'), icon: PowerOff, all: (rows) => enable(rows, false) },
+              {
+                label: t('delete'),
+                icon: Trash2,
+                danger: true,
+                all: (rows) =>
+                  change(
+                    rules.filter((rule) => !has(rows, rule)),
+                    t('deleted'),
+                  ),
+              },
+            ]}
             rowName={({ rule }) => rule.name}
             columns={[
               {
@@ -134,11 +152,17 @@ function List({ revision, rules }: { revision: number; rules: Rule[] }) {
               {
                 id: 'if',
                 header: t('own-rule-if'),
+                // The order of the rules is their meaning, so the list is searched but never sorted.
+                sortable: false,
+                value: ({ rule }) => rule.conditions.map(({ value }) => value).join(' '),
                 cell: ({ rule }) => <Conditions rule={rule} />,
               },
               {
                 id: 'then',
                 header: t('own-rule-then'),
+                sortable: false,
+                value: ({ rule: { actions } }) =>
+                  [folderName(actions.move_to ?? ''), actions.labels, actions.forward_to].join(' '),
                 cell: ({ rule }) => <Actions actions={rule.actions} />,
               },
             ]}

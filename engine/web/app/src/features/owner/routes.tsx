@@ -1,4 +1,4 @@
-import { mayInAccount, type Allow, type Screen } from '@/app';
+import { hasAddress, mayInAccount, type Screen } from '@/app';
 import {
   AtSign,
   Forward,
@@ -11,8 +11,7 @@ import {
 } from 'lucide-react';
 
 const allow = mayInAccount();
-/** An operator's own login may have no mailbox. */
-const show: Allow = (access, { account }) => account !== access.account || Boolean(access.address);
+const show = hasAddress;
 
 export default [
   {

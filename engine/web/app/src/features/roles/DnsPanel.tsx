@@ -1,4 +1,5 @@
 import { api, call, useGet, type Schemas } from '@/api';
+import { phrase } from '@/features/phrases/phrase';
 import { errorText, translateOr, useT } from '@/i18n';
 import {
   Alert,
@@ -30,6 +31,9 @@ const TONES: Record<Schemas['DnsStatus'], Exclude<Tone, 'neutral'>> = {
   wrong: 'danger',
 };
 
+const withDetail = (values: Record<string, string> = {}) =>
+  values.detail ? { ...values, detail: phrase(values.detail) ?? values.detail } : values;
+
 function Item(props: {
   title: string;
   help: string;
@@ -59,7 +63,7 @@ function Item(props: {
         {!isAbsent &&
           check?.problems.map(({ status, code, values, message, fix }, index) => (
             <Alert key={index} tone={TONES[status]}>
-              {translateOr(`dns-problem-${code}`, `${message} ${fix}`, values)}
+              {translateOr(`dns-problem-${code}`, `${message} ${fix}`, withDetail(values))}
             </Alert>
           ))}
       </Stack>

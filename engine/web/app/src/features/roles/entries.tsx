@@ -1,6 +1,7 @@
 // The columns that show audit entries in the user's language.
 
 import type { Schemas } from '@/api';
+import { useCheckName } from '@/features/filter/scope';
 import { translateOr, useFormat, useT } from '@/i18n';
 import { Muted, Time, type Column } from '@/ui';
 import './roles.css';
@@ -13,16 +14,47 @@ const CODED: Record<string, string> = {
   area: 'audit-area-',
   rights: 'right-',
   role: 'audit-role-',
+  roles: 'audit-role-',
+  mode: 'filter-mode-',
+  theme: 'theme-',
+  language: 'audit-value-',
+  state: 'audit-value-',
+  'shared-password': 'audit-value-',
+  'mta-sts-mode': 'audit-value-',
 };
+/** Fields whose names end with the name of an object, and the prefix of their coded values. */
+const NAMED = [
+  { pattern: /^bcc of (.+)/, id: 'audit-named-bcc' },
+  { pattern: /^auto-reply (.+)/, id: 'audit-named-reply', prefix: 'audit-value-' },
+  { pattern: /^\S+ key (.+)/, id: 'audit-named-key', prefix: 'audit-value-' },
+];
+const named = (name: string) => NAMED.find(({ pattern }) => pattern.test(name));
 
 function Fields({ fields }: { fields: Entry['fields'] }) {
   const [t, f] = [useT(), useFormat()];
+  const checkName = useCheckName();
+  const label = (name: string) => {
+    const { id, pattern } = named(name) ?? {};
+    if (id && pattern) return t(id, { name: name.replace(pattern, '$1') });
+    return translateOr(`audit-field-${slug(name)}`, name);
+  };
+  const check = (text: string) => {
+    const [stage, state] = text.split(':');
+    // The server cuts a long list.
+    if (state !== 'on' && state !== 'off') return text;
+    return `${checkName(stage)} (${t(`audit-value-${state}`)})`;
+  };
   const value = (name: string, text: string) => {
-    const prefix = CODED[name];
+    const prefix = named(name)?.prefix ?? CODED[name];
     if (prefix) {
-      return f.list(text.split(' ').map((code) => translateOr(prefix + code.toLowerCase(), code)));
+      return f.list(
+        text.split(/,? /).map((code) => translateOr(prefix + code.toLowerCase(), code)),
+      );
     }
-    if (name.endsWith('-bytes')) return f.size(Number(text));
+    if (name === 'stages') return f.list(text.split(/,? /).map(check));
+    if (text === 'unlimited' && /-per-|-size$/.test(name)) return t('audit-value-unlimited');
+    if (/-bytes$|^sieve$|^max-message-size$/.test(name)) return f.size(parseInt(text));
+    if (name.endsWith('-seconds')) return f.duration(Number(text));
     if (name === 'expires-ms') return f.dateTime(new Date(Number(text)));
     if (name.endsWith('-ms')) return f.duration(Number(text) / 1000);
     if (name.endsWith('-tenths')) return f.number(Number(text) / 10);
@@ -32,7 +64,7 @@ function Fields({ fields }: { fields: Entry['fields'] }) {
     <ul className="audit-fields">
       {fields.map(({ name, before, after }, index) => {
         const values = {
-          name: translateOr(`audit-field-${slug(name)}`, name),
+          name: label(name),
           before: before ? value(name, before) : '',
           after: after ? value(name, after) : '',
         };

@@ -1,5 +1,5 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { useParams } from '@/app';
+import { path, useAccess, useParams, type Access } from '@/app';
 import { useT } from '@/i18n';
 import {
   Button,
@@ -14,6 +14,7 @@ import {
   Time,
   useForm,
 } from '@/ui';
+import { ArrowLeft } from 'lucide-react';
 import { State } from './TicketTable';
 import './support.css';
 
@@ -84,14 +85,32 @@ function Conversation({ ticket }: { ticket: Schemas['Ticket'] }) {
   );
 }
 
+/** The list in which the user finds a ticket. */
+function listOf(access: Access, ticket: Schemas['Ticket']) {
+  const owner = ticket.account;
+  if (owner === access.address) return path`/accounts/${access.account}/support`;
+  if (access.operator && ticket.escalated) return '/operator/tickets';
+  const domain = owner.split('@')[1];
+  return domain && path`/domains/${domain}/tickets`;
+}
+
 export default function Ticket() {
   const t = useT();
   const number = Number(useParams().number);
   const ticket = useGet('/tickets/{number}', { params: { path: { number } } });
+  const access = useAccess();
+  const list = ticket.data && listOf(access, ticket.data);
   return (
     <Page
       title={t('support-ticket-number', { number: String(number) })}
       help={t('support-ticket-help')}
+      actions={
+        list && (
+          <Button icon={ArrowLeft} to={list}>
+            {t('support-all')}
+          </Button>
+        )
+      }
     >
       <Loaded query={ticket}>{(data) => <Conversation ticket={data} />}</Loaded>
     </Page>

@@ -47,3 +47,4 @@ error-ticket-text-missing = Enter a text.
 error-ticket-text-too-long = Shorten the text to { $max } characters.
 error-tickets-replaced = Ask for support at { $url }.
 error-support-url = Enter an address that begins with https://.
+support-all = All tickets

@@ -47,3 +47,4 @@ error-ticket-text-missing = Saisissez un texte.
 error-ticket-text-too-long = Limitez le texte à { $max } caractères.
 error-tickets-replaced = Demandez de l’aide sur { $url }.
 error-support-url = Saisissez une adresse qui commence par https://.
+support-all = Tous les tickets

@@ -1,4 +1,4 @@
-import { type Screen, isOperator, mayInAccount, mayInDomain } from '@/app';
+import { type Screen, hasAddress, isOperator, mayInAccount, mayInDomain } from '@/app';
 import { LifeBuoy } from 'lucide-react';
 
 const nav = { icon: LifeBuoy, order: 300 };
@@ -9,7 +9,7 @@ export default [
     title: 'support-title',
     load: () => import('./AccountTickets'),
     allow: mayInAccount('tickets'),
-    nav,
+    nav: { ...nav, show: hasAddress },
   },
   {
     path: '/domains/$domain/tickets',
