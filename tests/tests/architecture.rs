@@ -69,8 +69,8 @@ const EDGES: &[(&str, &str)] = &[
         "antispam api-types delivery directory filter mailstore \
         message mime net outbound peers queue raft storage types",
     ),
-    ("limits", "antispam delivery directory filter mailstore queue raft smtp storage types"),
-    ("notify", "delivery directory mailbox mailstore queue raft storage types"),
+    ("limits", "antispam delivery directory filter mailstore queue msglog raft smtp storage types"),
+    ("notify", "delivery directory mailbox mailstore queue msglog raft storage types"),
     // Layer 6.
     (
         "inbound",

@@ -91,9 +91,9 @@ pub struct Settings {
     pub antivirus_defer: bool,
     /// How long quarantined messages are kept. Range: 1d to 3650d.
     pub quarantine_retention: TimeSpan,
-    /// The public base URL of the `http` listener, such as `https://mail.example.org`. If it is
-    /// set, the sender of a quarantined message receives a challenge with a link, and can release
-    /// the message by solving a CAPTCHA.
+    /// The public base URL of the `https` listener, or of a proxy in front of the `http` listener,
+    /// such as `https://mail.example.org`. If it is set, the sender of a quarantined message
+    /// receives a challenge with a link, and can release the message by solving a CAPTCHA.
     pub release_url: String,
     /// Add a sender who releases a message to the recipient's allowlist. A filter policy can
     /// override it.

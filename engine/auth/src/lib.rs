@@ -21,6 +21,7 @@ mod guard;
 mod history;
 mod limits;
 mod pending;
+pub mod request;
 pub mod secrets;
 mod sessions;
 mod settings;

@@ -59,8 +59,9 @@ pub fn uri(secret: &TotpSecret, issuer: &str, login: &str) -> Option<String> {
     builder(secret).with_issuer(Some(issuer)).with_account_name(login).build_noncompliant().to_url().ok()
 }
 
-/// Returns the time step of `code` if it is right at `now_ms`. Apps show codes with a space.
-fn step_of(secret: &TotpSecret, code: &str, now_ms: u64) -> Option<u64> {
+/// Returns the time step of `code` if it is right at `now_ms`. Apps show codes with a space. A
+/// sign-in needs [`Authenticator::use_totp_code`], which also prevents a replay.
+pub fn step_of(secret: &TotpSecret, code: &str, now_ms: u64) -> Option<u64> {
     let digits: String = code.split_whitespace().collect();
     builder(secret).build_noncompliant().check(&digits, now_ms / 1000)
 }

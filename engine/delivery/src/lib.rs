@@ -29,6 +29,7 @@ mod loops;
 mod plan;
 mod report_address;
 mod srs;
+mod texts;
 pub mod user_rules;
 
 pub use accept::{
@@ -38,6 +39,7 @@ pub use accept::{
 pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
 pub use loops::forwarding_headers;
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
+pub use texts::Texts;
 
 use estafette_types::{AccountId, Address, EnhancedStatus};
 

@@ -267,6 +267,23 @@ pub fn status_header(results: &[StageResult], policy: &EffectivePolicy, verdict:
     field
 }
 
+/// Reads the stages that counted against a message from a value of [`status_header`], with their
+/// scores, from the highest. A virus has an infinite score, and a denial the highest finite one.
+pub fn adverse_stages(status: &str) -> Vec<(&str, f64)> {
+    let tests = status.split_once("tests=").map_or("", |(_, tests)| tests);
+    let mut stages = Vec::new();
+    for (stage, effect) in tests.split(',').filter_map(|test| test.split_once(':')) {
+        let score = match effect.trim() {
+            "virus" => f64::INFINITY,
+            "denied" => f64::MAX,
+            score => score.parse().ok().filter(|score: &f64| score.is_finite()).unwrap_or(0.0),
+        };
+        stages.extend((score > 0.0).then_some((stage.trim(), score)));
+    }
+    stages.sort_by(|one, other| other.1.total_cmp(&one.1));
+    stages
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,6 +9,7 @@ use crate::usage::DAY_MS;
 use bytes::Bytes;
 use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
 use estafette_directory::SendingHold;
+use estafette_msglog::QueueId;
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
@@ -49,9 +50,10 @@ fn is_recent(since_ms: u64) -> bool {
     now_ms().saturating_sub(since_ms) < DAY_MS
 }
 
-/// A queue ID: 48 bits of time, followed here by the account.
+/// A queue ID in which the account takes the place of the random bits.
 fn queue_id(account: AccountId, since_ms: u64) -> EntryId {
-    EntryId((u128::from(since_ms) << 80 | u128::from(account.0)).to_be_bytes())
+    let [_, _, _, _, _, _, rest @ ..] = u128::from(account.0).to_be_bytes();
+    EntryId(QueueId::new(since_ms, rest).0)
 }
 
 impl Limiter {

@@ -16,6 +16,7 @@ mod text;
 use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
 use estafette_directory::{Directory, Language};
 use estafette_mailstore::MailStore;
+use estafette_msglog::QueueId;
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
@@ -120,9 +121,9 @@ fn language(directory: &Directory, account: Option<AccountId>, domain: Option<Do
     account.and_then(|account| directory.preferences(account).language).or_else(of_domain).unwrap_or_default()
 }
 
-/// Makes a queue ID: 48 bits of the time in milliseconds, then random bits.
+/// Makes a queue ID for the current time.
 fn queue_id() -> Result<[u8; 16], Error> {
-    let mut random = [0; 16];
+    let mut random = [0; 10];
     getrandom::fill(&mut random).map_err(|_| Error::Deferred)?;
-    Ok((u128::from(now_ms()) << 80 | u128::from_be_bytes(random) >> 48).to_be_bytes())
+    Ok(QueueId::new(now_ms(), random).0)
 }

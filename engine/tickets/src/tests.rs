@@ -1,5 +1,7 @@
 //! Tests the state machine on a real store.
 
+mod fixtures;
+
 use crate::*;
 use estafette_storage::{Store, Transaction};
 use estafette_types::ShardId;

@@ -8,6 +8,7 @@ use crate::{Access, Api, ApiError};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, header};
 use estafette_auth::TokenHash;
+use estafette_auth::request::cookie;
 
 /// The prefix binds the cookie to this host and to HTTPS (RFC 6265bis §4.1.3.2).
 const SECURE_NAME: &str = "__Host-estafette";
@@ -45,10 +46,7 @@ pub(crate) fn reject_cross_site(parts: &Parts) -> Result<(), ApiError> {
 }
 
 fn value<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a [u8]> {
-    // Cookies of other applications on the host need not be ASCII.
-    let pairs =
-        headers.get_all(header::COOKIE).into_iter().flat_map(|line| line.as_bytes().split(|b| *b == b';'));
-    pairs.filter_map(|pair| pair.trim_ascii().strip_prefix(wanted.as_bytes())?.strip_prefix(b"=")).next()
+    headers.get_all(header::COOKIE).into_iter().find_map(|line| cookie(line.as_bytes(), wanted))
 }
 
 pub(crate) fn is_present(headers: &HeaderMap) -> bool {

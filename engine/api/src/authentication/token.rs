@@ -1,15 +1,12 @@
-//! The text of an API token (RFC 6750): `est_`, the ID, `_`, and 256 random bits in hexadecimal.
-//!
-//! The ID is the account's number and the token's, so a lookup needs no index.
+//! Generates and verifies API tokens, whose format is that of [`estafette_auth::request`].
 
 use crate::ApiError;
 use crate::error::Coded;
 use axum::http::StatusCode;
+use estafette_auth::request::{TOKEN_PREFIX, format_token_id, token_account};
 use estafette_directory::{Directory, TokenScope};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
-
-const PREFIX: &str = "est_";
 
 /// Returns bytes from the operating system's random number generator.
 pub(crate) fn random<const N: usize>() -> Result<[u8; N], ApiError> {
@@ -18,19 +15,13 @@ pub(crate) fn random<const N: usize>() -> Result<[u8; N], ApiError> {
     Ok(bytes)
 }
 
-pub(crate) fn format_id(account: AccountId, number: u32) -> String {
-    format!("{}-{number:08x}", account.0)
-}
-
-pub(crate) fn parse_id(text: &str) -> Option<(AccountId, u32)> {
-    let (account, number) = text.split_once('-')?;
-    Some((AccountId(account.parse().ok()?), u32::from_str_radix(number, 16).ok()?))
-}
-
 /// Makes a token, and returns its number and its text.
 pub(crate) fn generate(account: AccountId) -> Result<(u32, String), ApiError> {
     let number = u32::from_be_bytes(random()?);
-    Ok((number, format!("{PREFIX}{}_{}", format_id(account, number), hex::encode(random::<32>()?))))
+    Ok((
+        number,
+        format!("{TOKEN_PREFIX}{}_{}", format_token_id(account, number), hex::encode(random::<32>()?)),
+    ))
 }
 
 pub(crate) fn invalid() -> ApiError {
@@ -48,8 +39,7 @@ pub(crate) struct Presented {
 
 impl Presented {
     pub(crate) fn parse(text: &str) -> Option<Presented> {
-        let (account, _) = parse_id(text.strip_prefix(PREFIX)?.split_once('_')?.0)?;
-        Some(Presented { account, hash: blake3::hash(text.as_bytes()) })
+        Some(Presented { account: token_account(text)?, hash: blake3::hash(text.as_bytes()) })
     }
 
     /// The token's scope, if the token is valid now.
@@ -63,12 +53,13 @@ impl Presented {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use estafette_auth::request::parse_token_id;
 
     #[test]
     fn a_token_names_its_account_and_no_part_of_it_has_its_hash() {
         let (number, text) = generate(AccountId(300)).unwrap();
         let whole = Presented::parse(&text).unwrap();
-        assert_eq!(parse_id(&format_id(whole.account, number)), Some((AccountId(300), number)));
+        assert_eq!(parse_token_id(&format_token_id(whole.account, number)), Some((AccountId(300), number)));
         assert!(
             (0..text.len())
                 .filter_map(|end| Presented::parse(&text[..end]))

@@ -4,6 +4,7 @@
 use crate::Api;
 use estafette_api_types::{self as wire, QuarantineReason};
 use estafette_filter::Message;
+use estafette_filter::verdict::adverse_stages;
 use estafette_mailstore::QuarantinePosition;
 use estafette_msglog::QueueId;
 use estafette_types::{AccountId, Address};
@@ -48,17 +49,7 @@ pub(super) fn sender(message: &Message<'_>) -> Option<String> {
 
 /// Reads the reason and the stages that counted against a message from its `X-Spam-Status`.
 fn reason(status: &str, is_denylisted: bool) -> (QuarantineReason, Vec<String>) {
-    let tests = status.split_once("tests=").map_or("", |(_, tests)| tests);
-    let mut results: Vec<(&str, f64)> = Vec::new();
-    for (stage, effect) in tests.split(',').filter_map(|test| test.split_once(':')) {
-        let weight = match effect.trim() {
-            "virus" => f64::INFINITY,
-            "denied" => f64::MAX,
-            score => score.parse().unwrap_or(0.0),
-        };
-        results.extend((weight > 0.0).then_some((stage.trim(), weight)));
-    }
-    results.sort_by(|one, other| other.1.total_cmp(&one.1));
+    let results = adverse_stages(status);
     let reason = match results.first() {
         Some((_, weight)) if weight.is_infinite() => QuarantineReason::Virus,
         _ if is_denylisted => QuarantineReason::Denylist,

@@ -9,6 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_auth::request::{format_token_id, parse_token_id};
 use estafette_directory::{ApiToken, Change, Directory, SignInChange, TokenArea, TokenScope};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -40,7 +41,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 fn to_wire(directory: &Directory, account: AccountId, token: &ApiToken) -> wire::ApiToken {
     let TokenScope { read_only, areas, domain } = &token.scope;
     wire::ApiToken {
-        id: token::format_id(account, token.id),
+        id: format_token_id(account, token.id),
         name: token.name.clone(),
         account: directory.account(account).map(|account| account.username.to_string()).unwrap_or_default(),
         read_only: *read_only,
@@ -171,7 +172,7 @@ async fn revoke(
     caller: Caller,
     PathParams(id): PathParams<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let found = token::parse_id(&id).filter(|(account, _)| caller.manages(&api.directory(), *account));
+    let found = parse_token_id(&id).filter(|(account, _)| caller.manages(&api.directory(), *account));
     let (account, id) = found.ok_or_else(unknown)?;
     find(&api.directory(), account, id)?;
     let change = SignInChange::RevokeToken { id };

@@ -173,7 +173,7 @@ impl Tables {
     }
 
     /// Returns false if the command concerns a session that has ended.
-    fn apply(&mut self, now_ms: u64, command: Command, tx: &mut Transaction) -> bool {
+    pub(super) fn apply(&mut self, now_ms: u64, command: Command, tx: &mut Transaction) -> bool {
         let expired = self.by_deadline.range(..(now_ms, [0; 32])).take(EXPIRED_PER_COMMAND_MAX);
         let expired: Vec<TokenHash> = expired.map(|(_, hash)| *hash).collect();
         expired.into_iter().for_each(|hash| drop(self.remove(hash, tx)));

@@ -3,6 +3,8 @@
 //! A session is valid while it has not expired and its stamp matches the directory. A password
 //! change, a disabled account or a lost link therefore ends it on every node without a write.
 
+#[cfg(test)]
+mod fixtures;
 mod machine;
 
 pub use machine::{

@@ -4,6 +4,8 @@
 //! A failure here means that an encoding changed. Give the new encoding a new version byte and a
 //! new file, and keep reading the old one. Lines may be added to a file, but never changed.
 
+mod administration;
+
 use super::*;
 use crate::audit::{AuditEntry, AuditField};
 use crate::cluster::{
@@ -336,7 +338,7 @@ fn rows() {
             None => assert_eq!(read_audit(&value).unwrap(), entries[number - records.len()]),
         }
     }
-    // Every kind of row is there: records, the audit (10), records of the cluster.
+    // Records, the audit (10) and records of the cluster. The later kinds are in `administration`.
     let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| hex::decode(line[0]).unwrap()[1]).collect();
     assert_eq!(kinds, (1..=26).collect());
     let removed = RecordName::DomainAlias(name("example.test"));

@@ -4,11 +4,10 @@
 
 use super::{Inputs, Returned};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use estafette_delivery::Texts;
 use estafette_directory::Language;
 use estafette_queue::{DsnKind, EntryId, LastReply, Recipient, State};
 use estafette_smtp::BounceClass;
-use fluent_bundle::concurrent::FluentBundle;
-use fluent_bundle::{FluentArgs, FluentResource};
 use std::sync::LazyLock;
 
 const ENGLISH: &str = include_str!("locales/en.ftl");
@@ -17,49 +16,24 @@ const FRENCH: &str = include_str!("locales/fr.ftl");
 const LINE_WIDTH: usize = 76;
 const INDENT: &str = "    ";
 
-/// The texts of one language.
-struct Texts(FluentBundle<FluentResource>);
-
-impl Texts {
-    fn of(language: Language) -> &'static Texts {
-        static EN: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::En, ENGLISH));
-        static FR: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::Fr, FRENCH));
-        match language {
-            Language::En => &EN,
-            Language::Fr => &FR,
-        }
-    }
-
-    /// The sources are constants, and a test checks that they have no errors.
-    fn load(language: Language, source: &str) -> Texts {
-        let locale: unic_langid::LanguageIdentifier = language.as_str().parse().unwrap_or_default();
-        let mut bundle = FluentBundle::new_concurrent(vec![locale]);
-        // Mail readers show the bidirectional isolates of plain text as boxes.
-        bundle.set_use_isolating(false);
-        bundle.add_resource_overriding(
-            FluentResource::try_new(source.to_owned()).unwrap_or_else(|(valid, _)| valid),
-        );
-        Texts(bundle)
-    }
-
-    fn get(&self, id: &str, arguments: &[(&str, &str)]) -> String {
-        let Some(pattern) = self.0.get_message(id).and_then(|message| message.value()) else {
-            return id.to_owned();
-        };
-        let arguments: FluentArgs<'_> = arguments.iter().copied().collect();
-        self.0.format_pattern(pattern, Some(&arguments), &mut Vec::new()).into_owned()
+fn texts(language: Language) -> &'static Texts {
+    static EN: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::En, ENGLISH));
+    static FR: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::Fr, FRENCH));
+    match language {
+        Language::En => &EN,
+        Language::Fr => &FR,
     }
 }
 
 /// Returns the value of the Subject header, as an encoded word if necessary (RFC 2047).
 pub(super) fn subject(inputs: &Inputs<'_>) -> String {
-    let subject = Texts::of(inputs.language).get(&format!("subject-{}", inputs.kind.word()), &[]);
+    let subject = texts(inputs.language).get(&format!("subject-{}", inputs.kind.word()), &[]);
     if subject.is_ascii() { subject } else { format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(subject)) }
 }
 
 /// Builds the first part of the multipart/report.
 pub(super) fn text(inputs: &Inputs<'_>, recipients: &[&Recipient], returned: &Returned) -> String {
-    let texts = Texts::of(inputs.language);
+    let texts = texts(inputs.language);
     let mut text = wrapped("", &texts.get("greeting", &[("host", inputs.hostname)])) + "\r\n";
     text += &wrapped("", &texts.get(&format!("intro-{}", inputs.kind.word()), &[]));
     text += &match (inputs.kind, returned) {
@@ -137,8 +111,7 @@ mod tests {
     use super::*;
 
     fn ids(source: &str) -> Vec<&str> {
-        assert!(FluentResource::try_new(source.to_owned()).is_ok());
-        source.lines().filter_map(|line| Some(line.split_once(" = ")?.0)).collect()
+        Texts::ids(source).unwrap()
     }
 
     #[test]
@@ -157,7 +130,7 @@ mod tests {
     fn subjects_fit_one_encoded_word() {
         for id in ids(FRENCH).into_iter().filter(|id| id.starts_with("subject-")) {
             // RFC 2047 §2: 76 characters in the line, of which the name and the delimiters take 21.
-            assert!(BASE64_STANDARD.encode(Texts::of(Language::Fr).get(id, &[])).len() <= 55, "{id}");
+            assert!(BASE64_STANDARD.encode(texts(Language::Fr).get(id, &[])).len() <= 55, "{id}");
         }
     }
 }

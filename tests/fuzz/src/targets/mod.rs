@@ -13,6 +13,7 @@ mod dns_check;
 mod dns_policy;
 mod dsn_recipients;
 mod filter_message;
+mod http_credentials;
 mod imap_command;
 mod imap_framer;
 mod imap_pattern;
@@ -36,6 +37,7 @@ mod mime_words;
 mod mta_sts_policy;
 mod pop3_session;
 mod proxy_header;
+mod queue_cursor;
 mod report_file;
 mod report_record;
 mod sasl_exchange;
@@ -45,6 +47,7 @@ mod smtp_arguments;
 mod smtp_body;
 mod smtp_client_session;
 mod smtp_server_session;
+mod spam_status;
 mod srs_address;
 mod types_address;
 
@@ -63,6 +66,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("dns_policy", dns_policy::run),
     ("dsn_recipients", dsn_recipients::run),
     ("filter_message", filter_message::run),
+    ("http_credentials", http_credentials::run),
     ("imap_command", imap_command::run),
     ("imap_framer", imap_framer::run),
     ("imap_pattern", imap_pattern::run),
@@ -87,6 +91,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mime_words", mime_words::run),
     ("pop3_session", pop3_session::run),
     ("proxy_header", proxy_header::run),
+    ("queue_cursor", queue_cursor::run),
     ("report_file", report_file::run),
     ("report_record", report_record::run),
     ("sasl_exchange", sasl_exchange::run),
@@ -96,6 +101,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("smtp_body", smtp_body::run),
     ("smtp_client_session", smtp_client_session::run),
     ("smtp_server_session", smtp_server_session::run),
+    ("spam_status", spam_status::run),
     ("srs_address", srs_address::run),
     ("types_address", types_address::run),
 ];

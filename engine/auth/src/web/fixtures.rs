@@ -1,0 +1,79 @@
+//! Format fixtures: the commands and rows of web sessions as version 1 encodes them. They must stay
+//! readable. Lines may be added to the file, but never changed.
+
+use super::machine::{Command, Stage, Tables, WebSession, WebSessionMachine};
+use estafette_mailbox::{SignIn, SignInAttempt, SignInProtocol, SignInResult};
+use estafette_raft::Machine;
+use estafette_storage::{Direction, Read, Settings, Store};
+use estafette_types::AccountId;
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn open(number: u8, stage: Stage, replaces: Option<u8>) -> Command {
+    let session = WebSession {
+        id: 300 + u64::from(number),
+        home: AccountId(258),
+        account: AccountId(9),
+        shared: true,
+        stage,
+        stamp: [7; 16],
+        verified: vec![AccountId(258)],
+        remember: false,
+        client: [192, 0, 2, 1].into(),
+        user_agent: "a".to_owned(),
+        created_ms: 5,
+        used_ms: 6,
+        idle_ms: 70_000,
+        expires_ms: 80_000,
+    };
+    Command::Open { hash: [number; 32], session, replaces: replaces.map(|old| [old; 32]), alone: false }
+}
+
+fn commands() -> Vec<Command> {
+    use {SignInProtocol::*, SignInResult::*};
+    let results = [Success, WrongPassword, WrongCode, Refused, Blocked].into_iter().cycle();
+    let entry = |(protocol, result)| SignIn {
+        attempt: SignInAttempt { protocol, client: [192, 0, 2, 1].into(), result },
+        first_ms: 5,
+        last_ms: 300,
+        count: 2,
+    };
+    let entries = [Web, Http, Token, Imap, Pop3, Smtp].into_iter().zip(results).map(entry).collect();
+    vec![
+        open(1, Stage::SecondFactor, None),
+        open(2, Stage::Choice, None),
+        open(3, Stage::SignedIn, Some(2)),
+        Command::Touch { hash: [3; 32], client: [0x2001, 0xdb8, 0, 0, 0, 0, 0, 7].into() },
+        Command::End(vec![400]),
+        Command::RecordSignIns(AccountId(258), entries),
+        Command::ForgetSignIns(AccountId(9)),
+    ]
+}
+
+#[test]
+fn commands_and_rows_keep_their_format() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = Store::open(folder.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
+    let (mut tables, mut tx, mut made) = (Tables::default(), store.transaction(), String::new());
+    for command in commands() {
+        let bytes = command.encode();
+        assert_eq!(postcard::from_bytes::<Command>(&bytes[2..]).unwrap(), command);
+        assert!(tables.apply(300, command, &mut tx));
+        made += &format!("command {}\n", hex(&bytes));
+    }
+    let mut machine = WebSessionMachine::default();
+    for (family, range) in machine.ranges() {
+        for row in tx.scan(family, range, Direction::Forward).unwrap() {
+            let row = row.unwrap();
+            made += &format!("{} {}\n", hex(&row.key), hex(&row.value));
+        }
+    }
+    let file = include_str!("fixtures/formats_1.hex");
+    assert!(made == file, "an encoding has changed; this is how it is now:\n{made}");
+    machine.load(&tx).unwrap();
+    let view = machine.view();
+    let loaded = view.0.read();
+    assert_eq!((&loaded.sessions, &loaded.histories), (&tables.sessions, &tables.histories));
+}
