@@ -6,9 +6,9 @@
 use super::ApiError;
 use super::error::Coded;
 use super::extract::page_limit;
-use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use estafette_api_types as wire;
-use estafette_lists::fold;
+pub(crate) use estafette_lists::encode_cursor;
+use estafette_lists::{fold, parse_cursor};
 use serde::{Deserialize, Serialize};
 
 /// A value to sort by.
@@ -89,16 +89,9 @@ pub(crate) fn sort_key<K: Copy>(sorts: &[(&str, K)], query: &wire::ListQuery) ->
     })
 }
 
-/// Encodes a position in a list as the value of `next`.
-pub(crate) fn encode_cursor(position: &impl Serialize) -> String {
-    // Serializing numbers and strings to memory cannot fail.
-    BASE64_URL_SAFE_NO_PAD.encode(serde_json::to_vec(position).unwrap_or_default())
-}
-
 /// Decodes the value of `after`.
 pub(crate) fn decode_cursor<P: serde::de::DeserializeOwned>(text: &str) -> Result<P, Coded> {
-    let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok();
-    bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).ok_or_else(|| {
+    parse_cursor(text).ok_or_else(|| {
         Coded::invalid("after", "invalid-cursor", "after: pass the 'next' value of the previous page")
     })
 }

@@ -22,6 +22,7 @@
 
 #![forbid(unsafe_code)]
 
+mod cursor;
 mod entries;
 mod index;
 mod slots;
@@ -30,6 +31,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+pub use cursor::{encode_cursor, parse_cursor};
 pub use entries::{
     AccountSort, AccountState, Activity, AliasSort, DomainSort, DomainUsage, NEARLY_FULL_PERCENT,
 };

@@ -21,6 +21,7 @@ mod imap_session;
 mod imap_utf7;
 mod import_batch;
 mod join_token;
+mod list_cursor;
 mod mailbox_apply;
 mod mailbox_command_decode;
 mod mailbox_rows;
@@ -37,7 +38,6 @@ mod mime_words;
 mod mta_sts_policy;
 mod pop3_session;
 mod proxy_header;
-mod queue_cursor;
 mod report_file;
 mod report_record;
 mod sasl_exchange;
@@ -74,6 +74,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("imap_utf7", imap_utf7::run),
     ("import_batch", import_batch::run),
     ("join_token", join_token::run),
+    ("list_cursor", list_cursor::run),
     ("mailbox_apply", mailbox_apply::run),
     ("mailbox_command_decode", mailbox_command_decode::run),
     ("mailbox_rows", mailbox_rows::run),
@@ -91,7 +92,6 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mime_words", mime_words::run),
     ("pop3_session", pop3_session::run),
     ("proxy_header", proxy_header::run),
-    ("queue_cursor", queue_cursor::run),
     ("report_file", report_file::run),
     ("report_record", report_record::run),
     ("sasl_exchange", sasl_exchange::run),
