@@ -41,6 +41,7 @@ test('a token is created across an ended session, works, and is revoked', async 
   await fill(page, 'name', MARKUP);
   await page.getByText('Aliases', { exact: true }).last().click();
   await fill(page, 'domain', 'foreign.example');
+  await fill(page, 'current_password', login.password);
   await site.api('DELETE', `/sessions?account=${login.username}`);
   await press(page, 'Create');
   await page.getByText('What you were typing is kept.').waitFor();

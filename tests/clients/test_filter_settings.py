@@ -148,7 +148,11 @@ def test_rights_to_the_quarantine_and_to_the_lists(server, ours):
     assert [call(server, ours.ann, "POST", f"{path}/{action}")[0] for action in ("block", "release?allow=true")] == [403, 403]
     assert call(server, ours.ann, "PATCH", f"{home(ours.ann)}/filter", {"junk_days": 1})[0] == 403
     assert call(server, ours.bob, "PATCH", f"{ours.path}/filter", {"junk_days": 1})[0] == 403
+    assert [call(server, ours.bob, "POST", f"{path}/{action}")[0] for action in ("block", "release?allow=true")] == [403, 403]
+    console(server, "PUT", f"{ours.path}/delegates/{ours.bob['username']}", {"rights": ["quarantine", "filter"]})
     assert call(server, ours.bob, "POST", f"{path}/release?allow=true") == (200, {"sender": "shop@sender.test"})
+    entries = console(server, "GET", f"/audit?domain={ours.name}&action=filter&search=shop@sender.test")["items"]
+    assert [entry["actor"] for entry in entries] == [ours.bob["username"]]
 
 
 def test_the_log_tells_incoming_from_outgoing_mail(server, ours):

@@ -223,10 +223,10 @@ def bearer(server, secret):
 
 def test_a_token_stays_within_its_scope(server, tenant):
     stranger, root = Tenant(server), tenant.create("root", role="operator")
-    browser = Browser(server).sign_in(root)
+    browser, proof = Browser(server).sign_in(root), {"current_password": root["password"]}
 
     def token(**scope):
-        return bearer(server, browser.do("POST", "/api-tokens", {"name": "test", **scope})["secret"])
+        return bearer(server, browser.do("POST", "/api-tokens", {"name": "test", **scope, **proof})["secret"])
 
     rename = ("PATCH", path_of(tenant.ann), {"real_name": "Ann"})
     requests = [("GET", path_of(tenant.ann)), rename, ("GET", path_of(stranger.ann)),
@@ -237,7 +237,7 @@ def test_a_token_stays_within_its_scope(server, tenant):
         ask = token(**scope)
         assert [ask(*request) for request in requests] == [200 if bit == "1" else 403 for bit in allowed], scope
 
-    secret = browser.do("POST", "/api-tokens", {"name": "one domain", "domain": tenant.name})["secret"]
+    secret = browser.do("POST", "/api-tokens", {"name": "one domain", "domain": tenant.name, **proof})["secret"]
     for path in ("/accounts", "/domains", "/aliases", "/sessions", "/audit", "/traces", "/statistics"):
         _, response = network(server, None, "GET", f"/api/v1{path}", headers={"authorization": f"Bearer {secret}"})
         assert stranger.name not in json.dumps(response), path

@@ -135,6 +135,8 @@ TESTS = {
     "test_reports.py::test_a_report_on_a_hosted_domain_stays_inside": "full any_driver",
     "test_reports.py::test_tls_reports_go_by_mail_and_https_despite_failing_tls": "full any_driver",
     "test_reports.py::test_the_day_is_reported_once_across_restarts_and_old_reports_expire": "full any_driver",
+    "test_revocation.py": "full three_nodes any_driver",
+    "test_revocation.py::test_signing_in_from_the_network_needs_https": "full any_driver",
     "test_roles.py": "default three_nodes any_driver",
     "test_roles_table.py": "default any_driver",
     "test_schemathesis.py": "full any_driver",

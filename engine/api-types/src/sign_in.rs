@@ -173,7 +173,7 @@ pub enum TokenArea {
 }
 
 /// A request for an API token.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewApiToken {
     /// What the token is used for.
@@ -194,6 +194,9 @@ pub struct NewApiToken {
     /// Restricts the token to this domain and its subdomains.
     #[serde(default)]
     pub domain: Option<String>,
+    /// The caller's password, which a web session must give.
+    #[serde(default)]
+    pub current_password: Option<String>,
 }
 
 /// An API token, without its secret.

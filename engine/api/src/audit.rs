@@ -144,7 +144,13 @@ async fn history(
         let query = query_of(&directory, caller, Some(AuditScope::Account(account)), &params)?;
         AuditQuery { not_by: Some(account), ..query }
     };
-    page(&api, query).await
+    let mut page = page(&api, query).await?;
+    // The fields of a domain's deletion concern other accounts.
+    page.items
+        .iter_mut()
+        .filter(|entry| entry.action.starts_with("domain."))
+        .for_each(|entry| entry.fields.clear());
+    Ok(page)
 }
 
 /// Returns all matching entries of the audit log as CSV (RFC 4180), newest first. `limit` is ignored.

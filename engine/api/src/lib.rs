@@ -97,6 +97,7 @@ pub use public::PublicServer;
 
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::http::{HeaderValue, header};
 use axum::middleware::{self, Next};
 use axum::response::Response;
 use error::ApiError;
@@ -244,7 +245,11 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
     let node = audited(node);
     let consistent = audited(directory.merge(mailbox))
         .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier));
-    root.nest(wire::BASE_PATH, consistent.merge(node).route_layer(middleware::from_fn(error::locate_field)))
+    let versioned = consistent
+        .merge(node)
+        .route_layer(middleware::from_fn(error::locate_field))
+        .route_layer(middleware::map_response(forbid_caching));
+    root.nest(wire::BASE_PATH, versioned)
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
@@ -257,6 +262,13 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
 async fn read_barrier(State(api): State<Api>, request: Request, next: Next) -> Result<Response, ApiError> {
     api.peers.directory_barrier().await?;
     Ok(next.run(request).await)
+}
+
+/// Middleware that keeps responses out of the caches of proxies and browsers, where mail and secrets
+/// would outlive a sign-out (RFC 9111 §5.2.2.5).
+async fn forbid_caching(mut response: Response) -> Response {
+    response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+    response
 }
 
 /// The routers of the groups of endpoints, without their middleware.

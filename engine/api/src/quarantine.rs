@@ -16,7 +16,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_antispam::Report;
 use estafette_api_types as wire;
-use estafette_directory::{Actor, Change, FilterChange, FilterScope, Permission, Right};
+use estafette_directory::{Change, FilterChange, FilterScope, Permission, Right};
 use estafette_filter::{Message, READ_MAX_BYTES};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
 use estafette_mailstore::QuarantinePosition;
@@ -186,7 +186,8 @@ async fn block(
     Ok(Json(wire::ListedSender { sender: Some(list_sender(&api, caller, &found, false).await?) }))
 }
 
-/// Moves the sender of a message to one of the account's lists, and returns the address.
+/// Moves the sender of a message to one of the account's lists, and returns the address. The directory
+/// requires the right to change the account's filter, which that to its quarantine does not include.
 async fn list_sender(api: &Api, caller: Caller, found: &Found, allows: bool) -> Result<String, ApiError> {
     let account = found.at.account;
     caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
@@ -198,10 +199,7 @@ async fn list_sender(api: &Api, caller: Caller, found: &Found, allows: bool) -> 
     let list = if allows { &mut change.allow } else { &mut change.deny };
     list.push(sender.clone());
     let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
-    // The right to the quarantine includes this one change, but no other change of the policy.
-    let is_permitted = caller.require_permission(&api.directory(), &change).is_ok();
-    let actor = if is_permitted || caller.own() == Some(account) { caller.actor } else { Actor::System };
-    api.peers.change(actor, caller.origin, change).await?;
+    api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(sender)
 }
 

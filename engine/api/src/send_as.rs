@@ -1,5 +1,6 @@
 //! Handlers for `/accounts/{account}/send-as`. The directory decides who may grant which sender.
 
+use super::authentication::scope::out_of_scope;
 use super::caller::Caller;
 use super::extract::PathParams;
 use super::{Api, ApiError};
@@ -76,6 +77,15 @@ async fn set(
     let sender = SenderPattern::parse(sender).map_err(|error| {
         ApiError::invalid("sender", "invalid-sender-pattern", format!("'{sender}': {error}"))
     })?;
+    // The directory judges by the rights of a token's account, which may reach other domains.
+    let is_reached = {
+        let directory = api.directory();
+        let domain = sender.domain().and_then(|name| directory.domain_named(name));
+        domain.is_some_and(|domain| caller.credential.reaches(&directory, domain.id))
+    };
+    if granted && !is_reached && !caller.credential.reaches_all() {
+        return Err(out_of_scope());
+    }
     api.peers.change(caller.actor, caller.origin, Change::SetSendAs { account, sender, granted }).await?;
     Ok(grants(api, account))
 }

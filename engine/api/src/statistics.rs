@@ -14,7 +14,7 @@ use estafette_mailstore::Gathered;
 use estafette_msglog::{Counters, CountersQuery, DAY_MS, Grouping, Party, Total, Viewer, day_of};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -45,6 +45,8 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 }
 
 /// Sums the daily counters of the addresses that the caller may see, by day, address or domain.
+///
+/// The accounts that are closed to a delegate are left out, also of the totals.
 #[utoipa::path(
     get, path = "/statistics", operation_id = "show_statistics", tag = "message-log",
     params(wire::StatisticsQuery),
@@ -113,7 +115,7 @@ async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total
                 .into_iter()
                 .collect();
         }
-        measured(&directory, &query.parties)
+        measured(&directory, &query)
     };
     let (grouping, has_today) = (query.grouping, query.days.contains(&today));
     let mut sums = api.mail.log_storage(query).await;
@@ -133,17 +135,17 @@ fn party(account: &Account) -> Party {
     Party { domain: account.domain, account: Some(account.id) }
 }
 
-/// Lists the mailboxes of these parties, unless they are more than [`MEASURED_MAX`].
-fn measured(directory: &Directory, parties: &[Party]) -> Option<Vec<(Party, AccountRef)>> {
+/// Lists the mailboxes that a query includes, unless they are more than [`MEASURED_MAX`].
+fn measured(directory: &Directory, query: &CountersQuery) -> Option<Vec<(Party, AccountRef)>> {
     let mut found = Vec::new();
-    for one in parties {
+    for one in &query.parties {
         let accounts: Box<dyn Iterator<Item = _>> = match (one.account, one.domain) {
             (Some(account), _) => Box::new(directory.account(account).into_iter()),
             (None, Some(domain)) => Box::new(directory.accounts_of(domain)),
             (None, None) => Box::new(directory.all_accounts()),
         };
         let located =
-            accounts.filter_map(|one| Some((party(one), AccountRef { shard: one.shard?, account: one.id })));
+            accounts.filter(|one| !query.omits(party(one))).filter_map(|one| Some((party(one), AccountRef { shard: one.shard?, account: one.id })));
         found.extend(located.take(MEASURED_MAX + 1));
         if found.len() > MEASURED_MAX {
             return None;
@@ -153,7 +155,8 @@ fn measured(directory: &Directory, parties: &[Party]) -> Option<Vec<(Party, Acco
 }
 
 fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result<CountersQuery, ApiError> {
-    let parties = parties(&api.directory(), caller, params)?;
+    let viewer = viewer(&api.directory(), caller)?;
+    let parties = parties(&api.directory(), caller, &viewer, params)?;
     if params.by == StatisticsGrouping::Address && params.address.is_none() && parties == [Party::default()] {
         return Err(ApiError::invalid(
             "by",
@@ -167,6 +170,10 @@ fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result
     let oldest = api.mail.shards().recorder().settings().oldest_counters_day(now_ms);
     Ok(CountersQuery {
         parties,
+        except: match viewer {
+            Viewer::Operator => BTreeSet::new(),
+            Viewer::Account(_, _, closed) => closed.into_iter().collect(),
+        },
         address: params.address.as_deref().map(str::to_lowercase),
         days: first.max(oldest)..=last,
         grouping: match params.by {
@@ -181,20 +188,23 @@ fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result
 fn parties(
     directory: &Directory,
     caller: Caller,
+    viewer: &Viewer,
     params: &wire::StatisticsQuery,
 ) -> Result<Vec<Party>, ApiError> {
     let of_domain = |domain| Party { domain: Some(domain), account: None };
     let of_account =
         |id: AccountId| Party { domain: directory.account(id).and_then(|one| one.domain), account: Some(id) };
-    Ok(match (&params.account, &params.domain, viewer(directory, caller)?) {
+    Ok(match (&params.account, &params.domain, viewer) {
         (Some(_), Some(_), _) => {
             return Err(ApiError::field("domain", "name an account or a domain, not both"));
         }
         (Some(name), None, _) => vec![of_account(caller.account_for(directory, name, Right::Log)?.id)],
         (None, Some(name), _) => vec![of_domain(caller.domain_for(directory, name, Right::Log)?.id)],
         (None, None, Viewer::Operator) => vec![Party::default()],
-        (None, None, Viewer::Account(account, domains, _)) if domains.is_empty() => vec![of_account(account)],
-        (None, None, Viewer::Account(_, domains, _)) => domains.into_iter().map(of_domain).collect(),
+        (None, None, Viewer::Account(account, domains, _)) if domains.is_empty() => {
+            vec![of_account(*account)]
+        }
+        (None, None, Viewer::Account(_, domains, _)) => domains.iter().copied().map(of_domain).collect(),
     })
 }
 

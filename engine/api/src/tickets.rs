@@ -1,8 +1,8 @@
 //! Handlers for support tickets.
 //!
 //! A ticket is open to the account that asked, to those with the right `tickets` in its domain, and
-//! to operators. Each comment is announced by mail to the other side; a failure of that mail does
-//! not fail the request.
+//! to operators, but not to a delegate to whom that account is closed. Each comment is announced by
+//! mail to the other side; a failure of that mail does not fail the request.
 
 use super::caller::Caller;
 use super::error::Coded;
@@ -13,7 +13,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{Directory, Refusal, Right};
+use estafette_directory::{Directory, Permission, Refusal, Right};
 use estafette_lists::fold;
 use estafette_notify::Notice;
 use estafette_tickets::{self as tickets, Answer, Command, Comment, Query, Response, Scope, Transition};
@@ -76,7 +76,7 @@ async fn list_of_account(
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> TicketPage {
     let account = caller.account_for(&api.directory(), &name, Right::Tickets)?.id;
-    list(&api, Scope::Account(account), &query).await
+    list(&api, caller, Scope::Account(account), &query).await
 }
 
 /// Lists the tickets of a domain's accounts.
@@ -92,7 +92,7 @@ async fn list_of_domain(
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> TicketPage {
     let domain = caller.domain_for(&api.directory(), &name, Right::Tickets)?.id;
-    list(&api, Scope::Domain(domain), &query).await
+    list(&api, caller, Scope::Domain(domain), &query).await
 }
 
 /// Lists the tickets that were passed to the provider.
@@ -106,28 +106,32 @@ async fn list_escalated(
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> TicketPage {
     caller.require_operator(&api.directory())?;
-    list(&api, Scope::Provider, &query).await
+    list(&api, caller, Scope::Provider, &query).await
 }
 
-async fn list(api: &Api, scope: Scope, query: &wire::ListQuery) -> TicketPage {
+async fn list(api: &Api, caller: Caller, scope: Scope, query: &wire::ListQuery) -> TicketPage {
     if query.sort.as_ref().is_none_or(|sort| sort == INDEXED) {
-        return list_indexed(api, scope, query).await;
+        return list_indexed(api, caller, scope, query).await;
     }
     let Answer::List(found) = api.mail.tickets(Query::List(scope)).await? else {
         return Err(ApiError::Unexpected);
     };
     let directory = api.directory();
-    LIST.page(found.into_iter().map(|ticket| summary(&directory, ticket)), query).map(Json)
+    let open =
+        found.into_iter().filter(|ticket| !caller.own().is_some_and(|id| is_closed(&directory, id, ticket)));
+    LIST.page(open.map(|ticket| summary(&directory, ticket)), query).map(Json)
 }
 
-async fn list_indexed(api: &Api, scope: Scope, query: &wire::ListQuery) -> TicketPage {
+async fn list_indexed(api: &Api, caller: Caller, scope: Scope, query: &wire::ListQuery) -> TicketPage {
     let (search, limit) = (fold(query.search.trim()), extract::page_limit(query));
+    // The tickets of closed accounts are skipped like those that a search does not find.
+    let is_delegate = caller.own().is_some_and(|id| api.directory().is_delegate(id));
     let page = tickets::Page {
         scope,
         descending: query.order.map_or(query.sort.is_none(), |order| order == wire::Order::Desc),
         after: query.after.as_deref().map(decode_cursor).transpose()?,
         // One ticket beyond the page shows that another page follows.
-        limit: if search.is_empty() { limit + 1 } else { SEARCHED_MAX },
+        limit: if search.is_empty() && !is_delegate { limit + 1 } else { SEARCHED_MAX },
     };
     let Answer::List(found) = api.mail.tickets(Query::Page(page)).await? else {
         return Err(ApiError::Unexpected);
@@ -136,8 +140,9 @@ async fn list_indexed(api: &Api, scope: Scope, query: &wire::ListQuery) -> Ticke
     let directory = api.directory();
     for ticket in found {
         let position: tickets::Position = (ticket.is_open, ticket.number);
+        let is_hidden = caller.own().is_some_and(|id| is_closed(&directory, id, &ticket));
         let item = summary(&directory, ticket);
-        if fold(&(LIST.text)(&item)).contains(&search) {
+        if !is_hidden && fold(&(LIST.text)(&item)).contains(&search) {
             if items.len() == limit {
                 more = true;
                 break;
@@ -285,8 +290,16 @@ fn text(field: &str, text: &str, max: usize, is_required: bool) -> Result<String
     Ok(text)
 }
 
+/// Whether a ticket is kept from a delegate. Administrators see all, so that each one has a reader.
+fn is_closed(directory: &Directory, reader: AccountId, ticket: &tickets::Summary) -> bool {
+    !directory.administers(reader, ticket.domain)
+        && directory.kept_account(ticket.account).is_some_and(|asker| directory.is_closed(reader, asker))
+}
+
 fn is_staff(directory: &Directory, caller: Caller, ticket: &tickets::Summary) -> bool {
-    caller.is_operator(directory) || caller.has_right(directory, ticket.domain, Right::Tickets)
+    caller.is_operator(directory)
+        || (caller.has_right(directory, ticket.domain, Right::Tickets)
+            && !caller.own().is_some_and(|id| is_closed(directory, id, ticket)))
 }
 
 /// Finds a ticket that the caller may see. Only operators learn whether a number exists.
@@ -296,7 +309,10 @@ async fn find(api: &Api, caller: Caller, number: u64) -> Result<tickets::Ticket,
     };
     let directory = api.directory();
     match found {
-        Some(ticket) if caller.own() == Some(ticket.summary.account) => Ok(ticket),
+        Some(ticket) if caller.own() == Some(ticket.summary.account) => {
+            directory.permit(ticket.summary.account, Permission::Manager)?;
+            Ok(ticket)
+        }
         Some(ticket) if is_staff(&directory, caller, &ticket.summary) => Ok(ticket),
         None if caller.is_operator(&directory) => Err(refused(tickets::Refusal::Unknown).into()),
         _ => Err(Refusal::NotAllowed.into()),
@@ -358,6 +374,7 @@ async fn announce(api: &Api, caller: Caller, tickets::Ticket { summary, comments
         let mut accounts = directory.administrators_of(summary.domain);
         accounts.extend(directory.delegates_of(summary.domain).map(|(delegate, ..)| delegate));
         accounts.retain(|id| !last.is_staff && directory.has_right(*id, summary.domain, Right::Tickets));
+        accounts.retain(|id| !is_closed(&directory, *id, summary));
         let accounts = accounts.into_iter().take(NOTIFIED_MAX).chain([summary.account]);
         let others = accounts.filter(|id| caller.own() != Some(*id));
         others.filter_map(|id| Some((address_of(&directory, id)?, Some(id)))).collect()

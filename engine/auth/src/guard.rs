@@ -1,5 +1,8 @@
 //! Applies the limits on failed logins to secrets other than an account's password: the codes of a
 //! second factor, and the password of a shared sign-in.
+//!
+//! A code has only a million values, so wrong ones are also limited for each account, whatever their
+//! addresses (RFC 4226 §7.3). Only somebody who has the password or a link gets as far as that.
 
 use crate::limits::Subject;
 use crate::{Authenticator, Outcome, history, report};
@@ -8,6 +11,8 @@ use estafette_directory::password::PasswordHash;
 use estafette_mailbox::{SignInAttempt, SignInProtocol, SignInResult};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, client_network};
+use parking_lot::Mutex;
+use std::collections::HashMap;
 use std::net::IpAddr;
 use zeroize::Zeroizing;
 
@@ -22,9 +27,36 @@ pub enum Guarded {
     RateLimited,
 }
 
+/// An account and the time of its password. A new password lifts the limit, as it stops the guesser.
+type Guessed = (AccountId, u64);
+
+/// The present window, and this node's count of the codes in it that were wrong or are being checked.
+/// It has at most one entry for each password of an account with a second factor.
+#[derive(Default)]
+pub(crate) struct WrongCodes(Mutex<(u64, HashMap<Guessed, u32>)>);
+
+impl WrongCodes {
+    /// Counts a code before it is checked, so that parallel guesses cannot exceed the limit.
+    fn reserve(&self, guessed: Guessed, window: u64, limit: u32) -> bool {
+        let (present, counts) = &mut *self.0.lock();
+        if *present != window {
+            (*present, *counts) = (window, HashMap::new());
+        }
+        let count = counts.entry(guessed).or_default();
+        let is_allowed = *count < limit;
+        *count += u32::from(is_allowed);
+        is_allowed
+    }
+
+    fn release(&self, guessed: Guessed) {
+        self.0.lock().1.entry(guessed).and_modify(|count| *count = count.saturating_sub(1));
+    }
+}
+
 impl Authenticator {
-    /// Runs `check` unless `client` is blocked for `account`. A false result is counted, logged,
-    /// recorded as a wrong code and delayed like a failed login. `check` must not log in itself.
+    /// Runs `check` unless `client` is blocked for `account`, or the account has had too many wrong
+    /// codes. A false result is counted, logged, recorded as a wrong code and delayed like a failed
+    /// login. `check` must not log in itself.
     pub async fn guard(
         &self,
         listener: &'static str,
@@ -33,7 +65,18 @@ impl Authenticator {
         check: impl Future<Output = bool>,
     ) -> Guarded {
         let name = account.username.to_string();
-        let guarded = self.limit(listener, &name, Subject::Account(account.id), client, check).await;
+        let guessed = (account.id, account.password_ms);
+        let guarded =
+            if self.wrong_codes.reserve(guessed, self.window(), self.settings().failures_per_address) {
+                let guarded = self.limit(listener, &name, Subject::Account(account.id), client, check).await;
+                if guarded != Guarded::Wrong {
+                    self.wrong_codes.release(guessed);
+                }
+                guarded
+            } else {
+                report(listener, &name, client, &Outcome::RateLimited);
+                Guarded::RateLimited
+            };
         self.record_guarded(account.id, client, guarded, SignInResult::WrongCode);
         guarded
     }
@@ -137,5 +180,20 @@ impl Authenticator {
         {
             self.record_sign_in(account, protocol, client, result);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrong_codes_count_for_one_password_and_one_window() {
+        let (codes, ann) = (WrongCodes::default(), (AccountId(1), 5));
+        assert_eq!([(); 3].map(|()| codes.reserve(ann, 0, 2)), [true, true, false]);
+        codes.release(ann);
+        assert_eq!([(); 2].map(|()| codes.reserve(ann, 0, 2)), [true, false]);
+        assert!(codes.reserve((AccountId(1), 6), 0, 2) && codes.reserve((AccountId(2), 5), 0, 2));
+        assert!(codes.reserve(ann, 1, 2));
     }
 }

@@ -91,6 +91,7 @@ pub struct Authenticator {
     hasher: Hasher,
     hash_permits: Semaphore,
     guard_permits: Semaphore,
+    wrong_codes: guard::WrongCodes,
     attempts: history::Attempts,
     verified: Arc<CredentialCache>,
     /// Locked before `failures`.
@@ -160,6 +161,7 @@ impl Authenticator {
             hasher: Hasher::new(parameters)?,
             hash_permits: Semaphore::new(config.max_concurrent_hashes),
             guard_permits: Semaphore::new(GUARDED_CHECKS_MAX),
+            wrong_codes: guard::WrongCodes::default(),
             attempts: history::Attempts::default(),
             verified: cache,
             pending: Mutex::default(),

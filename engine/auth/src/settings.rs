@@ -11,7 +11,8 @@ pub struct Settings {
     pub allow_plaintext: bool,
     /// The number of failed logins to one account within `failure_window` after which a client address
     /// is blocked for that account. An address that has failed with this many different accounts or
-    /// unknown names is blocked for all accounts.
+    /// unknown names is blocked for all accounts. It is also the number of wrong codes of an account's
+    /// second factor that a node checks in that time, from all addresses together.
     pub failures_per_address: u32,
     /// The number of client addresses with failed logins to one account within `failure_window` after
     /// which the account accepts logins only from addresses that it has logged in from before.

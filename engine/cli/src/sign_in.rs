@@ -131,8 +131,15 @@ impl TokenCommand {
                     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() * 1000;
                 let expires_ms = expires.map(|ms| ms.saturating_add(now_ms));
                 let areas = (!area.is_empty()).then_some(area);
-                let body =
-                    wire::NewApiToken { name, account: Some(account), expires_ms, read_only, areas, domain };
+                let body = wire::NewApiToken {
+                    name,
+                    account: Some(account),
+                    expires_ms,
+                    read_only,
+                    areas,
+                    domain,
+                    current_password: None,
+                };
                 let created: wire::CreatedApiToken = api.post("/api-tokens", &body).await?;
                 context
                     .output

@@ -398,11 +398,12 @@ impl Directory {
             || (target.locked && self.delegations(actor, home).any(|delegation| delegation.locked_closed))
     }
 
-    /// The accounts of a domain that are [closed](Directory::is_closed) to an actor. It examines all
-    /// accounts of the domain.
+    /// The accounts of a domain that are [closed](Directory::is_closed) to an actor, including the
+    /// deleted ones that can be restored. It examines all accounts of the domain.
     pub fn closed_accounts(&self, actor: AccountId, domain: DomainId) -> impl Iterator<Item = AccountId> {
         let accounts = self.domains.get(&domain).into_iter().flat_map(|entry| &entry.accounts).copied();
-        accounts.filter(move |id| self.account(*id).is_some_and(|account| self.is_closed(actor, account)))
+        let kept = accounts.chain(self.deleted_accounts_of(domain).map(|deleted| deleted.account.id));
+        kept.filter(move |id| self.kept_account(*id).is_some_and(|account| self.is_closed(actor, account)))
     }
 
     /// Checks that an actor may use a right on an account: as its owner, or as somebody with that

@@ -219,6 +219,9 @@ pub(crate) struct AuditDraft {
     pub(crate) parent: Option<DomainId>,
     /// The account in whose history the entry appears.
     pub(crate) account: Option<AccountId>,
+    /// The accounts that are set aside or restored, alone or with their domain. Their histories list
+    /// the entry too.
+    pub(crate) deleted_or_restored: Vec<AccountId>,
     pub(crate) fields: Vec<AuditField>,
 }
 

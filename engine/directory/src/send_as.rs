@@ -39,7 +39,8 @@ impl SenderPattern {
         }
     }
 
-    fn domain(&self) -> Option<&Domain> {
+    /// The domain of the matching addresses; `None` if any address matches.
+    pub fn domain(&self) -> Option<&Domain> {
         match self {
             SenderPattern::Address(address) => Some(&address.domain),
             SenderPattern::Domain(domain) => Some(domain),

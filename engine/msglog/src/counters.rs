@@ -6,7 +6,7 @@ use crate::{Error, FAMILY, Party, read};
 use estafette_storage::{Direction, Read};
 use estafette_types::{AccountId, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// The traffic of an address. A message counts once for each envelope recipient.
@@ -70,12 +70,21 @@ pub enum Total {
 pub struct CountersQuery {
     /// The accounts, or whole domains, to include. A party with neither field includes everything.
     pub parties: Vec<Party>,
+    /// The accounts to leave out of these.
+    pub except: BTreeSet<AccountId>,
     /// Only this address, in lower case.
     pub address: Option<String>,
     /// The days.
     pub days: RangeInclusive<u32>,
     /// What to sum by.
     pub grouping: Grouping,
+}
+
+impl CountersQuery {
+    /// Whether `owner` is one of the accounts that are left out.
+    pub fn omits(&self, owner: Party) -> bool {
+        owner.account.is_some_and(|account| self.except.contains(&account))
+    }
 }
 
 pub(crate) fn sum(
@@ -94,12 +103,12 @@ pub(crate) fn sum(
         for row in rows.scan(FAMILY, prefix.range(), Direction::Forward)? {
             let row = row?;
             let parts = key::counter_in(&row.key).zip(crate::decode::<Counters>(&row.value));
-            let ((domain, address), counters) = parts.ok_or_else(|| Error::Damaged(row.key.to_vec()))?;
-            if query.address.as_ref().is_none_or(|wanted| wanted == address) {
+            let ((owner, address), counters) = parts.ok_or_else(|| Error::Damaged(row.key.to_vec()))?;
+            if !query.omits(owner) && query.address.as_ref().is_none_or(|wanted| wanted == address) {
                 let total = match query.grouping {
                     Grouping::Day => Total::Day(day),
                     Grouping::Address => Total::Address(address.to_owned()),
-                    Grouping::Domain => Total::Domain(domain),
+                    Grouping::Domain => Total::Domain(owner.domain),
                 };
                 sums.entry(total).or_default().add(&counters);
             }

@@ -129,11 +129,13 @@ pub(crate) fn counters_of(shard: ShardId, day: u32, party: Party) -> Key {
     counters_of_day(shard, day).u64(domain.unwrap_or(NOBODY)).u64(account.unwrap_or(NOBODY))
 }
 
-/// Returns the domain and the address in the key of a counter.
-pub(crate) fn counter_in(key: &[u8]) -> Option<(Option<DomainId>, &str)> {
+/// Returns the owner and the address in the key of a counter.
+pub(crate) fn counter_in(key: &[u8]) -> Option<(Party, &str)> {
     let (domain, rest) = key.get(HEAD + size_of::<u32>()..)?.split_first_chunk()?;
-    let domain = Some(u64::from_be_bytes(*domain)).filter(|domain| *domain != NOBODY);
-    Some((domain.map(DomainId), std::str::from_utf8(rest.get(size_of::<u64>()..)?).ok()?))
+    let (account, address) = rest.split_first_chunk()?;
+    let id = |bytes: &[u8; 8]| Some(u64::from_be_bytes(*bytes)).filter(|id| *id != NOBODY);
+    let owner = Party { domain: id(domain).map(DomainId), account: id(account).map(AccountId) };
+    Some((owner, std::str::from_utf8(address).ok()?))
 }
 
 pub(crate) fn account(shard: ShardId, account: AccountId) -> Vec<u8> {

@@ -59,15 +59,18 @@ pub(crate) fn sum(
     query: &CountersQuery,
 ) -> Result<BTreeMap<Total, u64>, Error> {
     let mut sums = BTreeMap::<Total, u64>::new();
+    // The row of a domain includes all of its accounts.
+    let of_accounts = query.grouping == Grouping::Address || !query.except.is_empty();
     let days = read::days(rows, shard, Section::Storage)?.into_iter().filter(|day| query.days.contains(day));
     for (day, party) in days.flat_map(|day| query.parties.iter().map(move |party| (day, party))) {
-        let of_day = key::storage_of_day(shard, day, query.grouping == Grouping::Address);
+        let of_day = key::storage_of_day(shard, day, of_accounts);
         let prefix = match (party.domain, party.account) {
             (None, None) => of_day,
             (Some(domain), None) => of_day.u64(domain.0),
             (_, Some(_)) => key::storage(shard, day, *party),
         };
-        for (owner, bytes) in rows_under(rows, prefix)? {
+        for (owner, bytes) in rows_under(rows, prefix)?.into_iter().filter(|(owner, _)| !query.omits(*owner))
+        {
             let sum = sums.entry(query.grouping.storage_total(day, owner)).or_default();
             *sum = sum.saturating_add(bytes);
         }

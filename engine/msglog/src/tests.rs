@@ -39,6 +39,7 @@ impl Bench {
     fn counters(&self, party: Party) -> Counters {
         let query = CountersQuery {
             parties: vec![party],
+            except: Default::default(),
             address: None,
             days: 0..=u32::MAX,
             grouping: Grouping::Domain,
@@ -286,4 +287,22 @@ fn rejections_are_bounded_for_each_client_and_in_all() {
     assert_eq!((admitted(six(1), NOW), admitted(six(2), NOW)), (10, 0));
     assert_eq!((0..20).map(|last| admitted(IpAddr::from([192, 0, 2, last]), NOW)).sum::<usize>(), 90);
     assert_eq!(admitted(six(2), NOW + 3_600_000), 10);
+}
+
+#[test]
+fn storage_sums_leave_out_the_excepted_accounts() {
+    use estafette_types::{AccountId, DomainId};
+    let mut bench = Bench::new();
+    let domain = Some(DomainId(1));
+    let usage =
+        [(1, 10), (2, 200)].map(|(id, bytes)| (Party { domain, account: Some(AccountId(id)) }, bytes));
+    for command in crate::storage_sample(&bench.tx, SHARD, 7, &usage).unwrap() {
+        bench.apply(SHARD, &command);
+    }
+    for grouping in [Grouping::Day, Grouping::Address, Grouping::Domain] {
+        let (parties, except) = (vec![Party { domain, account: None }], [AccountId(2)].into());
+        let query = CountersQuery { parties, except, address: None, days: 7..=7, grouping };
+        let Answer::Storage(sums) = Query::Storage(query).run(&bench.tx, SHARD).unwrap() else { panic!() };
+        assert_eq!(Vec::from_iter(sums.into_values()), [10], "{grouping:?}");
+    }
 }

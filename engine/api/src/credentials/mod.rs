@@ -118,7 +118,7 @@ impl Api {
     }
 
     /// Requires the current password if the caller changes their own account.
-    async fn confirm_password(
+    pub(crate) async fn confirm_password(
         &self,
         caller: Caller,
         account: &Arc<Account>,

@@ -10,7 +10,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_auth::request::{format_token_id, parse_token_id};
-use estafette_directory::{ApiToken, Change, Directory, SignInChange, TokenArea, TokenScope};
+use estafette_directory::{ApiToken, Change, Directory, Refusal, SignInChange, TokenArea, TokenScope};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
@@ -145,6 +145,8 @@ async fn create(
         })?,
     };
     let scope = scope(&api.directory(), caller, &input)?;
+    let holder = api.directory().account(account).cloned().ok_or(Refusal::UnknownAccount)?;
+    api.confirm_password(caller, &holder, input.current_password.as_deref()).await?;
     let (id, secret) = token::generate(account)?;
     let (hash, name) = (*blake3::hash(secret.as_bytes()).as_bytes(), input.name.trim().to_owned());
     let change = SignInChange::CreateToken(ApiToken {

@@ -117,7 +117,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn domain_access(&self, domain: DomainId) -> DomainAccess {
+    pub(super) fn domain_access(&self, domain: DomainId) -> DomainAccess {
         self.directory.access.domains.get(&domain).cloned().unwrap_or_default()
     }
 

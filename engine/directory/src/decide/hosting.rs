@@ -117,6 +117,7 @@ impl Draft<'_> {
     }
 
     fn keep_account(&mut self, account: &Account, with_domain: bool) {
+        self.audit.deleted_or_restored.push(account.id);
         let migrating_to = self.directory.migration_of(account.id).map(|migration| migration.to);
         let deleted =
             DeletedAccount { account: account.clone(), note: self.note(), with_domain, migrating_to };

@@ -112,7 +112,8 @@ impl Directory {
         let (key, value) = audit_row(&entry)?;
         rows.put(key, value)?;
         let domains = [entry.domain, audit.parent].into_iter().flatten().map(AuditScope::Domain);
-        for scope in domains.chain(audit.account.map(AuditScope::Account)) {
+        let accounts = audit.account.into_iter().chain(audit.deleted_or_restored);
+        for scope in domains.chain(accounts.map(AuditScope::Account)) {
             rows.put(index_key(scope, (entry.time_ms, entry.sequence)), Vec::new())?;
         }
         self.expire_audit(at.time_ms, &mut counters, rows)?;
@@ -162,14 +163,15 @@ impl Directory {
     /// Begins the audit entry of a change with the account or domain that it affects.
     fn audit_draft(&self, change: &Change) -> AuditDraft {
         let account = account_of(change).and_then(|id| self.account(id));
-        let domain = self.domain_of(change).and_then(|id| self.domain(id));
+        let deleted = |id| self.deleted_domain(id).map(|deleted| &deleted.domain);
+        let domain = self.domain_of(change).and_then(|id| self.domain(id).map(AsRef::as_ref).or(deleted(id)));
         let object = account.map(|account| account.username.to_string());
         AuditDraft {
             object: object.or_else(|| domain.map(|domain| domain.name.to_string())).unwrap_or_default(),
             account: account.map(|account| account.id),
             domain: domain.map(|domain| domain.id),
             parent: domain.map(|domain| self.root_of(domain)),
-            fields: Vec::new(),
+            ..AuditDraft::default()
         }
     }
 

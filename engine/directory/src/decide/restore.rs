@@ -60,6 +60,7 @@ impl Draft<'_> {
         is_absent: &impl Fn(AccountId) -> bool,
     ) -> Vec<(AccountId, Reference)> {
         self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account.id)));
+        self.audit.deleted_or_restored.push(account.id);
         let mut restored = account.clone();
         restored.retain_destinations(|to| stays(to, is_absent));
         self.put(Record::Account(restored));

@@ -1,7 +1,9 @@
 //! Decides changes to tokens and links, and derives the effects of other changes on them.
 
 use super::{Draft, Write, check_text};
+use crate::access::DomainAccess;
 use crate::command::{Actor, Change, Command, Reply};
+use crate::credentials::AccountCredentials;
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
@@ -20,6 +22,10 @@ struct Events {
     new_password: BTreeSet<AccountId>,
     /// Accounts to which no link may lead any longer.
     unlinked: BTreeSet<AccountId>,
+    /// Accounts that are closed to more delegates by their lock.
+    locked: BTreeSet<AccountId>,
+    /// Accounts that gain power, and are therefore closed to more people.
+    promoted: BTreeSet<AccountId>,
     removed: BTreeSet<AccountId>,
     suspended: Vec<DomainId>,
     removed_domains: Vec<DomainId>,
@@ -129,16 +135,23 @@ impl Draft<'_> {
                         if new.disabled && !old.disabled {
                             events.signed_out.insert(new.id);
                         }
+                        events.locked.extend((new.locked && !old.locked).then_some(new.id));
+                        events.promoted.extend((new.role > old.role).then_some(new.id));
                     }
                     // A deleted account that is restored does not get its sessions back.
                     None if new.id.0 < directory.counters.account => drop(events.signed_out.insert(new.id)),
                     None => {}
                 },
-                Write::Put(Record::Domain(new))
-                    if new.suspended && directory.domain(new.id).is_some_and(|old| !old.suspended) =>
-                {
-                    events.suspended.push(new.id);
+                Write::Put(Record::Domain(new)) => {
+                    let old = directory.domain(new.id);
+                    if new.suspended && old.is_some_and(|old| !old.suspended) {
+                        events.suspended.push(new.id);
+                    }
+                    let is_new = old.is_none_or(|old| old.administrator != new.administrator);
+                    let administrator = directory.account(new.administrator).filter(|_| is_new);
+                    events.promoted.extend(administrator.map(|account| account.id));
                 }
+                Write::Put(Record::DomainAccess(id, new)) => self.appointments(*id, new, &mut events),
                 Write::Put(Record::Credentials(id, new)) => {
                     let stamp = new.second_factor.as_ref().map(|factor| (factor.secret, factor.created_ms));
                     if stamp != directory.second_factor(*id).map(|factor| (factor.secret, factor.created_ms))
@@ -152,13 +165,45 @@ impl Draft<'_> {
                 _ => {}
             }
         }
-        events.unlinked.extend(events.new_password.iter().chain(&events.removed));
+        events.unlinked.extend(events.new_password.iter().chain(&events.removed).chain(&events.locked));
         events
+    }
+
+    /// Adds the accounts that a change of a domain's administrators and delegates closes to somebody.
+    fn appointments(&self, domain: DomainId, new: &DomainAccess, events: &mut Events) {
+        let (directory, old) = (self.directory, self.domain_access(domain));
+        events.promoted.extend(new.administrators.difference(&old.administrators));
+        for (id, delegation) in &new.delegates {
+            match old.delegates.get(id) {
+                None => drop(events.promoted.insert(*id)),
+                Some(before) if delegation.locked_closed && !before.locked_closed => {
+                    let accounts = directory.family(domain).flat_map(|entry| &entry.accounts);
+                    events
+                        .locked
+                        .extend(accounts.filter(|id| directory.account(**id).is_some_and(|a| a.locked)));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+
+    /// Revokes the single-use links of accounts that are being closed. Somebody to whom they were open
+    /// may hold an invitation, or read the address to which a link was sent.
+    fn revoke_single_use_links(&mut self, events: &Events) {
+        let (directory, mut revoked) = (self.directory, 0);
+        for id in events.locked.union(&events.promoted) {
+            if let Some(all) = directory.credentials(*id).filter(|all| !all.links.is_empty()) {
+                revoked += all.links.iter().filter(|link| self.time_ms < link.expires_ms()).count();
+                self.put(Record::Credentials(*id, AccountCredentials { links: Vec::new(), ..all.clone() }));
+            }
+        }
+        self.audit.changed("single-use-links", Some(revoked), Some(0));
     }
 
     /// Adds the writes that end sessions and links. It must be the last step of a decision.
     pub(super) fn end_sign_ins(&mut self, command: &Command) {
         let (directory, events, epoch) = (self.directory, self.sign_in_events(), self.counters.audit);
+        self.revoke_single_use_links(&events);
         let mut changed: BTreeMap<AccountId, SignInRecord> = BTreeMap::new();
         if !events.unlinked.is_empty() {
             for (id, record) in directory.sign_in_records() {
@@ -172,13 +217,17 @@ impl Draft<'_> {
             let record = changed.entry(*id).or_insert_with(|| self.sign_in_record(*id));
             // Whoever knew the old password could have set the shared one.
             record.shared_password = None;
-            // An administrator who resets a password must not reach the accounts behind it. An
-            // invitation or reset link acts as the account, but an administrator may hold it.
+            // A reset takes the account back from whoever held it, so the tokens end. An administrator
+            // who resets a password must not reach the accounts behind it. An invitation or reset link
+            // acts as the account, but an administrator may hold it.
             if command.actor != Actor::Account(*id) || !matches!(command.change, Change::SetPassword { .. }) {
                 record.links.clear();
+                self.audit.changed("api-tokens", Some(record.tokens.len()), Some(0));
+                record.tokens.clear();
             }
         }
-        for id in &events.signed_out {
+        let locked_by_others = events.locked.iter().filter(|id| command.actor != Actor::Account(**id));
+        for id in events.signed_out.iter().chain(locked_by_others) {
             changed.entry(*id).or_insert_with(|| self.sign_in_record(*id)).epoch = epoch;
         }
         changed.extend(events.removed.iter().map(|id| (*id, SignInRecord::default())));

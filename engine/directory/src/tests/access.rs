@@ -320,3 +320,39 @@ fn the_audit_index_pages_across_periods_and_expires() {
     let first_period = crate::rows::audit_index_key(&[0; 8]);
     assert!(!bench.rows.0.keys().any(|key| key.starts_with(&first_period)));
 }
+
+#[test]
+fn closing_an_account_revokes_its_invitation() {
+    use crate::{CredentialEdit, Digest};
+    type Closing = fn(DomainId, AccountId, AccountId) -> Change;
+    let closings: [Closing; 6] = [
+        |_, account, _| lock(account, true),
+        |domain, account, _| delegate(domain, account, &[Right::Log], true),
+        |domain, account, _| assign(domain, account, true),
+        |_, account, _| Change::ChangeAccount {
+            account,
+            change: AccountChange { role: Some(Role::Operator), ..Default::default() },
+        },
+        |domain, account, _| Change::ChangeDomain {
+            domain,
+            change: crate::DomainChange { administrator: Some(account), ..Default::default() },
+        },
+        |domain, _, helper| delegate(domain, helper, &[Right::Accounts], true),
+    ];
+    for (number, closing) in closings.into_iter().enumerate() {
+        let mut bench = Bench::new();
+        let (domain, _) = bench.domain("example.org");
+        let [helper, ann, bob] = ["helper", "ann", "bob"].map(|name| bench.account(domain, name));
+        bench.done(delegate(domain, helper, &[Right::Accounts], false));
+        bench.done(lock(ann, number == closings.len() - 1));
+        for account in [ann, bob] {
+            bench
+                .run(Actor::Account(helper), CredentialEdit::Invite(Digest([1; 32]), None).of(account))
+                .unwrap();
+        }
+        bench.done(closing(domain, ann, helper));
+        let links = [ann, bob].map(|id| bench.directory.credentials(id).unwrap().links.len());
+        assert_eq!(links, [0, 1], "closing {number}");
+        assert_eq!(bench.reloaded(), bench.directory);
+    }
+}

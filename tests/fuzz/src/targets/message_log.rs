@@ -29,7 +29,13 @@ pub(super) fn run(data: &[u8]) {
     let search =
         Search { scopes: vec![Scope::All], viewer, filter, before, after: None, since_ms: 0, limit: 10 };
     let (parties, days) = (vec![Party::default()], 0..=u32::MAX);
-    let counters = CountersQuery { parties, address: None, days, grouping: Grouping::Address };
+    let counters = CountersQuery {
+        parties,
+        except: Default::default(),
+        address: None,
+        days,
+        grouping: Grouping::Address,
+    };
     for query in [Query::Search(Box::new(search)), Query::Counters(counters)] {
         query.run(&tx, SHARD).expect("rows that can be read");
     }

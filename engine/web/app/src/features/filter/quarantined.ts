@@ -1,6 +1,7 @@
 // What can be done with a quarantined message.
 
 import { api, call, type Schemas } from '@/api';
+import { mayInAccount, mayInDomain, useAccess, useParams } from '@/app';
 import { useT } from '@/i18n';
 import { confirm, toast, type ConfirmOptions } from '@/ui';
 import { Ban, Inbox, Trash2, UserCheck } from 'lucide-react';
@@ -21,8 +22,15 @@ export function useCauses() {
       : '';
 }
 
+/** Whether the user may change the allowed and blocked senders of the accounts on this screen. */
+function useMayList() {
+  const [access, params, frozen] = [useAccess(), useParams(), useIsFrozen()];
+  const may = params.domain ? mayInDomain : mayInAccount;
+  return !frozen && (may('filter')(access, params) || may('accounts')(access, params));
+}
+
 export function useActions() {
-  const [t, frozen] = [useT(), useIsFrozen()];
+  const [t, mayList] = [useT(), useMayList()];
   const path = ({ account, id }: Held) => ({ account, id });
   const release = (allow: boolean) => (row: Held) =>
     call(
@@ -50,7 +58,7 @@ export function useActions() {
         call(
           api.POST('/accounts/{account}/quarantine/{id}/block', { params: { path: path(row) } }),
         ),
-      // The right to the quarantine does not include removing an entry, so this offers no Undo.
+      // Blocking also takes the sender off the allowlist, so this asks instead of offering Undo.
       ask: (rows: Held[]) => ({
         title: t('quarantine-block-title', { count: rows.length }),
         body: t('quarantine-block-body', {
@@ -77,7 +85,7 @@ export function useActions() {
     },
   ];
   return actions
-    .filter((action) => !(frozen && action.lists))
+    .filter((action) => mayList || !action.lists)
     .map((action) => {
       const agrees = async (rows: Held[]) => {
         const question: ConfirmOptions | undefined = action.ask(rows);

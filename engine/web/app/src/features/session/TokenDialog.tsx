@@ -17,6 +17,7 @@ import {
   useForm,
 } from '@/ui';
 import { useState } from 'react';
+import { CurrentPassword } from '../creds/fields';
 
 type Area = Schemas['TokenArea'];
 
@@ -45,17 +46,19 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
       reach: 'some',
       areas: [] as string[],
       domain: '',
+      current_password: '',
     },
     validate: ({ reach, areas }) => ({
       areas: reach === 'some' && areas.length === 0 && t('error-no-areas'),
     }),
-    submit: ({ name, days, read_only, reach, areas, domain }) => {
+    submit: ({ name, days, read_only, reach, areas, domain, current_password }) => {
       const body = {
         name,
         read_only,
         expires_ms: days === 'never' ? null : Date.now() + Number(days) * DAY_MS,
         areas: reach === 'some' ? (areas as Area[]) : null,
         domain: domain.trim() || null,
+        current_password,
       };
       return call(api.POST('/api-tokens', { body }));
     },
@@ -121,6 +124,7 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
           help={t('tokens-domain-help')}
           autoComplete="off"
         />
+        <CurrentPassword form={form} />
       </Form>
     </Dialog>
   );
