@@ -250,11 +250,20 @@ impl DomainAccess {
     }
 }
 
+/// What delegates have set for an account, and nobody has replaced since. Closing the account revokes it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Delegated {
+    pub(crate) password: bool,
+    /// Destinations of the forward, which may be paused.
+    pub(crate) forwards: BTreeSet<Destination>,
+}
+
 /// The records of this module, and their index.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct AccessTables {
     pub(crate) domains: BTreeMap<DomainId, DomainAccess>,
     pub(crate) accounts: BTreeMap<AccountId, PermissionChoices>,
+    pub(crate) delegated: BTreeMap<AccountId, Delegated>,
     /// Each account with the domains whose [`DomainAccess`] names it.
     named: BTreeSet<(AccountId, DomainId)>,
 }

@@ -4,7 +4,7 @@
 //! followed by postcard. Rows are loaded in key order, so a kind must come after the kinds that it
 //! refers to.
 
-use crate::access::{DomainAccess, PermissionChoices};
+use crate::access::{Delegated, DomainAccess, PermissionChoices};
 use crate::audit::AuditEntry;
 use crate::certificates::{CertificateKey, CertificateRecord};
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
@@ -83,6 +83,7 @@ enum Kind {
     AuditIndex = 44,
     DomainAccess = 40,
     Permissions = 41,
+    Delegated = 42,
     Cluster = 11,
     Node = 12,
     FormerNode = 13,
@@ -130,7 +131,7 @@ impl Kind {
         ];
         let later = [Hosting, Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
         let owner = [OwnerSettings, Disposable, SieveHistory];
-        let access = [DomainAccess, Permissions, AuditIndex];
+        let access = [DomainAccess, Permissions, Delegated, AuditIndex];
         mail.into_iter()
             .chain(access)
             .chain(cluster)
@@ -164,6 +165,7 @@ pub(crate) enum Record {
     Hosting(HostingRecord),
     DomainAccess(DomainId, DomainAccess),
     Permissions(AccountId, PermissionChoices),
+    Delegated(AccountId, Delegated),
     Certificate(CertificateRecord),
     Credentials(AccountId, AccountCredentials),
     ClusterCredentials(ClusterCredentials),
@@ -215,6 +217,7 @@ pub(crate) enum RecordName {
     Hosting(HostingKey),
     DomainAccess(DomainId),
     Permissions(AccountId),
+    Delegated(AccountId),
     Certificate(CertificateKey),
     Credentials(AccountId),
     Node(NodeId),
@@ -247,6 +250,7 @@ impl RecordName {
             RecordName::DomainEpoch(id) => Kind::DomainEpoch.key(&id.0.to_be_bytes()),
             RecordName::DomainAccess(id) => Kind::DomainAccess.key(&id.0.to_be_bytes()),
             RecordName::Permissions(id) => Kind::Permissions.key(&id.0.to_be_bytes()),
+            RecordName::Delegated(id) => Kind::Delegated.key(&id.0.to_be_bytes()),
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
             RecordName::JoinToken(secret_hash) => Kind::JoinToken.key(secret_hash),
             RecordName::Placement(shard) => Kind::Placement.key(&shard.0.to_be_bytes()),
@@ -313,6 +317,9 @@ impl Record {
             }
             Record::Permissions(id, r) => {
                 (RecordName::Permissions(*id).key(), encode(ROW_VERSION, "permissions", &(id, r))?)
+            }
+            Record::Delegated(id, r) => {
+                (RecordName::Delegated(*id).key(), encode(ROW_VERSION, "what delegates set", &(id, r))?)
             }
             Record::Node(r) => (RecordName::Node(r.id).key(), encode(ROW_VERSION, "a node", r)?),
             Record::FormerNode(r) => {
@@ -403,6 +410,9 @@ impl Record {
             }
             Kind::Permissions => {
                 decode(ROW_VERSION, "permissions", value).map(|(id, r)| Record::Permissions(id, r))?
+            }
+            Kind::Delegated => {
+                decode(ROW_VERSION, "what delegates set", value).map(|(id, r)| Record::Delegated(id, r))?
             }
             Kind::Node => Record::Node(decode(ROW_VERSION, "a node", value)?),
             Kind::FormerNode => Record::FormerNode(decode(ROW_VERSION, "a former node", value)?),

@@ -247,6 +247,7 @@ impl Directory {
             Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
             Record::Srs(srs) => self.srs = srs,
             Record::SignIn(id, record) => self.sign_in.set(id, Some(record)),
+            Record::Delegated(id, set) => drop(self.access.delegated.insert(id, set)),
             Record::DomainEpoch(id, epoch) => drop(self.sign_in.domains.insert(id, epoch)),
             Record::Certificate(record) => self.certificates.set(record),
             Record::Credentials(id, all) => drop(self.credentials.accounts.insert(id, all)),
@@ -307,6 +308,7 @@ impl Directory {
             }
             RecordName::Dkim(name) => drop(self.dkim.remove(name)),
             RecordName::SignIn(id) => self.sign_in.set(*id, None),
+            RecordName::Delegated(id) => drop(self.access.delegated.remove(id)),
             RecordName::DomainEpoch(id) => drop(self.sign_in.domains.remove(id)),
             RecordName::Certificate(key) => self.certificates.remove(key),
             RecordName::Credentials(id) => drop(self.credentials.accounts.remove(id)),

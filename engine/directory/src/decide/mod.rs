@@ -10,6 +10,7 @@ mod aliases;
 mod certificates;
 mod cluster;
 mod credentials;
+mod delegated;
 mod domains;
 mod filters;
 mod hosting;
@@ -156,6 +157,8 @@ impl Directory {
             draft.audit.account = Some(id);
         }
         draft.check_owner_limits(command)?;
+        draft.track_delegates(command);
+        draft.revoke_delegated();
         draft.end_sign_ins(command);
         Ok((draft, reply))
     }

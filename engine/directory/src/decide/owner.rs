@@ -112,7 +112,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn edit_owner_settings(&mut self, id: AccountId, edit: impl FnOnce(&mut OwnerSettings)) {
+    pub(super) fn edit_owner_settings(&mut self, id: AccountId, edit: impl FnOnce(&mut OwnerSettings)) {
         let before = self.directory.owner.settings.get(&id);
         let mut settings = before.cloned().unwrap_or_default();
         edit(&mut settings);

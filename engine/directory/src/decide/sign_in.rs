@@ -4,6 +4,7 @@ use super::{Draft, Write, check_text};
 use crate::access::DomainAccess;
 use crate::command::{Actor, Change, Command, Reply};
 use crate::credentials::AccountCredentials;
+use crate::model::PlanSource;
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
@@ -148,7 +149,12 @@ impl Draft<'_> {
                         events.suspended.push(new.id);
                     }
                     let is_new = old.is_none_or(|old| old.administrator != new.administrator);
-                    let administrator = directory.account(new.administrator).filter(|_| is_new);
+                    let is_inherited = match new.plan_source {
+                        PlanSource::Subdomain { of } => directory.administers(new.administrator, of),
+                        _ => false,
+                    };
+                    let administrator =
+                        directory.account(new.administrator).filter(|_| is_new && !is_inherited);
                     events.promoted.extend(administrator.map(|account| account.id));
                 }
                 Write::Put(Record::DomainAccess(id, new)) => self.appointments(*id, new, &mut events),
@@ -167,6 +173,12 @@ impl Draft<'_> {
         }
         events.unlinked.extend(events.new_password.iter().chain(&events.removed).chain(&events.locked));
         events
+    }
+
+    /// The accounts that the pending writes close to somebody.
+    pub(super) fn closing(&self) -> BTreeSet<AccountId> {
+        let events = self.sign_in_events();
+        &events.locked | &events.promoted
     }
 
     /// Adds the accounts that a change of a domain's administrators and delegates closes to somebody.
@@ -191,7 +203,8 @@ impl Draft<'_> {
     /// may hold an invitation, or read the address to which a link was sent.
     fn revoke_single_use_links(&mut self, events: &Events) {
         let (directory, mut revoked) = (self.directory, 0);
-        for id in events.locked.union(&events.promoted) {
+        // A new password has ended the links already, in a write that must not be replaced.
+        for id in events.locked.union(&events.promoted).filter(|id| !events.new_password.contains(id)) {
             if let Some(all) = directory.credentials(*id).filter(|all| !all.links.is_empty()) {
                 revoked += all.links.iter().filter(|link| self.time_ms < link.expires_ms()).count();
                 self.put(Record::Credentials(*id, AccountCredentials { links: Vec::new(), ..all.clone() }));
@@ -205,13 +218,9 @@ impl Draft<'_> {
         let (directory, events, epoch) = (self.directory, self.sign_in_events(), self.counters.audit);
         self.revoke_single_use_links(&events);
         let mut changed: BTreeMap<AccountId, SignInRecord> = BTreeMap::new();
-        if !events.unlinked.is_empty() {
-            for (id, record) in directory.sign_in_records() {
-                if record.links.iter().any(|link| events.unlinked.contains(&link.to)) {
-                    let record = changed.entry(id).or_insert_with(|| record.clone());
-                    record.links.retain(|link| !events.unlinked.contains(&link.to));
-                }
-            }
+        for (holder, link) in events.unlinked.iter().flat_map(|to| directory.links_to(*to)) {
+            let record = changed.entry(holder).or_insert_with(|| self.sign_in_record(holder));
+            record.links.retain(|other| other.to != link.to);
         }
         for id in &events.new_password {
             let record = changed.entry(*id).or_insert_with(|| self.sign_in_record(*id));

@@ -356,3 +356,64 @@ fn closing_an_account_revokes_its_invitation() {
         assert_eq!(bench.reloaded(), bench.directory);
     }
 }
+
+#[test]
+fn closing_an_account_revokes_the_password_and_the_forward_of_a_delegate() {
+    use super::credentials::hash;
+    use crate::{AppProtocol, CredentialEdit, Digest, OwnerChange};
+    let mut bench = Bench::new();
+    let (domain, admin) = bench.domain("example.org");
+    let [helper, bob, eve] = ["helper", "bob", "eve"].map(|name| bench.account(domain, name));
+    bench.done(delegate(domain, helper, &[Right::Accounts], true));
+    let account = NewAccount { password_hash: Some(hash()), ..new_account("ann") };
+    let created = bench.run(Actor::Account(helper), Change::CreateAccount { domain, account });
+    let Ok(Reply::Account { id: ann, .. }) = created else { panic!("{created:?}") };
+    let forward =
+        |list: &[&str]| Forwarding { to: list.iter().map(|one| to(one)).collect(), keep_copy: true };
+    let set = |account, list: &[&str]| Change::SetForwarding { account, forwarding: Some(forward(list)) };
+    let new_password = |account| Change::SetPassword { account, password_hash: Some(hash()) };
+    let (own, added) = ("own@example.net", "added@example.net");
+    let protocols = [AppProtocol::Imap].into();
+    let app = CredentialEdit::CreateAppPassword { name: "n".into(), protocols, digest: Digest([2; 32]) };
+    for (actor, change) in [
+        (ann, app.of(ann)),
+        (ann, set(ann, &[own])),
+        (helper, set(ann, &[own, added])),
+        (helper, CredentialEdit::Invite(Digest([1; 32]), None).of(ann)),
+        (helper, new_password(bob)),
+        (helper, set(bob, &[added])),
+        (bob, Change::Owner { account: bob, change: OwnerChange::PauseForwarding(forward(&[added])) }),
+        (bob, new_password(bob)),
+        (helper, new_password(eve)),
+        (admin, set(eve, &[added])),
+    ] {
+        bench.run(Actor::Account(actor), change).unwrap();
+    }
+    assert_eq!(bench.reloaded(), bench.directory);
+    for change in [lock(ann, true), lock(bob, true), assign(domain, eve, true)] {
+        bench.done(change);
+    }
+    let state = |id| {
+        let account = bench.directory.account(id).unwrap();
+        (account.password_hash.is_some(), account.forwarding.as_deref().cloned())
+    };
+    let expected = [(false, Some(forward(&[own]))), (true, None), (false, Some(forward(&[added])))];
+    assert_eq!([ann, bob, eve].map(state), expected);
+    assert_eq!(bench.directory.paused_forwarding(bob), None);
+    let left = bench.directory.credentials(ann).unwrap();
+    assert!(left.app_passwords.is_empty() && left.links.is_empty());
+    assert!(bench.directory.access.delegated.is_empty());
+    assert_eq!(bench.reloaded(), bench.directory);
+}
+
+#[test]
+fn a_new_subdomain_leaves_the_invitation_of_its_administrator() {
+    let mut bench = Bench::new();
+    let (of, admin) = bench.domain("example.org");
+    bench.done(crate::CredentialEdit::Invite(crate::Digest([1; 32]), None).of(admin));
+    let new = new_domain("sub.example.org", PlanSource::Subdomain { of });
+    bench
+        .ask(Change::CreateDomain(NewDomain { administrator: Administrator::Existing(admin), ..new }))
+        .unwrap();
+    assert_eq!(bench.directory.credentials(admin).unwrap().links.len(), 1);
+}

@@ -13,7 +13,7 @@ fn digest(number: u8) -> Digest {
     Digest([number; 32])
 }
 
-fn hash() -> PasswordHash {
+pub(super) fn hash() -> PasswordHash {
     Hasher::new(Parameters { memory_kib: 8, passes: 1, lanes: 1 }).unwrap().hash("kilo7 bravo").unwrap()
 }
 
