@@ -144,8 +144,9 @@ fn measured(directory: &Directory, query: &CountersQuery) -> Option<Vec<(Party, 
             (None, Some(domain)) => Box::new(directory.accounts_of(domain)),
             (None, None) => Box::new(directory.all_accounts()),
         };
-        let located =
-            accounts.filter(|one| !query.omits(party(one))).filter_map(|one| Some((party(one), AccountRef { shard: one.shard?, account: one.id })));
+        let located = accounts
+            .filter(|one| !query.omits(party(one)))
+            .filter_map(|one| Some((party(one), AccountRef { shard: one.shard?, account: one.id })));
         found.extend(located.take(MEASURED_MAX + 1));
         if found.len() > MEASURED_MAX {
             return None;
