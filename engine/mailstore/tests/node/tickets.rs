@@ -1,6 +1,6 @@
 //! The cleanup of tickets.
 
-use estafette_directory::{Change, HostingChange, NewAccount, QuotaChoice, Reply, Role};
+use estafette_directory::{Change, HostingChange, NewAccount, Plan, PlanId, QuotaChoice, Reply, Role};
 use estafette_test_support::{Options, TestNode};
 use estafette_tickets::{Answer, Command, Comment, Query, Scope};
 use estafette_types::{AccountId, DomainId, LocalPart, ShardId};
@@ -50,6 +50,8 @@ async fn tickets_are_kept_until_their_author_is_purged() {
     let node = TestNode::start(Options::default()).await;
     node.open_shard(SHARD).await;
     let (domain, _) = node.create_example_domain(&[SHARD]).await;
+    let [.., large] = Plan::shipped();
+    node.change(Change::ChangePlan { plan: PlanId(1), fields: large }).await;
     let ann = author(&node, domain, "ann").await;
     let bob = author(&node, domain, "bob").await;
     let eve = author(&node, domain, "eve").await;
