@@ -7,7 +7,7 @@ import pytest
 
 import mail
 from clustered import text
-from internet import Internet
+from internet import OUTSIDE, Internet
 from nodes import Node, Server
 from tenants import Tenant, call, console
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, bearer, login, path_of
@@ -56,6 +56,19 @@ def test_a_lock_ends_the_invitation_the_sessions_and_the_links(server, tenant):
     token = invite(server, tenant.admin, boss)
     administrator.do("PATCH", path_of(boss), {"locked": True, "real_name": "Boss"})
     assert redeem(server, token)[0] == 200, "only the change to locked revokes"
+
+
+def test_a_lock_removes_the_password_and_the_forward_that_a_delegate_set(server, tenant):
+    helper, boss, clerk = tenant.ann, tenant.bob | {"password": NEW_PASSWORD}, tenant.create("clerk")
+    appoint(tenant, helper, "accounts")
+    assert call(server, helper, "PUT", path_of(boss, "/password"), {"password": NEW_PASSWORD})[0] == 200
+    for by, to in [(boss, [clerk["address"]]), (helper, [clerk["address"], helper["address"]])]:
+        assert call(server, by, "PUT", path_of(boss, "/forward"), {"to": to, "keep_copy": True})[0] == 200
+    status, account = call(server, tenant.admin, "PATCH", path_of(boss), {"locked": True})
+    assert status == 200 and clerk["address"] in json.dumps(account) and helper["address"] not in json.dumps(account)
+    assert call(server, boss, "GET", "/me")[0] == 401
+    latest = call(server, tenant.admin, "GET", path_of(boss, "/history"))[1]["items"][0]
+    assert [field["name"] for field in latest["fields"]] == ["locked", "password-revoked", "forward-revoked"]
 
 
 def test_an_invitation_does_not_lead_to_a_later_role(server, tenant):
@@ -188,7 +201,7 @@ def test_signing_in_from_the_network_needs_https(tmp_path):
         return response.status, json.loads(response.read()).get("code"), "set-cookie" in response.headers
 
     # Only a network namespace offers an address that is not loopback.
-    internet, remote = Internet(tmp_path), "REMOTE"
+    internet, remote = Internet(tmp_path), OUTSIDE
     with internet.cleanup:
         internet.enter_namespace()
         for allowed, answer in [("false", (403, "https-required", False)), ("true", (200, None, True))]:
