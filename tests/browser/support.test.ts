@@ -39,4 +39,10 @@ test('a ticket is opened, passed on, answered and closed', async () => {
   await owner.reload();
   await owner.getByRole('button', { name: 'Reopen ticket' }).click();
   await owner.getByText('Awaiting answer').waitFor();
+
+  await staff.getByRole('link', { name: 'All tickets' }).click();
+  await staff.getByRole('table').getByText('Awaiting answer').waitFor();
+  await staff.getByLabel('Select all').check();
+  await staff.getByRole('group', { name: 'Selection' }).getByText('Close').click();
+  await staff.getByRole('table').getByText('Closed').waitFor();
 });

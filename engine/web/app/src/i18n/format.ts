@@ -67,7 +67,9 @@ export function createFormat(language: Language, timeZone?: string) {
       const seconds = (toDate(moment).getTime() - Date.now()) / 1000;
       if (Number.isNaN(seconds)) return String(moment);
       const [unit, length] = TIME_UNITS.find(([, n]) => Math.abs(seconds) >= n) ?? TIME_UNITS[5];
-      const words = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' });
+      // Minutes and seconds are abbreviated, because their names would widen the tables.
+      const style = length <= 60 ? 'short' : 'long';
+      const words = new Intl.RelativeTimeFormat(locale, { numeric: 'auto', style });
       return words.format(Math.abs(seconds) < 10 ? 0 : Math.round(seconds / length), unit);
     },
     duration(seconds: number) {

@@ -20,9 +20,11 @@ export interface MeterProps {
   text?: ReactNode;
   /** A meter shows its label, except in a table or in `Details`. */
   hideLabel?: boolean;
+  /** Adds the percentage beside the bar. */
+  percent?: boolean;
 }
 
-export function Meter({ label, value, max, text, hideLabel }: MeterProps) {
+export function Meter({ label, value, max, text, hideLabel, percent }: MeterProps) {
   const [t, f] = [useT(), useFormat()];
   const share = max ? Math.min(1, value / max) : 0;
   const tone = share >= 0.95 ? 'danger' : share >= 0.8 ? 'warning' : 'info';
@@ -34,13 +36,16 @@ export function Meter({ label, value, max, text, hideLabel }: MeterProps) {
         <span>{text ?? (max == null ? used : t('used-of', { used, total: f.number(max) }))}</span>
       </div>
       {max != null && (
-        <div
-          className="meter-bar"
-          role="meter"
-          aria-label={label}
-          aria-valuenow={Math.round(share * 100)}
-        >
-          <span style={{ width: `${value > 0 ? Math.max(1.5, share * 100) : 0}%` }} />
+        <div className="meter-line">
+          <div
+            className="meter-bar"
+            role="meter"
+            aria-label={label}
+            aria-valuenow={Math.round(share * 100)}
+          >
+            <span style={{ width: `${value > 0 ? Math.max(1.5, share * 100) : 0}%` }} />
+          </div>
+          {percent && max > 0 && <span className="muted">{f.percent(value / max)}</span>}
         </div>
       )}
     </div>

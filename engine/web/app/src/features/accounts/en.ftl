@@ -19,6 +19,7 @@ accounts-empty-help = Create an account, or import several from a CSV file.
 accounts-active = Active
 accounts-enabled = Sign-in allowed
 accounts-disabled = Sign-in disabled
+accounts-disabled-short = Disabled
 accounts-disabled-help = Ends all sessions. Mail is still accepted.
 accounts-locked = Locked
 accounts-locked-help = Closes the account to the delegates who may not open locked accounts. Ends its invitation and web sessions, and removes a password or forward that a delegate has set.

@@ -19,6 +19,7 @@ accounts-empty-help = Créez un compte, ou importez-en plusieurs depuis un fichi
 accounts-active = Actif
 accounts-enabled = Connexion autorisée
 accounts-disabled = Connexion désactivée
+accounts-disabled-short = Désactivé
 accounts-disabled-help = Met fin à toutes les sessions. Le courrier reste accepté.
 accounts-locked = Verrouillé
 accounts-locked-help = Ferme le compte aux délégués qui ne peuvent pas ouvrir les comptes verrouillés. Annule son invitation, met fin à ses sessions web et supprime le mot de passe ou le transfert définis par un délégué.

@@ -65,7 +65,7 @@ export function useDeletion() {
 /** The messages that describe an account's state. */
 export function statesOf(account: Account) {
   const states = [
-    account.disabled && 'accounts-disabled',
+    account.disabled && 'accounts-disabled-short',
     account.locked && 'accounts-locked',
     !account.has_password && 'accounts-no-password',
     !account.services.mailbox && 'accounts-no-mailbox',
@@ -76,7 +76,11 @@ export function statesOf(account: Account) {
 export function State({ account }: { account: Account }) {
   const t = useT();
   const tone = (state: string) =>
-    state === 'accounts-active' ? 'success' : state === 'accounts-disabled' ? 'warning' : 'neutral';
+    state === 'accounts-active'
+      ? 'success'
+      : state === 'accounts-disabled-short'
+        ? 'warning'
+        : 'neutral';
   return (
     <Row>
       {statesOf(account).map((state) => (

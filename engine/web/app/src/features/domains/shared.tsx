@@ -32,11 +32,9 @@ export function SizeMeter(props: {
 }) {
   const [t, f] = [useT(), useFormat()];
   const { label, used, max, hideLabel } = props;
-  const amount =
+  const text =
     max == null ? f.size(used) : t('used-of', { used: f.size(used), total: f.size(max) });
-  const share = props.share && max ? used / max : 0;
-  const text = share >= 0.01 ? `${amount} (${f.percent(share)})` : amount;
-  return <Meter {...{ label, max, text, hideLabel }} value={used} />;
+  return <Meter {...{ label, max, text, hideLabel }} value={used} percent={props.share} />;
 }
 
 export function CountMeter(props: {

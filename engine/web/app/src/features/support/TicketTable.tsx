@@ -1,7 +1,7 @@
-import type { Schemas } from '@/api';
+import { api, call, type Schemas } from '@/api';
 import { useT } from '@/i18n';
 import { Badge, DataTable, Empty, Link, Row, Time, type Column, type Tone } from '@/ui';
-import { LifeBuoy } from 'lucide-react';
+import { Check, LifeBuoy } from 'lucide-react';
 import type { ComponentProps } from 'react';
 
 type Summary = Schemas['TicketSummary'];
@@ -11,6 +11,12 @@ const TONES: Record<Summary['state'], Tone> = {
   answered: 'info',
   closed: 'neutral',
 };
+
+async function close(ticket: Summary) {
+  if (ticket.state === 'closed') return;
+  const params = { path: { number: ticket.number } };
+  await call(api.POST('/tickets/{number}/comments', { params, body: { text: '', action: 'close' } }));
+}
 
 export function State({ ticket }: { ticket: Summary }) {
   const t = useT();
@@ -63,6 +69,7 @@ export function TicketTable({ scope, load, showAccount, empty }: Props) {
       rowKey={(row) => String(row.number)}
       rowName={(row) => row.subject}
       columns={columns.filter(({ id }) => showAccount || id !== 'account')}
+      bulk={[{ label: t('close'), icon: Check, each: close }]}
       empty={
         <Empty icon={LifeBuoy} title={t('support-empty')}>
           {empty}
