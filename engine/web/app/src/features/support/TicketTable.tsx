@@ -15,7 +15,9 @@ const TONES: Record<Summary['state'], Tone> = {
 async function close(ticket: Summary) {
   if (ticket.state === 'closed') return;
   const params = { path: { number: ticket.number } };
-  await call(api.POST('/tickets/{number}/comments', { params, body: { text: '', action: 'close' } }));
+  await call(
+    api.POST('/tickets/{number}/comments', { params, body: { text: '', action: 'close' } }),
+  );
 }
 
 export function State({ ticket }: { ticket: Summary }) {
