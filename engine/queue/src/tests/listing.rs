@@ -45,7 +45,11 @@ fn every_order_lists_each_match_once() {
     let to: [&[&str]; 3] = [&["a@one.example"], &["b@two.example"], &["a@one.example", "b@two.example"]];
     let mut entries = Vec::new();
     for shard in [SHARD, ShardId(4)] {
-        fill(&store, shard, (0..30).map(|n| queued(n, n % 2, 1 + n * 7 % 11, to[n as usize % 3])));
+        fill(
+            &store,
+            shard,
+            (0..30).map(|n| queued(n, n % 2, 1 + n * 7 % 11, to[usize::try_from(n % 3).unwrap()])),
+        );
         // This gives an entry two due times.
         let domain = estafette_types::Domain::parse("two.example").ok();
         fill(&store, shard, [Command::Reroute { id: id(5), domain, host: Some("relay.example:25".into()) }]);
