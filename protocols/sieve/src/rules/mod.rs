@@ -1,10 +1,10 @@
 //! A flat, ordered list of rules that a form can edit, and its representation in Sieve.
 //!
-//! The script is the only stored form. [`write`] produces it, and [`read`] recovers the list.
+//! The script is the only stored form. [`write()`] produces it, and [`read`] recovers the list.
 //!
 //! Invariants:
 //! - `read(&write(rules)?)` equals `rules`.
-//! - [`read`] accepts only a script that [`write`] would produce again, apart from line endings and
+//! - [`read`] accepts only a script that [`write()`] would produce again, apart from line endings and
 //!   final white space. Saving a list therefore never drops a comment or a command of the user.
 //!
 //! ```
