@@ -10,6 +10,7 @@ import mail
 from api import metrics
 from conftest import Server
 from imap_talk import Talk
+from tenants import console
 
 TEXT = b"Subject: hello\r\n\r\nA line\r\n"
 RECENT = b"\\Recent"
@@ -137,9 +138,17 @@ def shard_proposals(server):
                if name.startswith("estafette_raft_proposals_total") and "shard" in name)
 
 
+def proposals_after_logins(server):
+    """Counts the proposals once no sign-in history is waiting to be written. Reading one writes it."""
+    for node in server.nodes:
+        for account in server.accounts[:server.given + 1]:
+            console(node, "GET", f"/accounts/{account['username']}/sign-ins")
+    return shard_proposals(server)
+
+
 def test_only_a_select_that_finds_new_mail_writes(server, talk):
     talk.append("INBOX", TEXT)
-    before = shard_proposals(server)
+    before = proposals_after_logins(server)
     modseq = talk.select("INBOX", "EXAMINE")[1]["HIGHESTMODSEQ"]
     assert shard_proposals(server) == before
     for _ in range(5):
@@ -235,8 +244,8 @@ def seen_after_pop3(server, account):
 
 def test_retr_sets_seen(server, account):
     assert seen_after_pop3(server, account) == [1]
-    before = shard_proposals(server)
     pop = mail.pop3(server, account)
+    before = proposals_after_logins(server)
     pop.retr(1)
     pop.quit()
     assert shard_proposals(server) == before
