@@ -46,13 +46,15 @@ def leaders(cluster):
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_a_full_disk_does_not_stop_the_others(tmp_path):
     """Regression: the full node stayed leader, so mail for its shards was refused on every node."""
-    cluster = Cluster(tmp_path, nodes=3, accounts=3, config=CONFIG)
+    cluster = Cluster(tmp_path, nodes=3, accounts=6, shards=3, config=CONFIG)
     full, *others = cluster.nodes
     full.data.mkdir()
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=768m,mode=700", "tmpfs", full.data]).returncode != 0:
         pytest.skip("no file system can be mounted here")
     try:
-        account = cluster.start().accounts[1]
+        # The first node is the preferred leader of every third shard, and soon gives up the others.
+        account = next(account for account in cluster.start().accounts
+                       if int(group_of(cluster, account).removeprefix("shard-")) % 3 == 0)
         wait_for(lambda: leader(cluster, group_of(cluster, account)) is full, "the lead", RECONCILE_SECONDS_MAX)
         room = os.statvfs(full.data)
         with open(full.data / "filler", "wb") as filler:
