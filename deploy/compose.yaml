@@ -48,7 +48,7 @@ services:
     hostname: node1
     configs: [{ source: node1, target: /etc/estafette.toml }]
     volumes: ["node1:/var/lib/estafette"]
-    ports: ["127.0.0.1:10025:25", "127.0.0.1:10587:587", "127.0.0.1:10465:465", "127.0.0.1:10143:143", "127.0.0.1:10993:993", "127.0.0.1:10110:110", "127.0.0.1:10995:995", "127.0.0.1:10443:443"]
+    ports: ["127.0.0.1:10025:25", "127.0.0.1:10587:587", "127.0.0.1:10465:465", "127.0.0.1:10143:143", "127.0.0.1:10993:993", "127.0.0.1:10110:110", "127.0.0.1:10995:995", "127.0.0.1:14190:4190", "127.0.0.1:10443:443"]
 
   admit2:
     <<: *admit
@@ -64,7 +64,7 @@ services:
     configs: [{ source: node2, target: /etc/estafette.toml }]
     volumes: ["node2:/var/lib/estafette", "tokens:/tokens:ro"]
     healthcheck: { test: ["CMD", "estafette", "status", "--data", "/var/lib/estafette/node"], start_period: 30s }
-    ports: ["127.0.0.2:10025:25", "127.0.0.2:10587:587", "127.0.0.2:10465:465", "127.0.0.2:10143:143", "127.0.0.2:10993:993", "127.0.0.2:10110:110", "127.0.0.2:10995:995", "127.0.0.2:10443:443"]
+    ports: ["127.0.0.2:10025:25", "127.0.0.2:10587:587", "127.0.0.2:10465:465", "127.0.0.2:10143:143", "127.0.0.2:10993:993", "127.0.0.2:10110:110", "127.0.0.2:10995:995", "127.0.0.2:14190:4190", "127.0.0.2:10443:443"]
 
   # Creating a token needs a quorum, so this retries until node1 and node2 are both up.
   admit3:
@@ -81,7 +81,7 @@ services:
     configs: [{ source: node3, target: /etc/estafette.toml }]
     volumes: ["node3:/var/lib/estafette", "tokens:/tokens:ro"]
     healthcheck: { test: ["CMD", "estafette", "status", "--data", "/var/lib/estafette/node"], start_period: 30s }
-    ports: ["127.0.0.3:10025:25", "127.0.0.3:10587:587", "127.0.0.3:10465:465", "127.0.0.3:10143:143", "127.0.0.3:10993:993", "127.0.0.3:10110:110", "127.0.0.3:10995:995", "127.0.0.3:10443:443"]
+    ports: ["127.0.0.3:10025:25", "127.0.0.3:10587:587", "127.0.0.3:10465:465", "127.0.0.3:10143:143", "127.0.0.3:10993:993", "127.0.0.3:10110:110", "127.0.0.3:10995:995", "127.0.0.3:14190:4190", "127.0.0.3:10443:443"]
 
 configs:
   # With --demo, listeners that are not configured here bind to loopback only.
@@ -99,6 +99,7 @@ configs:
       imaps = ["0.0.0.0:993"]
       pop3 = ["0.0.0.0:110"]
       pop3s = ["0.0.0.0:995"]
+      managesieve = ["0.0.0.0:4190"]
       https = ["0.0.0.0:443"]
   node2: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node2:7400\"\nzone = \"node2\"\n[delivery]\ndirect = false\n" }
   node3: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node3:7400\"\nzone = \"node3\"\n[delivery]\ndirect = false\n" }

@@ -26,7 +26,7 @@ const LOOK_PAUSE: Duration = Duration::from_millis(5);
 /// The length of the log excerpt in a finding.
 const LOG_BYTES: usize = 3000;
 /// The listeners, with the ports that they use in a network namespace.
-const LISTENERS: [(&str, u16); 10] = [
+const LISTENERS: [(&str, u16); 11] = [
     ("smtp", 25),
     ("submission", 587),
     ("submissions", 465),
@@ -35,6 +35,7 @@ const LISTENERS: [(&str, u16); 10] = [
     ("imaps", 993),
     ("pop3", 110),
     ("pop3s", 995),
+    ("managesieve", 4190),
     ("http", 80),
     ("https", 443),
 ];

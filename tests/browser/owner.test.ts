@@ -1,5 +1,7 @@
 // Follows the owner of a mailbox, and checks the effects over SMTP and IMAP.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
 import { axe, screenshot, settled, useSite } from './harness';
@@ -190,6 +192,36 @@ test("the server's own mailboxes have labels in the storage, and rules cannot us
   expect(await listed()).not.toMatch(/#quarantine|#files/);
   await grant(['accounts']);
   await expect.poll(listed).toMatch(/#quarantine/);
+});
+
+test('the script of a mail app displaces the rules, until the owner takes them back', async () => {
+  const { login, page, subjects } = await open('scripted', '/rules?tab=script');
+  const rule = { name: 'All', conditions: [], actions: { move_to: 'Archive' } };
+  await site.api('PUT', `/accounts/${login.username}/rules`, { revision: 0, rules: [rule] });
+  const file = join(site.node.data, 'uploaded.sieve');
+  writeFileSync(file, `# ${MARKUP}\nkeep;\n`);
+  await site.cli('account', 'sieve-script', 'put', login.address, MARKUP, file, '--activate');
+  await page.reload();
+  await page.getByText(`The script “${MARKUP}” sorts the mail`).waitFor();
+  const act = async (name: string) => {
+    await press(page, `Actions for ${MARKUP}`);
+    await page.getByRole('menuitem', { name }).click();
+  };
+  await page.getByRole('cell', { name: 'In use', exact: true }).waitFor();
+  await screenshot(page, 'owner-scripts');
+  await axe(page);
+  await act('Show');
+  await page.getByRole('dialog').getByText(`# ${MARKUP}`).waitFor();
+  await page.keyboard.press('Escape');
+  await site.send({ to: login.address, subject: 'Kept' });
+  await press(page, 'Use these rules');
+  await page.getByRole('cell', { name: 'Not in use' }).waitFor();
+  await site.send({ to: login.address, subject: 'Filed' });
+  expect([await subjects(), await subjects('Archive')]).toEqual([['Kept'], ['Filed']]);
+  await act('Delete');
+  await page.getByRole('alertdialog').getByRole('button', { name: 'Delete' }).click();
+  await page.getByRole('heading', { name: 'Previous script' }).waitFor();
+  await page.getByRole('heading', { name: 'Other scripts' }).waitFor({ state: 'detached' });
 });
 
 test('a disposable address delivers until it is switched off', async () => {

@@ -15,7 +15,8 @@ const PROGRAM = process.env.ESTAFETTE_PROGRAM ?? 'estafette';
 const PAGES =
   process.env.ESTAFETTE_PAGES ??
   fileURLToPath(new URL('../../engine/web/app/dist', import.meta.url));
-const LISTENERS = 'smtp submission submissions lmtp imap imaps pop3 pop3s http https'.split(' ');
+const LISTENERS =
+  'smtp submission submissions lmtp imap imaps pop3 pop3s managesieve http https'.split(' ');
 const WAIT_MS = 60_000;
 
 export interface Login {

@@ -56,7 +56,8 @@ class Node:
         self.number = number
         self.demo = demo
         listen = {name: "127.0.0.1:0" for name in
-                  ("smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http", "https")}
+                  ("smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "managesieve",
+                   "http", "https")}
         lines = ["[listen]"] + [f'{name} = ["{address}"]' for name, address in listen.items()]
         self.config_file = self.folder / "estafette.toml"
         if shards is not None:
@@ -304,7 +305,7 @@ def free_offset(host, ports):
     test processes cannot bind the abstract Unix sockets that are named after them.
     """
     for _ in range(PORT_ATTEMPTS_MAX):
-        offset = random.SystemRandom().randrange(*FIXED_PORTS)
+        offset = random.SystemRandom().randrange(FIXED_PORTS[0], FIXED_PORTS[1] - max(ports))
         with contextlib.ExitStack() as held:
             try:
                 for port in ports:

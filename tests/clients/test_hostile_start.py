@@ -24,7 +24,7 @@ from nodes import START_SECONDS_MAX, free_offset
 from hostile import CONFIG, ENDPOINTS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop
 
 DEFAULT_PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "lmtp": 24, "imap": 143, "imaps": 993,
-                 "pop3": 110, "pop3s": 995, "http": 80, "https": 443}
+                 "pop3": 110, "pop3s": 995, "managesieve": 4190, "http": 80, "https": 443}
 # A stop with sessions that go along ends by then; drain_timeout bounds the others.
 STOP_SECONDS_MAX = 5
 NOBODY = 65534

@@ -26,6 +26,7 @@ const EDGES: &[(&str, &str)] = &[
     ("smtp", "machine sasl types"),
     ("imap", "machine mime sasl types"),
     ("pop3", "machine mime sasl types"),
+    ("managesieve", "machine sasl"),
     ("sieve", "mime"),
     ("mailfile", "imap mime types"),
     // Storage and consensus, which know nothing of mail.
@@ -78,7 +79,7 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "access",
-        "auth directory imap machine mailbox mailstore mesh mime peers pop3 raft reactor storage types",
+        "auth directory imap machine mailbox mailstore managesieve mesh mime peers pop3 raft reactor sieve storage types",
     ),
     (
         "api",

@@ -23,8 +23,19 @@ pub(crate) struct Estafette {
     services: Services,
 }
 
-const LISTENERS: [&str; 10] =
-    ["smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http", "https"];
+const LISTENERS: [&str; 11] = [
+    "smtp",
+    "submission",
+    "submissions",
+    "lmtp",
+    "imap",
+    "imaps",
+    "pop3",
+    "pop3s",
+    "managesieve",
+    "http",
+    "https",
+];
 
 /// The options for starting and restarting a node.
 #[derive(Clone, Debug)]

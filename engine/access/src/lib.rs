@@ -1,4 +1,5 @@
 //! Mail access: serves IMAP and POP3 sessions, and proxies them to the node that holds their shard.
+//! It also serves ManageSieve, which needs only the directory.
 //!
 //! The protocol crates parse and sequence commands, and `mailstore` implements them. This crate joins
 //! the two, and decides what a client is told about an error.
@@ -14,11 +15,12 @@
 #![forbid(unsafe_code)]
 
 mod imap;
+mod managesieve;
 mod pop3;
 mod proxy;
 mod settings;
 
-pub use settings::{ImapSettings, Pop3Settings};
+pub use settings::{ImapSettings, ManageSieveSettings, Pop3Settings};
 
 use estafette_auth::Authenticator;
 use estafette_imap::codec::framer::Limits;
@@ -28,16 +30,19 @@ use estafette_peers::StreamService;
 use estafette_reactor::{Current, Listener, Reloading, Sessions};
 use futures_util::future::join_all;
 use imap::ImapProtocol;
+use managesieve::ManageSieveProtocol;
 use pop3::Pop3Protocol;
 use proxy::ProxyAcceptor;
 use std::sync::Arc;
 
-/// The settings and services that the IMAP and POP3 sessions of a node share.
+/// The settings and services that the IMAP, POP3 and ManageSieve sessions of a node share.
 pub struct Access {
     /// The `[imap]` settings.
     pub imap: ImapSettings,
     /// The `[pop3]` settings.
     pub pop3: Pop3Settings,
+    /// The `[managesieve]` settings.
+    pub managesieve: ManageSieveSettings,
     /// The name in greetings.
     pub hostname: Arc<str>,
     /// The size in bytes from which an APPEND is spooled to disk.
@@ -65,6 +70,15 @@ impl Access {
         sessions: &Sessions,
     ) -> BoxFuture<'static, ()> {
         Box::pin(sessions.serve(reloading_pop3(access, listener.implicit_tls), listener))
+    }
+
+    /// Serves ManageSieve on a listener without implicit TLS, as [`Access::serve_imap`] does.
+    pub fn serve_managesieve(
+        access: &Current<Access>,
+        listener: Listener,
+        sessions: &Sessions,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(sessions.serve(access.protocol(ManageSieveProtocol::new), listener))
     }
 
     /// Accepts the sessions that other nodes proxy here, until the node stops and they have drained.

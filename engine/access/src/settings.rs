@@ -1,4 +1,4 @@
-//! The `[imap]` and `[pop3]` sections of the settings.
+//! The `[imap]`, `[pop3]` and `[managesieve]` sections of the settings.
 
 use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
@@ -48,6 +48,22 @@ impl Default for Pop3Settings {
             idle_timeout: TimeSpan::minutes(10),
             mark_seen: true,
         }
+    }
+}
+
+/// Limits of ManageSieve.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ManageSieveSettings {
+    /// The timeout for logging in.
+    pub login_timeout: TimeSpan,
+    /// The inactivity timeout after login. RFC 5804 §1.2 requires at least 30 minutes.
+    pub idle_timeout: TimeSpan,
+}
+
+impl Default for ManageSieveSettings {
+    fn default() -> Self {
+        ManageSieveSettings { login_timeout: TimeSpan::minutes(1), idle_timeout: TimeSpan::minutes(30) }
     }
 }
 

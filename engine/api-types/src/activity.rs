@@ -35,7 +35,7 @@ pub struct NodeActivity {
     pub version: String,
     /// The file system of the store; `null` if it cannot be queried.
     pub disk: Option<DiskSpace>,
-    /// The signed-in IMAP, POP3 and submission sessions.
+    /// The signed-in IMAP, POP3, ManageSieve and submission sessions.
     pub sessions: u64,
     /// The last sample of each interval since the node started, oldest first.
     pub samples: Vec<LoadSample>,
@@ -48,7 +48,7 @@ pub struct LoadSample {
     pub time_ms: u64,
     /// The queued messages in the shards that the node led, so that a sum counts each once.
     pub queue: u64,
-    /// The signed-in IMAP, POP3 and submission sessions.
+    /// The signed-in IMAP, POP3, ManageSieve and submission sessions.
     pub sessions: u64,
     /// The space in use on the file system of the store.
     pub disk_used_bytes: Option<u64>,

@@ -103,6 +103,9 @@ pub enum AppProtocol {
     Submission,
     /// HTTP Basic authentication, without administration and credentials.
     Http,
+    /// ManageSieve, which can change the rules and therefore forward mail.
+    #[serde(rename = "managesieve")]
+    ManageSieve,
 }
 
 impl AppProtocol {
@@ -113,6 +116,7 @@ impl AppProtocol {
             AppProtocol::Pop3 => "pop3",
             AppProtocol::Submission => "submission",
             AppProtocol::Http => "http",
+            AppProtocol::ManageSieve => "managesieve",
         }
     }
 }

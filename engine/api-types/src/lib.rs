@@ -162,7 +162,9 @@ pub use ticket::{
     NewTicket, NewTicketComment, SupportSettings, TICKET_CATEGORIES, Ticket, TicketAction, TicketComment,
     TicketState, TicketSummary,
 };
-pub use user_rules::{Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript};
+pub use user_rules::{
+    ActiveSieveScript, Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript, SieveScriptInfo,
+};
 
 use serde::{Deserialize, Deserializer};
 

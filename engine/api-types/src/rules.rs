@@ -107,9 +107,12 @@ pub struct Rules {
     pub revision: u64,
     /// The rules in running order; `null` if a list cannot represent the script.
     pub rules: Option<Vec<Rule>>,
-    /// The Sieve script (RFC 5228), if the account has one.
+    /// The Sieve script named `rules` (RFC 5228), if the account has one.
     pub script: Option<String>,
-    /// The script that was last replaced. Saving a list does not displace a hand-written one.
+    /// The name of the script that runs at delivery. Unless it is `rules`, these rules apply only if
+    /// that script includes them.
+    pub active_script: Option<String>,
+    /// The script that was last replaced or deleted. Saving a list does not displace a hand-written one.
     pub previous: Option<String>,
 }
 

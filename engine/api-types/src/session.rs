@@ -42,7 +42,7 @@ pub struct EndSessionsQuery {
     pub others: bool,
 }
 
-/// An authenticated web, IMAP, POP3 or submission session.
+/// An authenticated web, IMAP, POP3, ManageSieve or submission session.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Session {
     /// The node, a dot, and the session's ID in that node's log, such as `2.s1f`. The ID of a web

@@ -111,6 +111,9 @@ pub enum SignInProtocol {
     Pop3,
     /// SMTP submission.
     Smtp,
+    /// ManageSieve.
+    #[serde(rename = "managesieve")]
+    ManageSieve,
 }
 
 /// The result of an attempt to sign in.

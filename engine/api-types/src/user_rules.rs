@@ -107,9 +107,28 @@ pub struct Attachment {
     pub size: u64,
 }
 
-/// The response of `/accounts/{account}/script`.
+/// The response of `/accounts/{account}/sieve` and of `GET …/sieve-scripts/{name}`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SieveScript {
     /// The source of the Sieve script (RFC 5228), if the account has one.
     pub script: Option<String>,
+}
+
+/// A named Sieve script, as listed by `/accounts/{account}/sieve-scripts`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SieveScriptInfo {
+    /// The name, unique within the account. The script `rules` holds the list of rules.
+    pub name: String,
+    /// The size in bytes.
+    pub size: u64,
+    /// Whether this is the script that runs at delivery.
+    pub active: bool,
+}
+
+/// The body of `PUT /accounts/{account}/sieve/active`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ActiveSieveScript {
+    /// The name of a stored script; `null` leaves no script active.
+    pub name: Option<String>,
 }

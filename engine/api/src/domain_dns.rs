@@ -72,7 +72,7 @@ fn managed(api: &Api, caller: Caller, name: &str) -> Result<Domain, Refusal> {
 
 fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
     let (domain, public) = (name.to_ascii(), &api.public);
-    let estafette_web::Ports { imaps, pop3s, submissions, submission, https } = public.ports();
+    let estafette_web::Ports { imaps, pop3s, managesieve, submissions, submission, https } = public.ports();
     let needed = keys.into_iter().filter(|key| !is_removable(key, now_ms()));
     Setup {
         mx_hosts: public.mx_hosts(),
@@ -84,7 +84,7 @@ fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
         policy: public.mta_sts(name).map(|policy| Policy { id: policy.id, text: policy.text }),
         dmarc_reports: format!("{DMARC_REPORTS}@{domain}"),
         tls_reports: format!("{TLS_REPORTS}@{domain}"),
-        ports: Ports { imaps, pop3s, submissions, submission, https },
+        ports: Ports { imaps, pop3s, managesieve, submissions, submission, https },
         domain,
     }
 }

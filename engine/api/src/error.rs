@@ -14,7 +14,7 @@ use estafette_api_types as wire;
 use estafette_api_types::batch::BatchError;
 use estafette_cluster::Error as ClusterError;
 use estafette_directory::password::{HashError, PasswordProblem};
-use estafette_directory::{Denial, Refusal};
+use estafette_directory::{Denial, OwnerRefusal, Refusal};
 use estafette_mailbox::{NameError, Refusal as MailRefusal};
 use estafette_mailstore::Error as StoreError;
 use estafette_peers::Error as PeersError;
@@ -314,7 +314,11 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::DkimKeyPending { .. }
         | Refusal::DefaultAddress { .. }
         | Refusal::PrimaryAddress
-        | Refusal::Owner(estafette_directory::OwnerRefusal::RulesChanged)
+        | Refusal::Owner(
+            OwnerRefusal::RulesChanged
+            | OwnerRefusal::ScriptExists { .. }
+            | OwnerRefusal::ScriptActive { .. },
+        )
         | Refusal::ShardInUse { .. }
         | Refusal::IsCluster
         | Refusal::NoCluster

@@ -187,7 +187,7 @@ pub(super) async fn remove_auto_reply(
     Ok(Json(auto_replies(&api, account)))
 }
 
-/// Returns the Sieve script of an account.
+/// Returns the active Sieve script of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/sieve", operation_id = "show_sieve", tag = "user-rules",
     params(("account" = String, Path, description = "The username or an address of the account.")),
@@ -204,7 +204,8 @@ pub(super) async fn show_sieve(
     Ok(Json(wire::SieveScript { script: rules.map(|rules| rules.text().to_owned()) }))
 }
 
-/// Validates and stores the Sieve script that the body contains.
+/// Validates the Sieve script that the body contains, and replaces the active script with it. If
+/// none is active, it is stored as `rules` and activated.
 #[utoipa::path(
     put, path = "/accounts/{account}/sieve", operation_id = "set_sieve", tag = "user-rules",
     params(("account" = String, Path, description = "The username or an address of the account.")),
@@ -218,15 +219,13 @@ pub(super) async fn set_sieve(
     RawBody(script): RawBody<{ crate::JSON_MAX_BYTES }>,
 ) -> Result<Json<wire::SieveScript>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    let script = String::from_utf8(script.to_vec())
-        .map_err(|_| ApiError::invalid("script", "invalid-text", "the script is not UTF-8"))?;
-    super::own_account::parse_script(&script)?;
+    let script = super::own_account::checked_script(&api, account, &script)?;
     let change = Change::SetSieve { account, rules: Some(script.clone()) };
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(Json(wire::SieveScript { script: Some(script) }))
 }
 
-/// Removes the Sieve script.
+/// Removes the active Sieve script.
 #[utoipa::path(
     delete, path = "/accounts/{account}/sieve", operation_id = "remove_sieve", tag = "user-rules",
     params(("account" = String, Path, description = "The username or an address of the account.")),

@@ -47,6 +47,7 @@ fn protocol(listener: &str) -> Option<AppProtocol> {
         "imap" | "imaps" => Some(AppProtocol::Imap),
         "pop3" | "pop3s" => Some(AppProtocol::Pop3),
         "submission" | "submissions" => Some(AppProtocol::Submission),
+        "managesieve" => Some(AppProtocol::ManageSieve),
         "http" => Some(AppProtocol::Http),
         _ => None,
     }

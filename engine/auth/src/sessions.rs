@@ -25,7 +25,7 @@ type Key = (AccountId, u64);
 /// What a login gives access to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// IMAP and POP3, which need the account's mailbox service.
+    /// IMAP, POP3 and ManageSieve, which need the account's mailbox service.
     Mailbox,
     /// Submission and the HTTP API.
     Other,
@@ -56,7 +56,7 @@ struct Entry {
     signal: Arc<RevocationSignal>,
 }
 
-/// The authenticated IMAP, POP3 and submission sessions of this node.
+/// The authenticated IMAP, POP3, ManageSieve and submission sessions of this node.
 #[derive(Debug, Default)]
 pub struct SessionRegistry(Mutex<BTreeMap<Key, Entry>>);
 

@@ -6,6 +6,7 @@ use crate::credentials::{CredentialCommand, OnboardingOptions, onboarding_lines}
 use crate::lists::{AccountState, ListOptions, accounts_path};
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
 use crate::send_as::SendAsCommand;
+use crate::sieve_scripts::SieveScriptCommand;
 use crate::user_rules::{AutoReplyCommand, Bcc, FileCommand, Sieve};
 use crate::{CliError, Context};
 use crate::{confirm, password_from_stdin, units, with_password};
@@ -125,8 +126,11 @@ pub enum AccountCommand {
     /// Manage auto-replies, such as vacation replies
     #[command(subcommand)]
     AutoReply(AutoReplyCommand),
-    /// Show, install or remove the Sieve script
+    /// Show, install or remove the active Sieve script
     Sieve(Sieve),
+    /// Manage the named Sieve scripts, of which one is active
+    #[command(subcommand)]
+    SieveScript(SieveScriptCommand),
     /// Manage the addresses that an account may send as besides its own
     #[command(subcommand)]
     SendAs(SendAsCommand),
@@ -294,6 +298,7 @@ impl AccountCommand {
             AccountCommand::AutoReply(command) => command.run(context, client).await,
             AccountCommand::SendAs(command) => command.run(context, client).await,
             AccountCommand::Sieve(sieve) => sieve.run(context, client).await,
+            AccountCommand::SieveScript(command) => command.run(context, client).await,
             AccountCommand::Own(command) => command.run(context, client).await,
             AccountCommand::File(command) => command.run(context, client).await,
         }

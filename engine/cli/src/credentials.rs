@@ -115,6 +115,8 @@ pub enum Protocol {
     Pop3,
     Submission,
     Http,
+    #[value(name = "managesieve")]
+    ManageSieve,
 }
 
 /// How the owner of a new account learns of it.
@@ -296,6 +298,7 @@ impl From<Protocol> for wire::AppProtocol {
             Protocol::Pop3 => wire::AppProtocol::Pop3,
             Protocol::Submission => wire::AppProtocol::Submission,
             Protocol::Http => wire::AppProtocol::Http,
+            Protocol::ManageSieve => wire::AppProtocol::ManageSieve,
         }
     }
 }

@@ -50,6 +50,7 @@ mod send_as;
 mod sending;
 mod session;
 mod shaping;
+mod sieve_scripts;
 mod sign_in;
 mod signing;
 mod stats;

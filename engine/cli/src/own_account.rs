@@ -261,7 +261,8 @@ impl DisposableCommand {
 /// Fetches the rules, which must be in the form of a list.
 async fn rules_of(client: &mut Client, account: &AccountArgument) -> Result<wire::RulesUpdate, CliError> {
     let wire::Rules { revision, rules, .. } = client.get(&format!("{}/rules", account.path())).await?;
-    let hand_written = || CliError::argument("the rules", "the script is hand-written; see `account sieve`");
+    let hand_written =
+        || CliError::argument("the rules", "the script is hand-written; see `account sieve-script`");
     Ok(wire::RulesUpdate { revision, rules: rules.ok_or_else(hand_written)? })
 }
 
@@ -280,7 +281,9 @@ impl RuleCommand {
                 let body: wire::RulesUpdate = serde_json::from_slice(&read(&file)?)
                     .map_err(|error| CliError::argument("the file", error))?;
                 let rules: wire::Rules = client.put(&format!("{}/rules", account.path()), &body).await?;
-                context.output.done(&rules, &format!("rules of {} saved", account.account))
+                let is_unused = rules.script.is_some() && rules.active_script.as_deref() != Some("rules");
+                let note = if is_unused { ", but the script `rules` is not the active one" } else { "" };
+                context.output.done(&rules, &format!("rules of {} saved{note}", account.account))
             }
             Self::Previous(account) => {
                 let rules: wire::Rules = client.get(&format!("{}/rules", account.path())).await?;

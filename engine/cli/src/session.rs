@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 #[derive(Debug, Subcommand)]
 pub enum SessionCommand {
-    /// List the web, IMAP, POP3 and submission sessions that are logged in
+    /// List the web, IMAP, POP3, ManageSieve and submission sessions that are logged in
     ///
     /// The command fails if a node does not respond, after listing the sessions of the others.
     /// The sort keys are username, address, listener, client, login and active.

@@ -57,7 +57,7 @@ pub enum Origin {
     Internal,
     /// The control socket.
     LocalSocket,
-    /// An API client at this address.
+    /// An API or ManageSieve client at this address.
     Client(IpAddr),
 }
 
@@ -340,7 +340,7 @@ pub enum Change {
         /// `None` removes the autoresponder.
         responder: Option<Box<Responder>>,
     },
-    /// Sets or removes an account's Sieve script.
+    /// Replaces or removes an account's active Sieve script.
     SetSieve {
         /// The account.
         account: AccountId,

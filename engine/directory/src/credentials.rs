@@ -66,6 +66,8 @@ pub enum AppProtocol {
     Submission,
     /// HTTP Basic authentication.
     Http,
+    /// ManageSieve.
+    ManageSieve,
 }
 
 /// A generated password for one application.

@@ -52,6 +52,7 @@ mod refusal;
 mod resolve;
 mod rights;
 mod rows;
+mod scripts;
 mod send_as;
 mod sending;
 mod sign_in;
@@ -111,6 +112,7 @@ pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
 pub use rows::{RowSource, Rows, Visit, key_range};
+pub use scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptChange, SieveScripts};
 pub use send_as::SenderPattern;
 pub use sending::{
     AccountSending, DomainSending, DomainSendingChange, Language, LimitChanges, MtaSts, MtaStsMode,

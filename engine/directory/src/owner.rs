@@ -7,6 +7,7 @@
 //! - An account has an active forward or a paused one, never both.
 
 use crate::model::{Alias, AliasId, Destination, Forwarding};
+use crate::scripts::{ScriptChange, ScriptLibrary};
 use crate::sending::Language;
 use crate::tables::Directory;
 use estafette_types::{AccountId, LocalPart};
@@ -66,10 +67,10 @@ pub struct Disposable {
     pub expired: bool,
 }
 
-/// The revision of an account's Sieve script, and the script that it replaced.
+/// The revision of an account's Sieve scripts, and the source that was last replaced or deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SieveHistory {
-    /// Increases by one with each change of the script.
+    /// Increases by one with each change of the scripts.
     pub revision: u64,
     /// The source of an earlier script, which the user can bring back.
     pub previous: Option<String>,
@@ -115,7 +116,7 @@ pub enum OwnerChange {
     },
     /// Stops forwarding, and stores these destinations for later.
     PauseForwarding(Forwarding),
-    /// Sets or removes the Sieve script, unless it was changed in the meantime.
+    /// Sets or removes the script [`crate::RULES_SCRIPT`], unless a script was changed in the meantime.
     ReplaceSieve {
         /// The [`SieveHistory::revision`] on which the edit is based.
         revision: u64,
@@ -124,6 +125,8 @@ pub enum OwnerChange {
         /// Whether [`SieveHistory::previous`] stays, instead of receiving the replaced script.
         keep_previous: bool,
     },
+    /// Changes the named Sieve scripts.
+    Script(ScriptChange),
 }
 
 impl OwnerChange {
@@ -135,7 +138,7 @@ impl OwnerChange {
             OwnerChange::DeleteDisposable { .. } => "account.disposable.delete",
             OwnerChange::ExpireDisposable { .. } => "account.disposable.expire",
             OwnerChange::PauseForwarding(_) => "account.redirection",
-            OwnerChange::ReplaceSieve { .. } => "account.rules",
+            OwnerChange::ReplaceSieve { .. } | OwnerChange::Script(_) => "account.rules",
         }
     }
 }
@@ -166,6 +169,39 @@ pub enum OwnerRefusal {
         /// The limit.
         max: u32,
     },
+    /// The account has no Sieve script of this name.
+    #[error("there is no script named {name}")]
+    UnknownScript {
+        /// The name.
+        name: String,
+    },
+    /// The new name of a Sieve script is in use.
+    #[error("a script named {name} already exists")]
+    ScriptExists {
+        /// The name.
+        name: String,
+    },
+    /// The active Sieve script cannot be deleted.
+    #[error("the script {name} is active; deactivate it first")]
+    ScriptActive {
+        /// The name.
+        name: String,
+    },
+    /// The name of a Sieve script is empty, too long or has forbidden characters.
+    #[error("the name of a script must be one line of 1 to 128 characters, other than '.' and '..'")]
+    InvalidScriptName,
+    /// The account has as many Sieve scripts as it may have.
+    #[error("the account may have at most {max} scripts; delete one first")]
+    ScriptLimit {
+        /// The limit.
+        max: u32,
+    },
+    /// The Sieve scripts of the account would be too large in total.
+    #[error("the scripts of an account may take at most {max_kib} KiB; delete or shorten one first")]
+    ScriptQuota {
+        /// The limit in KiB.
+        max_kib: u32,
+    },
 }
 
 impl OwnerRefusal {
@@ -176,6 +212,12 @@ impl OwnerRefusal {
             OwnerRefusal::ReservedName { .. } => "reserved-name",
             OwnerRefusal::InvalidName => "invalid-disposable-name",
             OwnerRefusal::DisposableLimit { .. } => "disposable-limit",
+            OwnerRefusal::UnknownScript { .. } => "unknown-script",
+            OwnerRefusal::ScriptExists { .. } => "script-exists",
+            OwnerRefusal::ScriptActive { .. } => "script-active",
+            OwnerRefusal::InvalidScriptName => "invalid-script-name",
+            OwnerRefusal::ScriptLimit { .. } => "script-limit",
+            OwnerRefusal::ScriptQuota { .. } => "script-quota",
         }
     }
 }
@@ -185,6 +227,7 @@ impl OwnerRefusal {
 pub(crate) struct OwnerTables {
     pub(crate) settings: HashMap<AccountId, OwnerSettings>,
     pub(crate) sieve: HashMap<AccountId, SieveHistory>,
+    pub(crate) libraries: HashMap<AccountId, Arc<ScriptLibrary>>,
     disposables: HashMap<AliasId, Disposable>,
     pub(crate) by_owner: BTreeSet<(AccountId, AliasId)>,
     /// The expiry times that have not taken effect yet.

@@ -387,6 +387,7 @@ impl Refusal {
                 | Refusal::UnknownAlias
                 | Refusal::UnknownResponder { .. }
                 | Refusal::UnknownGrant { .. }
+                | Refusal::Owner(crate::owner::OwnerRefusal::UnknownScript { .. })
                 | Refusal::Credential(CredentialRefusal::UnknownAppPassword)
                 | Refusal::UnknownDkimKey { .. }
                 | Refusal::UnknownNode { .. }

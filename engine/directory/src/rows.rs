@@ -16,6 +16,7 @@ use crate::filter::{FilterRecord, FilterScope};
 use crate::hosting::{HostingKey, HostingRecord};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::owner::{Disposable, OwnerSettings, SieveHistory};
+use crate::scripts::ScriptLibrary;
 use crate::send_as::SendAsRecord;
 use crate::sending::{AccountSending, DomainSending};
 use crate::sign_in::SignInRecord;
@@ -107,6 +108,7 @@ enum Kind {
     OwnerSettings = 50,
     Disposable = 51,
     SieveHistory = 52,
+    ScriptLibrary = 53,
     SignIn = 36,
     DomainEpoch = 37,
 }
@@ -130,7 +132,7 @@ impl Kind {
             LastMigration,
         ];
         let later = [Hosting, Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
-        let owner = [OwnerSettings, Disposable, SieveHistory];
+        let owner = [OwnerSettings, Disposable, SieveHistory, ScriptLibrary];
         let access = [DomainAccess, Permissions, Delegated, AuditIndex];
         mail.into_iter()
             .chain(access)
@@ -186,6 +188,7 @@ pub(crate) enum Record {
     OwnerSettings(AccountId, OwnerSettings),
     Disposable(Disposable),
     SieveHistory(AccountId, SieveHistory),
+    ScriptLibrary(AccountId, ScriptLibrary),
     Dkim(DkimRecord),
     SignIn(AccountId, SignInRecord),
     /// The session epoch of a domain.
@@ -229,6 +232,7 @@ pub(crate) enum RecordName {
     OwnerSettings(AccountId),
     Disposable(AliasId),
     SieveHistory(AccountId),
+    ScriptLibrary(AccountId),
     SendAs(AccountId),
     DomainSending(DomainId),
     AccountSending(AccountId),
@@ -267,6 +271,7 @@ impl RecordName {
             RecordName::OwnerSettings(account) => Kind::OwnerSettings.key(&account.0.to_be_bytes()),
             RecordName::Disposable(alias) => Kind::Disposable.key(&alias.0.to_be_bytes()),
             RecordName::SieveHistory(account) => Kind::SieveHistory.key(&account.0.to_be_bytes()),
+            RecordName::ScriptLibrary(account) => Kind::ScriptLibrary.key(&account.0.to_be_bytes()),
             RecordName::SendAs(account) => Kind::SendAs.key(&account.0.to_be_bytes()),
             RecordName::DomainSending(domain) => Kind::DomainSending.key(&domain.0.to_be_bytes()),
             RecordName::AccountSending(account) => Kind::AccountSending.key(&account.0.to_be_bytes()),
@@ -355,6 +360,9 @@ impl Record {
             Record::SieveHistory(id, r) => {
                 (RecordName::SieveHistory(*id).key(), encode(ROW_VERSION, "a Sieve history", &(id, r))?)
             }
+            Record::ScriptLibrary(id, r) => {
+                (RecordName::ScriptLibrary(*id).key(), encode(ROW_VERSION, "Sieve scripts", &(id, r))?)
+            }
             Record::SendAs(r) => {
                 (RecordName::SendAs(r.account).key(), encode(ROW_VERSION, "send-as grants", r)?)
             }
@@ -378,6 +386,7 @@ impl Record {
         Record::of_kind(kind, value).map_err(|error| row(Some(Box::new(error))))
     }
 
+    #[allow(clippy::too_many_lines, reason = "one arm for each kind")]
     fn of_kind(kind: Kind, value: &[u8]) -> Result<Option<Record>, Error> {
         Ok(Some(match kind {
             Kind::Counters => Record::Counters(decode(ROW_VERSION, "the row of counters", value)?),
@@ -430,6 +439,9 @@ impl Record {
             Kind::Disposable => Record::Disposable(decode(ROW_VERSION, "a disposable alias", value)?),
             Kind::SieveHistory => {
                 decode(ROW_VERSION, "a Sieve history", value).map(|(id, r)| Record::SieveHistory(id, r))?
+            }
+            Kind::ScriptLibrary => {
+                decode(ROW_VERSION, "Sieve scripts", value).map(|(id, r)| Record::ScriptLibrary(id, r))?
             }
             Kind::SendAs => Record::SendAs(decode(ROW_VERSION, "send-as grants", value)?),
             Kind::DomainSending => {

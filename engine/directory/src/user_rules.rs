@@ -34,7 +34,7 @@ pub struct UserRules {
     pub bcc: BTreeMap<String, Vec<Destination>>,
     /// The autoresponders, by name.
     pub responders: BTreeMap<String, Responder>,
-    /// The account's Sieve script.
+    /// The account's active Sieve script; see [`crate::SieveScripts`] for the others.
     pub rules: Option<SieveScript>,
 }
 

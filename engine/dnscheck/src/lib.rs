@@ -96,6 +96,8 @@ pub struct Ports {
     pub imaps: Option<u16>,
     /// POP3 with implicit TLS.
     pub pop3s: Option<u16>,
+    /// ManageSieve.
+    pub managesieve: Option<u16>,
     /// Submission with implicit TLS.
     pub submissions: Option<u16>,
     /// Submission with STARTTLS.

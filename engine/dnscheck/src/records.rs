@@ -155,6 +155,7 @@ fn client_configuration(setup: &Setup) -> Vec<DnsRecord> {
         ("pop3s", 10, setup.ports.pop3s, "POP3"),
         ("submissions", 0, setup.ports.submissions, "submission with implicit TLS"),
         ("submission", 10, setup.ports.submission, "submission with STARTTLS"),
+        ("sieve", 0, setup.ports.managesieve, "ManageSieve"),
         ("autodiscover", 0, setup.ports.https.filter(|port| *port != HTTPS_PORT), "Autodiscover"),
     ];
     let services = services.map(|(service, priority, port, title)| {

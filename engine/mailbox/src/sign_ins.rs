@@ -27,6 +27,8 @@ pub enum SignInProtocol {
     Pop3,
     /// SMTP submission.
     Smtp,
+    /// ManageSieve.
+    ManageSieve,
 }
 
 /// The result of an attempt. New variants go at the end.

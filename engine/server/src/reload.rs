@@ -86,6 +86,7 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
     let mut new = Config { smtp, imap, pop3, relay, delivery, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
     new.shaping.clone_from(&wanted.shaping);
+    new.managesieve.clone_from(&wanted.managesieve);
     new.limits.clone_from(&wanted.limits);
     new.message_log = wanted.message_log.clone();
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());

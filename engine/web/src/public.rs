@@ -28,6 +28,8 @@ pub struct Settings {
     pub imaps_port: u16,
     /// The port of POP3 with implicit TLS.
     pub pop3s_port: u16,
+    /// The port of ManageSieve.
+    pub managesieve_port: u16,
     /// The port of submission with implicit TLS.
     pub submissions_port: u16,
     /// The port of submission with STARTTLS.
@@ -44,6 +46,7 @@ impl Default for Settings {
             spf_include: String::new(),
             imaps_port: 993,
             pop3s_port: 995,
+            managesieve_port: 4190,
             submissions_port: 465,
             submission_port: 587,
             https_port: HTTPS_PORT,
@@ -58,6 +61,7 @@ impl Settings {
         for (port, default) in [
             (&mut self.imaps_port, default.imaps_port),
             (&mut self.pop3s_port, default.pop3s_port),
+            (&mut self.managesieve_port, default.managesieve_port),
             (&mut self.submissions_port, default.submissions_port),
             (&mut self.submission_port, default.submission_port),
             (&mut self.https_port, default.https_port),
@@ -95,6 +99,8 @@ pub struct Ports {
     pub imaps: Option<u16>,
     /// POP3 with implicit TLS.
     pub pop3s: Option<u16>,
+    /// ManageSieve.
+    pub managesieve: Option<u16>,
     /// Submission with implicit TLS.
     pub submissions: Option<u16>,
     /// Submission with STARTTLS.
@@ -132,6 +138,7 @@ impl Public {
         let ports = Ports {
             imaps: port(settings.imaps_port),
             pop3s: port(settings.pop3s_port),
+            managesieve: port(settings.managesieve_port),
             submissions: port(settings.submissions_port),
             submission: port(settings.submission_port),
             https: port(settings.https_port),

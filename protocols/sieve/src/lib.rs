@@ -34,6 +34,7 @@ mod address;
 mod compile;
 mod error;
 mod grammar;
+mod inspect;
 mod lexer;
 mod mail;
 pub mod rules;

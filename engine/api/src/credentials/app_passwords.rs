@@ -13,11 +13,12 @@ use estafette_directory::{AppPassword, AppProtocol, CredentialEdit, CredentialRe
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 4] = [
+const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 5] = [
     (AppProtocol::Imap, wire::AppProtocol::Imap),
     (AppProtocol::Pop3, wire::AppProtocol::Pop3),
     (AppProtocol::Submission, wire::AppProtocol::Submission),
     (AppProtocol::Http, wire::AppProtocol::Http),
+    (AppProtocol::ManageSieve, wire::AppProtocol::ManageSieve),
 ];
 
 const LIST: ShortList<wire::AppPassword> = ShortList {
@@ -85,7 +86,7 @@ async fn create(
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
     let wanted = |protocol: &wire::AppProtocol| match &input.protocols {
         Some(chosen) => chosen.contains(protocol),
-        None => *protocol != wire::AppProtocol::Http,
+        None => !matches!(protocol, wire::AppProtocol::Http | wire::AppProtocol::ManageSieve),
     };
     let protocols =
         PROTOCOLS.into_iter().filter(|(_, name)| wanted(name)).map(|(protocol, _)| protocol).collect();

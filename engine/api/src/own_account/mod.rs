@@ -7,11 +7,12 @@ mod disposables;
 mod messages;
 mod rule_runs;
 mod rules;
+mod scripts;
 mod settings;
 mod storage;
 
 pub(super) use disposables::expire_disposables;
-pub(super) use rules::parse_script;
+pub(super) use scripts::checked_script;
 
 use super::caller::Caller;
 use super::{Api, ApiError};
@@ -21,7 +22,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 /// The endpoints that need only the directory.
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    disposables::routes().merge(rules::routes()).merge(settings::routes())
+    disposables::routes().merge(rules::routes()).merge(scripts::routes()).merge(settings::routes())
 }
 
 /// The endpoints that run on a node with the account's shard.

@@ -1,9 +1,9 @@
-//! Handlers for `/accounts/{account}/rules`: the Sieve script as a list of rules, or as source.
+//! Handlers for `/accounts/{account}/rules`: the Sieve script `rules` as a list, or as source.
 //!
 //! A list never replaces a script that it cannot represent. Every update names the revision that it
 //! is based on, and the directory refuses it if the script has changed since.
 
-use super::commit;
+use super::{checked_script, commit};
 use crate::caller::Caller;
 use crate::error::Coded;
 use crate::extract::{JsonBody, PathParams};
@@ -12,7 +12,9 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{Denial, Destination, Directory, OwnerChange, OwnerRefusal, Refusal, SieveHistory};
+use estafette_directory::{
+    Denial, Destination, OwnerChange, OwnerRefusal, RULES_SCRIPT, Refusal, SieveHistory,
+};
 use estafette_mailbox::{Flags, MailboxName};
 use estafette_sieve::rules::{self, Actions, Comparison, Condition, Field, Invalid, Part, Rule};
 use estafette_sieve::{Fault, Script};
@@ -179,14 +181,6 @@ fn to_wire(Rule { name, enabled, any, conditions, actions }: Rule) -> wire::Rule
     }
 }
 
-fn stored(directory: &Directory, account: AccountId) -> (Option<String>, SieveHistory) {
-    let script = directory.user_rules(account).and_then(|user_rules| user_rules.rules.as_ref());
-    (
-        script.map(|script| script.text().to_owned()),
-        directory.sieve_history(account).cloned().unwrap_or_default(),
-    )
-}
-
 /// Refuses a new forward that the account's permissions forbid. Delivery would skip it silently.
 fn check_forwards(
     api: &Api,
@@ -207,12 +201,17 @@ fn check_forwards(
 }
 
 fn current(api: &Api, account: AccountId) -> wire::Rules {
-    let (script, SieveHistory { revision, previous }) = stored(&api.directory(), account);
+    let (scripts, SieveHistory { revision, previous }) = {
+        let directory = api.directory();
+        (directory.sieve_scripts(account), directory.sieve_history(account).cloned().unwrap_or_default())
+    };
+    let script = scripts.get(RULES_SCRIPT).map(|script| script.text().to_owned());
     let list = rules::read(script.as_deref().unwrap_or_default());
     wire::Rules {
         revision,
         rules: list.map(|list| list.into_iter().map(to_wire).collect()),
         script,
+        active_script: scripts.active_name().map(str::to_owned),
         previous,
     }
 }
@@ -267,7 +266,7 @@ async fn replace(
     Ok(Json(current(&api, account)))
 }
 
-/// Replaces or removes the Sieve script, and keeps the old one as `previous`. Fails with
+/// Replaces or removes the script `rules`, and keeps the old one as `previous`. Fails with
 /// `rules-changed` if the revision is out of date.
 #[utoipa::path(
     put, path = "/accounts/{account}/rules/script", operation_id = "replace_rules_script", tag = "user-rules",
@@ -282,8 +281,8 @@ async fn replace_script(
     JsonBody(input): JsonBody<wire::RulesScriptUpdate>,
 ) -> Result<Json<wire::Rules>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    parse_script(&input.script)?;
-    let script = Some(input.script).filter(|script| !script.trim().is_empty());
+    let script = checked_script(&api, account, input.script.as_bytes())?;
+    let script = Some(script).filter(|script| !script.trim().is_empty());
     let change = OwnerChange::ReplaceSieve { revision: input.revision, script, keep_previous: false };
     commit(&api, caller, account, change).await?;
     Ok(Json(current(&api, account)))

@@ -20,6 +20,7 @@ mod owner;
 mod plans;
 mod removal;
 mod restore;
+mod scripts;
 mod send_as;
 mod sending;
 mod shards;
@@ -292,7 +293,7 @@ impl Draft<'_> {
             Change::SetResponder { account, name, responder } => {
                 self.set_responder(*account, name, responder.as_deref())
             }
-            Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref(), false),
+            Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref()),
             Change::Owner { account, change } => self.change_owner(*account, change),
             Change::SetSendAs { account, sender, granted } => self.set_send_as(*account, sender, *granted),
             Change::ChangeDomainSending { domain, change } => self.change_domain_sending(*domain, change),

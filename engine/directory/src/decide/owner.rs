@@ -10,6 +10,7 @@ use crate::owner::{
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::rows::{Record, RecordName};
+use crate::scripts::ScriptLibrary;
 use crate::sending::Language;
 use crate::tables::{Holder, Usage};
 use estafette_types::{AccountId, LocalPart};
@@ -76,8 +77,9 @@ impl Draft<'_> {
                 if self.directory.sieve_history(id).map_or(0, |history| history.revision) != *revision {
                     return Err(OwnerRefusal::RulesChanged.into());
                 }
-                self.set_sieve(id, script.as_deref(), *keep_previous)
+                self.set_rules_script(id, script.as_deref(), *keep_previous)
             }
+            OwnerChange::Script(change) => self.change_script(id, change),
         }
     }
 
@@ -234,6 +236,7 @@ impl Draft<'_> {
     /// Removes the records of a deleted account, other than its disposable aliases.
     pub(super) fn forget_owner(&mut self, id: AccountId) {
         self.edit_owner_settings(id, |settings| *settings = OwnerSettings::default());
+        self.put_library(id, ScriptLibrary::default());
         if self.directory.sieve_history(id).is_some() {
             self.remove(RecordName::SieveHistory(id));
         }

@@ -1,4 +1,4 @@
-//! Decides commands on user rules: Bcc recipients, autoresponders and Sieve scripts.
+//! Decides commands on user rules: Bcc recipients and autoresponders.
 
 use super::{Draft, at, check_range, check_text};
 use crate::command::Reply;
@@ -6,7 +6,7 @@ use crate::model::Destination;
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
 use crate::user_rules::{
-    BCC_MAX, FILES_MAX, PER_DAY_MAX, RESPONDERS_MAX, Responder, SieveScript, TEXT_MAX_BYTES, TRACKED_MAX,
+    BCC_MAX, FILES_MAX, PER_DAY_MAX, RESPONDERS_MAX, Responder, TEXT_MAX_BYTES, TRACKED_MAX,
     USER_RULES_MAX_BYTES, UserRules, UserRulesRecord, WORDS_MAX,
 };
 use estafette_types::{AccountId, LocalPart};
@@ -87,26 +87,6 @@ impl Draft<'_> {
         check_range("per_day", u64::from(responder.per_day), 1, u64::from(PER_DAY_MAX))?;
         check_range("max_tracked", u64::from(responder.max_tracked), 1, u64::from(TRACKED_MAX))?;
         self.destinations(responder.forward_to.as_slice(), "forward_to", 1).map(drop)
-    }
-
-    /// Unless `keep_previous` is set, the replaced script becomes the previous one.
-    pub(super) fn set_sieve(
-        &mut self,
-        id: AccountId,
-        rules: Option<&str>,
-        keep_previous: bool,
-    ) -> Result<Reply, Refusal> {
-        let (account, _) = self.directory.need_mailbox(id)?;
-        self.audit.object = account.username.to_string();
-        let mut user_rules = self.user_rules(id);
-        let bytes = |rules: Option<&str>| rules.map(|text| format!("{} bytes", text.len()));
-        self.audit.changed("sieve", bytes(user_rules.rules.as_ref().map(SieveScript::text)), bytes(rules));
-        let before = user_rules.rules.as_ref().map(SieveScript::text);
-        if before != rules {
-            self.note_sieve_change(id, before.filter(|_| !keep_previous));
-        }
-        user_rules.rules = rules.map(|text| SieveScript::new(text.to_owned()));
-        self.put_user_rules(id, user_rules)
     }
 
     pub(super) fn user_rules(&self, id: AccountId) -> UserRules {

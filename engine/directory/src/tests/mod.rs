@@ -18,6 +18,7 @@ mod placement;
 mod properties;
 mod resolution;
 mod rights;
+mod scripts;
 mod send_as;
 mod sending;
 mod sign_in;

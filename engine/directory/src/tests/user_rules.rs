@@ -91,7 +91,9 @@ fn invalid_user_rules_are_refused() {
         assert!(responder(&mut bench, a, Some(wrong)).is_err());
     }
     let long = Change::SetSieve { account: a, rules: Some("#".repeat(300_000)) };
-    assert!(matches!(bench.ask(long), Err(Refusal::TooMany { .. })));
+    assert_eq!(bench.ask(long), Err(crate::OwnerRefusal::ScriptQuota { max_kib: 256 }.into()));
+    let longest = Change::SetSieve { account: a, rules: Some("#".repeat(256 * 1024)) };
+    assert!(matches!(bench.ask(longest), Err(Refusal::TooMany { .. })));
 }
 
 /// A script that a newer version accepted is kept, and has no effect on this version.

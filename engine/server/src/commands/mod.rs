@@ -29,8 +29,8 @@ const EXIT_STATUS: &str =
 
 /// A clustered mail server for hosted domains
 ///
-/// `estafette serve` runs a node, which speaks SMTP, LMTP, IMAP and POP3. Most other commands manage
-/// a running node through the control socket in its data directory.
+/// `estafette serve` runs a node, which speaks SMTP, LMTP, IMAP, POP3 and ManageSieve. Most other
+/// commands manage a running node through the control socket in its data directory.
 #[derive(Debug, Parser)]
 #[command(name = "estafette", version, disable_help_subcommand = true, after_long_help = EXIT_STATUS)]
 struct Cli {

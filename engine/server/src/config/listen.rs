@@ -32,6 +32,8 @@ pub(crate) struct Listen {
     pub(crate) pop3: Vec<Endpoint>,
     /// POP3 with implicit TLS.
     pub(crate) pop3s: Vec<Endpoint>,
+    /// ManageSieve with STARTTLS (RFC 5804).
+    pub(crate) managesieve: Vec<Endpoint>,
     /// The HTTP API and `/metrics`. This listener has no TLS, so expose it only to trusted hosts.
     pub(crate) http: Vec<Endpoint>,
     /// The HTTP API, the release pages, MTA-STS policies and client configuration, with TLS.
@@ -59,6 +61,7 @@ impl Default for Listen {
             imaps: vec![Endpoint::all(993)],
             pop3: vec![Endpoint::all(110)],
             pop3s: vec![Endpoint::all(995)],
+            managesieve: vec![Endpoint::all(4190)],
             http: vec![Endpoint::loopback(80)],
             https: vec![Endpoint::all(443)],
             http_public: Vec::new(),
@@ -69,7 +72,7 @@ impl Default for Listen {
 }
 
 impl Listen {
-    fn each(&mut self) -> [&mut Vec<Endpoint>; 11] {
+    fn each(&mut self) -> [&mut Vec<Endpoint>; 12] {
         [
             &mut self.smtp,
             &mut self.submission,
@@ -79,6 +82,7 @@ impl Listen {
             &mut self.imaps,
             &mut self.pop3,
             &mut self.pop3s,
+            &mut self.managesieve,
             &mut self.http,
             &mut self.https,
             &mut self.http_public,
@@ -111,6 +115,7 @@ impl Listen {
             &self.imaps,
             &self.pop3,
             &self.pop3s,
+            &self.managesieve,
             &self.https,
         ];
         let named = all.into_iter().flatten().filter_map(|endpoint| endpoint.address);

@@ -37,6 +37,7 @@ pub(crate) struct Config {
     pub(crate) filter: estafette_antispam::Settings,
     pub(crate) imap: estafette_access::ImapSettings,
     pub(crate) pop3: estafette_access::Pop3Settings,
+    pub(crate) managesieve: estafette_access::ManageSieveSettings,
     pub(crate) relay: estafette_outbound::RelaySettings,
     pub(crate) delivery: estafette_outbound::DeliverySettings,
     pub(crate) shaping: estafette_outbound::ShapingSettings,

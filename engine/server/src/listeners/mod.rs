@@ -82,6 +82,7 @@ fn access(services: &Services, config: &Config) -> Access {
     Access {
         imap: config.imap.clone(),
         pop3: config.pop3.clone(),
+        managesieve: config.managesieve.clone(),
         hostname: Arc::clone(&services.hostname),
         spool_threshold: config.storage.spool_threshold.as_usize(),
         mail: Arc::clone(&services.mail),
@@ -184,6 +185,8 @@ pub(crate) fn start(
     opener.open("imaps", &listen.imaps, true, |listener| Access::serve_imap(access, listener, sessions))?;
     opener.open("pop3", &listen.pop3, false, |listener| Access::serve_pop3(access, listener, sessions))?;
     opener.open("pop3s", &listen.pop3s, true, |listener| Access::serve_pop3(access, listener, sessions))?;
+    let managesieve = |listener| Access::serve_managesieve(access, listener, sessions);
+    opener.open("managesieve", &listen.managesieve, false, managesieve)?;
     opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
     opener.open_http("http", &listen.http, |socket| estafette_api::serve_network(services, socket, tasks))?;
     let public = PublicServer::new(services, certificates, sessions, Arc::clone(&opener.proxy_from));

@@ -51,6 +51,7 @@ fn settings() -> Config {
             imaps: Vec::new(),
             pop3: any("127.0.0.1:0"),
             pop3s: Vec::new(),
+            managesieve: Vec::new(),
             http: any("127.0.0.1:0"),
             https: Vec::new(),
             ..Listen::default()

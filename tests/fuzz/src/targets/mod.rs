@@ -28,6 +28,7 @@ mod mailbox_rows;
 mod mailfile_compression;
 mod mailfile_maildir;
 mod mailfile_mbox;
+mod managesieve_session;
 mod mesh_frame;
 mod message_log;
 mod message_originators;
@@ -81,6 +82,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mailfile_compression", mailfile_compression::run),
     ("mailfile_maildir", mailfile_maildir::run),
     ("mailfile_mbox", mailfile_mbox::run),
+    ("managesieve_session", managesieve_session::run),
     ("mesh_frame", mesh_frame::run),
     ("dane_chain", dane_chain::run),
     ("mta_sts_policy", mta_sts_policy::run),

@@ -48,6 +48,7 @@ impl Fixture {
         let access = Arc::new(Access {
             imap: ImapSettings::default(),
             pop3: Pop3Settings::default(),
+            managesieve: crate::ManageSieveSettings::default(),
             hostname: "mail.example.org".into(),
             spool_threshold: 1 << 20,
             mail: Arc::clone(&mail),

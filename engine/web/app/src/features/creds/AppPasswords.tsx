@@ -29,6 +29,7 @@ const PROTOCOLS: Record<Protocol, string> = {
   imap: 'IMAP',
   submission: 'SMTP',
   pop3: 'POP3',
+  managesieve: 'ManageSieve',
   http: 'HTTP',
 };
 const NAME_MAX = 100;

@@ -54,7 +54,7 @@ dashboard-domains = { $count ->
 }
 dashboard-queue = Queued messages
 dashboard-sessions = Mail sessions
-dashboard-sessions-hint = IMAP, POP3 and submission
+dashboard-sessions-hint = IMAP, POP3, ManageSieve and submission
 dashboard-disk-free = Free disk space
 dashboard-disk-least = Least free disk space
 dashboard-disk-of = of { $total }

@@ -54,7 +54,7 @@ dashboard-domains = { $count ->
 }
 dashboard-queue = Messages en attente
 dashboard-sessions = Sessions de courrier
-dashboard-sessions-hint = IMAP, POP3 et envoi
+dashboard-sessions-hint = IMAP, POP3, ManageSieve et envoi
 dashboard-disk-free = Espace disque libre
 dashboard-disk-least = Espace libre le plus bas
 dashboard-disk-of = sur { $total }

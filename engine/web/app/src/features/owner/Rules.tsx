@@ -35,6 +35,7 @@ import {
 import { useState } from 'react';
 import { RuleDialog } from './RuleDialog';
 import { RuleRunDialog } from './RuleRun';
+import { OtherScripts, RulesUnused } from './Scripts';
 import { folderName, useParamsOfAccount } from './shared';
 
 type Rule = Schemas['Rule'];
@@ -47,6 +48,7 @@ export default function Rules() {
   const rules = useGet('/accounts/{account}/rules', { params: useParamsOfAccount() });
   return (
     <Page title={t('own-rules')} help={t('own-rules-help')}>
+      {rules.data && <RulesUnused stored={rules.data} />}
       <Loaded query={rules}>
         {(stored) => (
           <Tabs
@@ -322,6 +324,7 @@ function Script({ stored }: { stored: Stored }) {
           )}
         </Form>
       </Card>
+      <OtherScripts stored={stored} />
       {previous !== null && (
         <Card
           title={t('own-script-previous')}

@@ -47,7 +47,8 @@ export function SessionTable({ account }: { account?: string }) {
   const [missing, setMissing] = useState(0);
   const program = ({ listener, user_agent }: Session) => {
     if (listener !== 'web') {
-      const protocol = ['imap', 'pop3'].find((name) => listener.startsWith(name)) ?? 'smtp';
+      const protocol =
+        ['imap', 'pop3', 'managesieve'].find((name) => listener.startsWith(name)) ?? 'smtp';
       return t(`sign-ins-protocol-${protocol}`);
     }
     const [browser, system] = [BROWSERS, SYSTEMS].map((names) => match(names, user_agent ?? ''));

@@ -72,6 +72,7 @@ sign-ins-protocol-http = API with a password
 sign-ins-protocol-token = API with a token
 sign-ins-protocol-imap = IMAP
 sign-ins-protocol-pop3 = POP3
+sign-ins-protocol-managesieve = ManageSieve (rules)
 sign-ins-protocol-smtp = SMTP (sending)
 sign-ins-result-success = Signed in
 sign-ins-result-wrong-password = Wrong password

@@ -72,6 +72,7 @@ sign-ins-protocol-http = API avec mot de passe
 sign-ins-protocol-token = API avec jeton
 sign-ins-protocol-imap = IMAP
 sign-ins-protocol-pop3 = POP3
+sign-ins-protocol-managesieve = ManageSieve (règles)
 sign-ins-protocol-smtp = SMTP (envoi)
 sign-ins-result-success = Réussie
 sign-ins-result-wrong-password = Mot de passe incorrect
