@@ -77,6 +77,19 @@ pub enum Error {
         /// The newest format version that this build supports.
         known: u32,
     },
+    /// An earlier version of the program wrote the data directory, and there is no conversion.
+    #[error(
+        "the data directory {dir} has format {found}, but this version needs format {known} and cannot \
+         convert it; run the earlier version on it, and copy the mail over IMAP to a new data directory"
+    )]
+    OlderFormat {
+        /// The data directory.
+        dir: PathBuf,
+        /// The format version of the data directory.
+        found: u32,
+        /// The format version that this build supports.
+        known: u32,
+    },
     /// A file in the data directory cannot be read or written. This error is fatal.
     #[error("{path}: {source}")]
     Io {

@@ -27,8 +27,9 @@ use crate::spool::{self, Abandoned};
 use crate::store::{Behind, FolderLock, Settings, make_dir};
 use crate::watermark::{Watermark, WatermarkFile};
 
-/// The newest format version of a data directory that this build supports.
-pub const FORMAT: u32 = 1;
+/// The format version of a data directory that this build supports. Version 1 had no threads and no
+/// change logs.
+pub const FORMAT: u32 = 2;
 
 pub(crate) struct Opened {
     pub(crate) database: Database,
@@ -102,6 +103,9 @@ fn prepare(dir: &Path, watermark: &Path, exists: bool) -> Result<(), Error> {
                 .map_err(|_| Error::damaged(path.display().to_string(), "not a number"))?;
             if found > FORMAT {
                 return Err(Error::NewerFormat { dir: dir.to_owned(), found, known: FORMAT });
+            }
+            if found < FORMAT {
+                return Err(Error::OlderFormat { dir: dir.to_owned(), found, known: FORMAT });
             }
         }
         Err(error) if error.kind() == std::io::ErrorKind::NotFound && !exists => {

@@ -128,9 +128,9 @@ impl Store {
     /// Opens or creates the store in the data directory `dir`.
     ///
     /// # Errors
-    /// [`Error::Locked`] if another process has it open, [`Error::NewerFormat`] if a newer version
-    /// wrote it, [`Error::Behind`] if acknowledged commits are lost, [`Error::Damaged`] if it is
-    /// corrupt, or [`Error::Io`].
+    /// [`Error::Locked`] if another process has it open, [`Error::NewerFormat`] or
+    /// [`Error::OlderFormat`] if another version wrote it, [`Error::Behind`] if acknowledged commits
+    /// are lost, [`Error::Damaged`] if it is corrupt, or [`Error::Io`].
     pub fn open(dir: &Path, settings: Settings) -> Result<Store, Error> {
         let opened = open::open(dir, &settings)?;
         let marks = opened.watermark.marks.values().copied().collect();

@@ -77,6 +77,23 @@ def test_items_of_a_message(talk):
     assert seen["BODY[TEXT]"] == b"A line\r\nand another\r\n" and b"\\Seen" in seen["FLAGS"]
 
 
+def test_thread_ids_follow_replies_and_survive_a_move(server, account, talk):
+    reply = b"From: a@elsewhere.test\r\nSubject: %s\r\nIn-Reply-To: <1@elsewhere.test>\r\n\r\n"
+    talk.append("INBOX", TEXT)
+    with mail.lmtp(server) as client:
+        # The second is large enough to be spooled.
+        for text in (reply % b"Re: hello", reply % b"Re: hello" + b"a line\r\n" * 300_000, reply % b"bye"):
+            client.sendmail("a@elsewhere.test", [account["address"]], text)
+    talk.select("INBOX")
+    before = talk.fetch("1:*", "(EMAILID THREADID)")
+    threads = [before[number]["THREADID"][0] for number in (1, 2, 3, 4)]
+    assert threads[0] == threads[1] == threads[2] != threads[3]
+    assert b"* SEARCH 1 2 3" in [line.strip() for line in talk.ok("SEARCH THREADID " + threads[0].decode())]
+    talk.ok("MOVE 1:* Trash")
+    talk.select("Trash")
+    assert talk.fetch("1:*", "(EMAILID THREADID)") == before
+
+
 def test_large_messages_are_fetched_unchanged_in_parts(talk):
     body = TEXT + b"".join(b"%076d\r\n" % number for number in range(60_000))
     talk.append("INBOX", body)

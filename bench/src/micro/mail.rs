@@ -12,7 +12,7 @@ use estafette_smtp::Reply;
 use estafette_smtp::codec::{BodyLimits, DotEncoder, Framing, Progress, Receiver};
 use estafette_smtp::server::{Kind, Request, Response, ServerConfig, Session};
 use estafette_storage::BlobHash;
-use estafette_types::{EmailId, ModSeq};
+use estafette_types::{EmailId, ModSeq, ThreadId};
 use std::hint::black_box;
 use std::sync::Arc;
 
@@ -155,6 +155,7 @@ fn message_row() -> MessageRow {
         size: 4_096,
         blob: BlobHash([7; 32]),
         email: EmailId(98_765),
+        thread: ThreadId(98_700),
     }
 }
 

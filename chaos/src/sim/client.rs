@@ -7,8 +7,8 @@ use super::read;
 use crate::random::Random;
 use bytes::Bytes;
 use estafette_mailbox::{
-    AccountRef, Action, DeliveryId, FlagChange, Flags, MailboxName, MailboxRef, NewMessage, Refusal,
-    Response, SystemFlags, Target,
+    AccountRef, Action, DeliveryId, Edit, FlagChange, Flags, HeldBlob, MailboxName, MailboxRef, NewMessage,
+    Object, ObjectKind, Outcome, Patch, Refusal, Response, SystemFlags, Target,
 };
 use estafette_mailstore::{Error, NewQueueEntry, NewRecipient};
 use estafette_queue::{EntryId, EntryKey};
@@ -74,7 +74,8 @@ impl Client {
             match self.random.within(0..100) {
                 0..35 => self.deliver(account).await,
                 35..43 => self.append(&live, account).await,
-                43..55 => self.flag(&live, account).await,
+                43..51 => self.flag(&live, account).await,
+                51..55 => self.edit(&live, account).await,
                 55..61 => self.expunge(&live, account).await,
                 61..69 => self.transfer(&live, account).await,
                 69..72 => self.create(account).await,
@@ -164,7 +165,9 @@ impl Client {
 
     fn new_message(bytes: &Bytes, hash: BlobHash) -> NewMessage {
         let (flags, size) = (Flags::default(), bytes.len() as u64);
-        NewMessage { flags, internal_date_ms: None, size, blob: hash }
+        // Few distinct links, so that most messages join a thread and some cite two.
+        let links = hash.0.iter().take(2).map(|byte| u64::from(byte % 64)).collect::<Vec<_>>().into();
+        NewMessage { flags, internal_date_ms: None, size, blob: hash, links }
     }
 
     /// Delivers a message, retrying with the same delivery ID until it is acknowledged.
@@ -272,6 +275,34 @@ impl Client {
             history.changed(mailbox, modseq, before, read::reached(live, home.mailbox(mailbox.mailbox)));
             if let Some(sent) = history.messages.get_mut(&hash) {
                 sent.flags = sent.flags.with(flag);
+            }
+        }
+    }
+
+    /// Flags and moves an email by its ID, and replaces an upload, in one command as JMAP does.
+    async fn edit(&mut self, live: &Live, account: AccountRef) {
+        let Some((from, uid, hash)) = self.some_message(live, account) else { return };
+        let Ok(Some(row)) = estafette_mailbox::read::message(&live.store, from, uid) else { return };
+        let Some(to) = self.random.pick(&read::mailboxes(live, account)).copied() else { return };
+        let bytes = self.message();
+        let Some(body) = self.body(live, &bytes) else { return };
+        let flags = Patch { add: SystemFlags::DRAFT.into(), ..Patch::default() };
+        let object =
+            Object { blob: Some(HeldBlob { hash: body.hash(), size: body.len() }), ..Object::default() };
+        let edits = vec![
+            Edit::UpdateEmail { id: row.email, flags, mailboxes: Patch::replace(vec![to.mailbox]) },
+            Edit::PutObject { kind: ObjectKind::Upload, id: self.random.within(0..3), object },
+        ];
+        let action = Action::Edit { if_state: None, edits, quota: None };
+        let answer = sort(live.ask(live.mail.execute(account, action, vec![body])).await);
+        let mut history = self.cluster.history();
+        history.count(told_of(&answer));
+        if let Answer::Given((_, Response::Edited(edited))) = answer {
+            history.logged(account.account, edited.after.last);
+            if let (Some(Outcome::Done), Some(sent)) =
+                (edited.outcomes.first(), history.messages.get_mut(&hash))
+            {
+                sent.flags = sent.flags.with(SystemFlags::DRAFT);
             }
         }
     }

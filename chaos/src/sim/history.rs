@@ -3,9 +3,10 @@
 //!
 //! Every message is unique and is identified by the hash of its bytes.
 
+use super::mirror::{Listing, Mirror};
 use super::trace::Trace;
 use super::violation::{Rule, Violation};
-use estafette_mailbox::{MailboxRef, MailboxRow, SystemFlags};
+use estafette_mailbox::{AccountView, MailboxRef, MailboxRow, SystemFlags};
 use estafette_queue::EntryId;
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, MailboxId, ModSeq, Uid, UidValidity};
@@ -122,6 +123,9 @@ pub(super) struct History {
     /// Accounts that were created, by their names.
     pub(super) accounts: BTreeMap<String, ClientOutcome>,
     pub(super) counts: Counts,
+    /// The latest entry of each account's change log that any client has seen.
+    pub(super) last_changes: BTreeMap<AccountId, u64>,
+    mirrors: BTreeMap<AccountId, Mirror>,
     seen: BTreeMap<(MailboxKey, Uid), BlobHash>,
     validity: BTreeMap<MailboxKey, UidValidity>,
     reached: BTreeMap<MailboxKey, Reached>,
@@ -139,6 +143,8 @@ impl History {
             folders: BTreeMap::new(),
             accounts: BTreeMap::new(),
             counts: Counts::default(),
+            last_changes: BTreeMap::new(),
+            mirrors: BTreeMap::new(),
             seen: BTreeMap::new(),
             validity: BTreeMap::new(),
             reached: BTreeMap::new(),
@@ -209,6 +215,27 @@ impl History {
         self.told_reached(at, Reached { uid_next: 0, modseq: modseq.0 }, here);
     }
 
+    /// Records that an account's change log has reached a number.
+    pub(super) fn logged(&mut self, account: AccountId, last: u64) {
+        let known = self.last_changes.entry(account).or_default();
+        *known = last.max(*known);
+    }
+
+    /// Resynchronizes the clients' copy of an account. For a linearizable read, `fresh` is the latest
+    /// change known before the read began.
+    pub(super) fn read_changes(&mut self, view: &AccountView, listings: &[Listing], fresh: Option<u64>) {
+        let (at, last) = (view.at(), view.states().last);
+        self.logged(at.account, last);
+        if let Some(floor) = fresh.filter(|floor| last < *floor) {
+            self.violation(Rule::Stale, format!("{at:?} is at change {last}; {floor} was known before"));
+        }
+        match self.mirrors.entry(at.account).or_default().update(view, listings) {
+            Ok(None) => {}
+            Ok(Some(what)) => self.violation(Rule::ChangeMissed, format!("{at:?}: {what}")),
+            Err(error) => self.violation(Rule::Inconsistent, format!("{at:?}: {error}")),
+        }
+    }
+
     /// Records a read of a mailbox. For a linearizable read, `fresh` is the state known before the
     /// read began.
     pub(super) fn read_row(&mut self, life: Life, at: MailboxRef, row: &MailboxRow, fresh: Option<Reached>) {
@@ -260,18 +287,9 @@ mod tests {
         history.uid(at(), uid(3), BlobHash([2; 32]));
         assert_eq!(rules(&history), [Rule::UidReused]);
         let mut row = MailboxRow {
-            uid_validity: UidValidity(std::num::NonZeroU32::MIN),
             uid_next: uid(5),
             highest_modseq: ModSeq(7),
-            exists: 0,
-            unseen: 0,
-            deleted: 0,
-            bytes: 0,
-            created_ms: 0,
-            expunged_modseq: ModSeq(0),
-            expunge_floor: ModSeq(0),
-            expunge_rows: 0,
-            first_recent: Uid::MIN,
+            ..MailboxRow::new(UidValidity(std::num::NonZeroU32::MIN), 0)
         };
         let floor = Some(Reached { uid_next: 5, modseq: 7 });
         history.read_row(LIFE, at(), &row, floor);

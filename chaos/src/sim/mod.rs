@@ -15,6 +15,7 @@ mod cluster;
 mod convergence;
 mod disk;
 mod history;
+mod mirror;
 mod nemesis;
 mod network;
 mod node;

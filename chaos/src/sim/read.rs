@@ -2,10 +2,11 @@
 
 use super::cluster::Cluster;
 use super::history::{ClientOutcome, History, Reached, key};
+use super::mirror::Listing;
 use super::node::Live;
 use super::violation::Rule;
 use estafette_mailbox::read::Message;
-use estafette_mailbox::{AccountRef, AccountState, MailboxRef, MailboxRow, read};
+use estafette_mailbox::{AccountRef, AccountState, AccountView, MailboxRef, MailboxRow, read};
 use estafette_storage::{BlobHash, Read};
 use estafette_types::{AccountId, Uid};
 
@@ -46,6 +47,7 @@ pub(super) fn reached(live: &Live, at: MailboxRef) -> Reached {
 /// `bodies` verifies the blobs.
 pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fresh: bool, bodies: bool) {
     let floors = cluster.history().reached();
+    let last_change = cluster.history().last_changes.get(&account).copied().filter(|_| fresh);
     let Some(mut account) = live.mail.account_ref(account) else { return };
     if fresh {
         match live.ask(live.mail.read_barrier(account)).await {
@@ -73,10 +75,15 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
     {
         history.violation(Rule::Stale, format!("{known:?} is not in {account:?} on node {}", live.id));
     }
-    for (at, row) in rows {
+    let listings: Vec<Listing> =
+        rows.into_iter().map(|(at, row)| (at, row, messages_of(&view, at))).collect();
+    if let Ok(Some(view)) = AccountView::new(view, account) {
+        history.read_changes(&view, &listings, last_change);
+    }
+    for (at, row, messages) in listings {
         let floor = floors.get(&key(at)).copied().filter(|_| fresh);
         history.read_row(live.name(), at, &row, floor);
-        for message in messages_of(&view, at) {
+        for message in messages {
             let hash = message.row.blob;
             history.uid(at, message.uid, hash);
             if bodies {

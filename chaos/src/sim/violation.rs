@@ -29,6 +29,8 @@ pub(super) enum Rule {
     Stale,
     /// Acknowledged flags persist.
     FlagLost,
+    /// The changes since any state that a client has seen lead to the current state, on every node.
+    ChangeMissed,
     /// All replicas are equal.
     ReplicasDiffer,
     /// Rows and references are consistent.

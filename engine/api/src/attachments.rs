@@ -94,6 +94,7 @@ pub(super) async fn put(
             internal_date_ms: None,
             size: body.len(),
             blob: body.hash(),
+            links: Default::default(),
         },
         quota: account.quota_bytes,
     };

@@ -14,7 +14,9 @@ use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::user_rules::PendingReply;
 use estafette_directory::{Directory, MailboxTarget, Resolution, Targets, View};
-use estafette_mailbox::{AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target};
+use estafette_mailbox::{
+    AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
+};
 use estafette_mailstore::{AccountLocator, Error, NewQueueEntry, NewRecipient, QueueClient, Shards};
 use estafette_queue::{EntryId, FileTarget, LocalAction};
 use estafette_raft::{Deadline, NewBlob};
@@ -209,6 +211,7 @@ struct Job<'a> {
     envelope: &'a Envelope,
     submitter: Option<AccountId>,
     body: NewBlob,
+    links: ThreadLinks,
     options: Options,
     log: Description,
 }
@@ -216,7 +219,8 @@ struct Job<'a> {
 impl Job<'_> {
     fn delivery(&self, to: &Mailbox) -> Action {
         let (message, target) = (self.options.message.0, self.options.place.target());
-        delivery(message, to.account, (self.body.hash(), self.body.len()), to.quota, &to.filing, &target)
+        let body = (self.body.hash(), self.body.len(), self.links.clone());
+        delivery(message, to.account, body, to.quota, &to.filing, &target)
     }
 }
 
@@ -349,7 +353,9 @@ impl Acceptor {
         self.apply_user_rules(&incoming, &forwarded, &mut plan);
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
-        let job = Job { part, envelope: &envelope, submitter, body, options, log };
+        // A message whose header cannot be read gets a thread of its own.
+        let links = ThreadLinks::of_blob(&body).unwrap_or_default();
+        let job = Job { part, envelope: &envelope, submitter, body, links, options, log };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
         if job.body.is_spooled() {
             self.drop_over_quota(job.body.len(), &mut mailboxes, &mut plan);
@@ -637,14 +643,14 @@ impl Job<'_> {
 pub fn delivery(
     message: [u8; 16],
     account: AccountId,
-    (body, size): (BlobHash, u64),
+    (blob, size, links): (BlobHash, u64, ThreadLinks),
     quota: Option<u64>,
     filing: &FileTarget,
     target: &Target,
 ) -> Action {
     let id = delivery_id(message, account, filing.copy);
     let target = filing.target.as_ref().unwrap_or(target).clone();
-    let message = NewMessage { flags: filing.flags.clone(), internal_date_ms: None, size, blob: body };
+    let message = NewMessage { flags: filing.flags.clone(), internal_date_ms: None, size, blob, links };
     Action::Deliver { id, target, message, quota }
 }
 

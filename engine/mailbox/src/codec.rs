@@ -22,6 +22,10 @@ impl Writer {
         self
     }
 
+    pub(crate) fn flag(self, value: bool) -> Writer {
+        self.byte(u8::from(value))
+    }
+
     pub(crate) fn number(mut self, value: impl Into<u64>) -> Writer {
         let mut rest: u64 = value.into();
         while rest >= 0x80 {
@@ -82,6 +86,10 @@ impl<'a> Reader<'a> {
         Some(*first)
     }
 
+    pub(crate) fn flag(&mut self) -> Option<bool> {
+        self.byte().filter(|byte| *byte <= 1).map(|byte| byte == 1)
+    }
+
     pub(crate) fn number(&mut self) -> Option<u64> {
         let mut value = 0u64;
         for shift in (0..64).step_by(7) {
@@ -130,9 +138,28 @@ impl<'a> Reader<'a> {
         Some(UidSet::from_runs(runs))
     }
 
+    /// The rest of the value.
+    pub(crate) fn rest(self) -> &'a [u8] {
+        self.0
+    }
+
     /// Returns `value` if all input was consumed.
     pub(crate) fn end<T>(self, value: T) -> Option<T> {
         self.0.is_empty().then_some(value)
+    }
+}
+
+/// Serializes blob hashes as 32 bytes.
+pub(crate) mod hash {
+    use estafette_storage::BlobHash;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(crate) fn serialize<S: Serializer>(hash: &BlobHash, to: S) -> Result<S::Ok, S::Error> {
+        hash.0.serialize(to)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<BlobHash, D::Error> {
+        <[u8; 32]>::deserialize(from).map(BlobHash)
     }
 }
 

@@ -4,10 +4,14 @@
 //! command or in its [`Context`]. An invalid command changes nothing and returns a [`Refusal`]. A
 //! command touches at most [`COMMAND_MESSAGES_MAX`] messages.
 
+use crate::edit::{Edit, Edited};
+use crate::email::ThreadLinks;
 use crate::flags::Flags;
 use crate::key::Kind;
+use crate::log::DataType;
+use crate::objects::Object;
 use crate::rows::{Delivered, MessageRow, MigrationId, SpecialUse};
-use estafette_storage::BlobHash;
+use estafette_storage::{BlobHash, NewBlob};
 use estafette_types::MailboxName;
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
 use serde::{Deserialize, Serialize};
@@ -35,9 +39,10 @@ pub const INSTALL_ROWS_MAX: usize = COMMAND_MESSAGES_MAX;
 /// The maximum total size of the keys and values in an [`Action::Install`].
 pub const INSTALL_BYTES_MAX: usize = 1 << 20;
 
-const COMMAND_VERSION: u8 = 1;
+/// Versions 1 and 2 had no thread links. They exist only in stores that are refused.
+const COMMAND_VERSION: u8 = 3;
 /// The encoding in which a request ID precedes the command.
-const REQUEST_ID_COMMAND_VERSION: u8 = 2;
+const REQUEST_ID_COMMAND_VERSION: u8 = 4;
 const RESPONSE_VERSION: u8 = 1;
 
 /// The metadata of the log entry that carries a command.
@@ -68,8 +73,25 @@ pub struct NewMessage {
     /// The size of the message in bytes.
     pub size: u64,
     /// The hash of the blob.
-    #[serde(with = "hash")]
+    #[serde(with = "crate::codec::hash")]
     pub blob: BlobHash,
+    /// The links that decide its thread.
+    pub links: ThreadLinks,
+}
+
+impl NewMessage {
+    /// Describes the message in a blob. This may block, like [`ThreadLinks::of_blob`].
+    ///
+    /// # Errors
+    /// [`crate::Error::Storage`] if the blob cannot be read.
+    pub fn of(
+        blob: &NewBlob,
+        flags: Flags,
+        internal_date_ms: Option<i64>,
+    ) -> Result<NewMessage, crate::Error> {
+        let links = ThreadLinks::of_blob(blob)?;
+        Ok(NewMessage { flags, internal_date_ms, size: blob.len(), blob: blob.hash(), links })
+    }
 }
 
 /// The destination mailbox of a delivery.
@@ -314,6 +336,36 @@ pub enum Action {
         /// The attempts, at most one entry of each kind.
         entries: Vec<crate::SignIn>,
     },
+    /// REPLACE (RFC 8508): appends a message and expunges another, atomically. →
+    /// [`Response::Replaced`].
+    Replace {
+        /// The mailbox of the old message.
+        from: MailboxId,
+        /// The old message. The command is rejected with [`Refusal::Expunged`] if it is gone.
+        uid: Uid,
+        /// The destination mailbox, which may be `from`.
+        to: MailboxId,
+        /// The new message.
+        message: NewMessage,
+        /// The account's quota in bytes. It applies to the usage afterwards, if that is higher.
+        quota: Option<u64>,
+    },
+    /// SETMETADATA (RFC 5464 §4.3): changes all entries or none. → [`Response::Done`].
+    SetAnnotations {
+        /// The mailbox; `None` for the account.
+        mailbox: Option<MailboxId>,
+        /// Entry names and their values; `None` removes the entry.
+        entries: Vec<(String, Option<Vec<u8>>)>,
+    },
+    /// Applies edits in order. → [`Response::Edited`].
+    Edit {
+        /// The command is rejected with [`Refusal::StateMismatch`] unless the type has this state.
+        if_state: Option<(DataType, u64)>,
+        /// The edits, with a total weight of at most [`crate::EDITS_MAX`].
+        edits: Vec<Edit>,
+        /// The account's quota in bytes. An edit is rejected if it would exceed it.
+        quota: Option<u64>,
+    },
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -349,11 +401,18 @@ pub struct MigratedRow {
 }
 
 impl MigratedRow {
-    /// Returns the blob hash and size if this is a message row.
+    /// Returns the hash and size of the blob that the row refers to, if any.
     pub fn blob(&self) -> Option<(BlobHash, u64)> {
-        let kind = self.tail.get(MAILBOX_BYTES)?;
-        let row = MessageRow::decode(self.value.as_deref()?).filter(|_| *kind == Kind::Message as u8)?;
-        Some((row.blob, row.size))
+        referenced_blob(Kind::of(*self.tail.get(MAILBOX_BYTES)?)?, self.value.as_deref()?).flatten()
+    }
+}
+
+/// Finds the blob that a row keeps alive. The outer `None` means that the row is corrupt.
+pub(crate) fn referenced_blob(kind: Kind, value: &[u8]) -> Option<Option<(BlobHash, u64)>> {
+    match kind {
+        Kind::Message => MessageRow::decode(value).map(|row| Some((row.blob, row.size))),
+        Kind::Object => Object::decode(value).map(|object| object.blob.map(|blob| (blob.hash, blob.size))),
+        _ => Some(None),
     }
 }
 
@@ -373,7 +432,9 @@ impl Action {
             // A retry claims nothing. That costs at most an advisory flag, whereas a request ID would
             // store a row for every new message.
             Action::ClaimRecent { .. } => true,
+            Action::SetAnnotations { .. } => true,
             Action::CopyAll { .. } | Action::MoveAll { .. } => false,
+            Action::Replace { .. } | Action::Edit { .. } => false,
             // A retry would fail the UNCHANGEDSINCE test.
             Action::Store { unchanged_since, .. } => unchanged_since.is_none(),
             // A retry would find nothing to report.
@@ -477,6 +538,17 @@ pub enum Response {
         /// The lowest UID that no session had claimed before.
         first_recent: Uid,
     },
+    /// The message was replaced.
+    Replaced {
+        /// The UIDVALIDITY of the destination mailbox.
+        uid_validity: UidValidity,
+        /// The UID of the new message.
+        uid: Uid,
+        /// HIGHESTMODSEQ of the old message's mailbox.
+        source_modseq: ModSeq,
+    },
+    /// The edits were attempted.
+    Edited(Box<Edited>),
 }
 
 /// The result for one message of an import.
@@ -544,6 +616,30 @@ pub enum Refusal {
     /// `NO [EXPUNGEISSUED]`: a command that needs all of its messages misses one.
     #[error("some of the messages no longer exist")]
     Expunged,
+    /// `notFound`: the email, mailbox or object that an edit addresses does not exist.
+    #[error("the object does not exist")]
+    NotFound,
+    /// `stateMismatch` (RFC 8620 §5.3).
+    #[error("the data has changed since the given state")]
+    StateMismatch,
+    /// An edit would leave an email in no mailbox.
+    #[error("an email must be in at least one mailbox")]
+    NoMailboxes,
+    /// `tooManyMailboxes`: [`crate::EMAIL_COPIES_MAX`].
+    #[error("the email is in too many mailboxes")]
+    TooManyCopies,
+    /// `mailboxHasEmail` (RFC 8621 §2.5).
+    #[error("the mailbox is not empty")]
+    HasEmails,
+    /// [`crate::ANNOTATION_MAX_BYTES`], [`crate::OBJECT_MAX_BYTES`].
+    #[error("the value is too large")]
+    ValueTooLarge,
+    /// [`crate::ANNOTATIONS_MAX`], [`crate::ANNOTATIONS_MAX_BYTES`].
+    #[error("there are too many annotations; remove some")]
+    TooManyAnnotations,
+    /// [`crate::OBJECTS_MAX`], [`crate::OBJECTS_MAX_BYTES`], [`crate::OBJECT_BLOBS_MAX_BYTES`].
+    #[error("the account has too many objects of this kind; remove some")]
+    TooManyObjects,
 }
 
 fn encode<T: Serialize>(version: u8, value: &T) -> Vec<u8> {
@@ -622,19 +718,5 @@ mod uids {
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<UidSet, D::Error> {
         Ok(UidSet::from_runs(Vec::<(Uid, Uid)>::deserialize(from)?))
-    }
-}
-
-/// Blob hashes as 32 bytes.
-mod hash {
-    use super::BlobHash;
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    pub(super) fn serialize<S: Serializer>(hash: &BlobHash, to: S) -> Result<S::Ok, S::Error> {
-        hash.0.serialize(to)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<BlobHash, D::Error> {
-        <[u8; 32]>::deserialize(from).map(BlobHash)
     }
 }

@@ -88,6 +88,15 @@ impl Flags {
         }
         Ok(())
     }
+
+    /// Adds the keywords that are not present.
+    pub(crate) fn extend<'a>(&mut self, keywords: impl Iterator<Item = &'a Keyword>) {
+        for keyword in keywords {
+            if !self.keywords.contains(keyword) {
+                self.keywords.push(keyword.clone());
+            }
+        }
+    }
 }
 
 impl From<SystemFlags> for Flags {
@@ -97,7 +106,7 @@ impl From<SystemFlags> for Flags {
 }
 
 /// Keywords of a message, as the bits of their numbers in the mailbox's [`KeywordTable`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 pub struct KeywordSet(u128);
 
 impl KeywordSet {

@@ -1,11 +1,16 @@
 //! The key layout: shard, account, mailbox, row kind, suffix.
 //!
 //! Numbers are big-endian, so each shard, account, mailbox and row kind is one contiguous key
-//! range. Account-level rows use mailbox 0; mailbox IDs start at 1.
+//! range. Account-level rows use mailbox 0; mailbox IDs start at 1. The rows that span all mailboxes
+//! and grow with the mail use [`INDEX`].
 
+use crate::email::Received;
 use crate::error::HexKey;
-use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid};
+use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, Uid};
 use std::ops::Range;
+
+/// The place of emails, threads, links and the change log. No mailbox has this ID.
+pub(crate) const INDEX: MailboxId = MailboxId(u32::MAX);
 
 /// An account and the shard that holds it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -47,6 +52,10 @@ pub(crate) enum Kind {
     AutoReply = 7,
     /// The sign-in history.
     SignIns = 8,
+    /// Mailbox and entry name → the value of an annotation.
+    Annotation = 9,
+    /// Kind and ID → a stored object.
+    Object = 10,
     /// Counters of a mailbox.
     Mailbox = 16,
     /// Keywords of a mailbox.
@@ -61,30 +70,43 @@ pub(crate) enum Kind {
     Expunged = 21,
     /// A message with `\Deleted`.
     Deleted = 22,
+    /// Date and ID of a visible email → its thread.
+    Received = 23,
+    /// An email and its copies.
+    Email = 32,
+    /// The emails of a thread.
+    Thread = 33,
+    /// A hash of message ID and subject → a thread.
+    Link = 34,
+    /// The number of a change → that change and those just before it.
+    Log = 35,
 }
 
 impl Kind {
     pub(crate) fn of(byte: u8) -> Option<Kind> {
-        use Kind::{
-            Account, AutoReply, Block, Change, Deleted, Delivery, Expunged, Keywords, Mailbox, Message, Name,
-            Purging, Request, SignIns, Subscription,
-        };
         [
-            Account,
-            Name,
-            Subscription,
-            Delivery,
-            Purging,
-            Request,
-            AutoReply,
-            SignIns,
-            Mailbox,
-            Keywords,
-            Block,
-            Message,
-            Change,
-            Expunged,
-            Deleted,
+            Kind::Account,
+            Kind::Name,
+            Kind::Subscription,
+            Kind::Delivery,
+            Kind::Purging,
+            Kind::Request,
+            Kind::AutoReply,
+            Kind::SignIns,
+            Kind::Annotation,
+            Kind::Object,
+            Kind::Mailbox,
+            Kind::Keywords,
+            Kind::Block,
+            Kind::Message,
+            Kind::Change,
+            Kind::Expunged,
+            Kind::Deleted,
+            Kind::Received,
+            Kind::Email,
+            Kind::Thread,
+            Kind::Link,
+            Kind::Log,
         ]
         .into_iter()
         .find(|kind| *kind as u8 == byte)
@@ -100,6 +122,8 @@ impl Kind {
             Kind::Request => "request",
             Kind::AutoReply => "auto-reply",
             Kind::SignIns => "sign-in history",
+            Kind::Annotation => "annotation",
+            Kind::Object => "object",
             Kind::Mailbox => "mailbox",
             Kind::Keywords => "keyword",
             Kind::Block => "UID block",
@@ -107,14 +131,23 @@ impl Kind {
             Kind::Change => "change",
             Kind::Expunged => "expunge",
             Kind::Deleted => "\\Deleted",
+            Kind::Received => "date index",
+            Kind::Email => "email",
+            Kind::Thread => "thread",
+            Kind::Link => "thread link",
+            Kind::Log => "change log",
         }
     }
 }
 
 impl Kind {
-    /// True for rows of the account itself, false for those of a mailbox.
-    pub(crate) fn is_of_account(self) -> bool {
-        (self as u8) < Kind::Mailbox as u8
+    /// Whether rows of this kind may have this mailbox ID in their key.
+    pub(crate) fn belongs_in(self, mailbox: MailboxId) -> bool {
+        match mailbox {
+            MailboxId(0) => self < Kind::Mailbox,
+            INDEX => self >= Kind::Email,
+            _ => (Kind::Mailbox..Kind::Email).contains(&self),
+        }
     }
 }
 
@@ -137,6 +170,20 @@ impl AccountRef {
         self.mailbox(MailboxId(0)).kind_range(kind)
     }
 
+    pub(crate) fn index(self) -> MailboxRef {
+        self.mailbox(INDEX)
+    }
+
+    /// The key of an email, a thread, a link or a row of the log.
+    pub(crate) fn indexed(self, kind: Kind, number: u64) -> Vec<u8> {
+        self.index().key(kind, &number.to_be_bytes())
+    }
+
+    pub(crate) fn annotation(self, mailbox: Option<MailboxId>, name: &str) -> Vec<u8> {
+        let mailbox = mailbox.map_or(0, |id| id.0).to_be_bytes();
+        self.key(Kind::Annotation, &[&mailbox[..], name.as_bytes()].concat())
+    }
+
     fn prefix(self) -> Vec<u8> {
         let mut key = Vec::with_capacity(HEAD);
         key.extend_from_slice(&self.shard.0.to_be_bytes());
@@ -151,7 +198,7 @@ impl AccountRef {
         key
     }
 
-    /// Every row of the account's mailboxes, without those of the account itself.
+    /// Every row of the account's mailboxes and of [`INDEX`], without those of the account itself.
     pub(crate) fn mailboxes_range(self) -> Range<Vec<u8>> {
         let prefix = self.prefix();
         let mut start = prefix.clone();
@@ -198,6 +245,10 @@ impl MailboxRef {
 
     pub(crate) fn expunged(self, modseq: ModSeq) -> Vec<u8> {
         self.key(Kind::Expunged, &modseq.0.to_be_bytes())
+    }
+
+    pub(crate) fn received(self, received_ms: i64, email: EmailId) -> Vec<u8> {
+        self.key(Kind::Received, &Received::rank(received_ms, email).to_be_bytes())
     }
 
     /// Every row of one kind.
@@ -267,6 +318,11 @@ impl<'a> Parsed<'a> {
     /// The tail as a number of four bytes.
     pub(crate) fn number(&self) -> Option<u32> {
         Some(u32::from_be_bytes(self.tail.try_into().ok()?))
+    }
+
+    /// The tail as a number of eight bytes.
+    pub(crate) fn long(&self) -> Option<u64> {
+        Some(u64::from_be_bytes(self.tail.try_into().ok()?))
     }
 
     /// The tail as ModSeq and UID.

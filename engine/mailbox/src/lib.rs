@@ -11,6 +11,8 @@
 //!   mod-sequences only grow. New messages, flag changes and expunges can be found by mod-sequence
 //!   ([`read::changed_since`], [`read::vanished_since`]).
 //! - Usage, EXISTS, UNSEEN and DELETED are exact after each command. [`check`] verifies this.
+//! - An email keeps its ID and its thread in every mailbox that it is copied or moved to. Every
+//!   change appears in the account's change log, in the same write ([`AccountView`]).
 //! - A delivery writes a few small rows, regardless of the mailbox size.
 //!
 //! This crate must not read a clock, use randomness, open sockets or depend on a protocol.
@@ -38,16 +40,22 @@ mod cache;
 mod check;
 mod codec;
 mod command;
+mod edit;
+mod email;
 mod error;
 mod flags;
 mod key;
+mod links;
+mod log;
 mod maildrops;
+mod objects;
 pub mod read;
 mod rows;
 mod sign_ins;
 mod structure;
 mod transfer;
 mod uid_maps;
+mod view;
 mod watch;
 
 pub use apply::{EXPUNGE_ROWS_MAX, apply};
@@ -59,6 +67,8 @@ pub use command::{
     MAILBOXES_MAX, MigratedRow, NewMessage, REQUEST_DEDUP_WINDOW_MS, Refusal, RequestId, Response,
     SUBSCRIPTIONS_MAX, Target,
 };
+pub use edit::{EDITS_MAX, Edit, Edited, Outcome, Patch};
+pub use email::{EMAIL_COPIES_MAX, EmailCopy, EmailRow, Received, THREAD_EMAILS_MAX, ThreadLinks};
 pub use error::{Error, HexKey};
 pub use estafette_types::{
     KEYWORD_MAX_BYTES, Keyword, KeywordError, LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES,
@@ -66,12 +76,19 @@ pub use estafette_types::{
 };
 pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};
 pub use key::{AccountRef, MailboxRef, shard_range};
+pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged, States};
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
+pub use objects::{
+    ANNOTATION_MAX_BYTES, ANNOTATION_NAME_MAX_BYTES, ANNOTATIONS_MAX, ANNOTATIONS_MAX_BYTES, HeldBlob,
+    OBJECT_BLOBS_MAX_BYTES, OBJECT_MAX_BYTES, OBJECTS_MAX, OBJECTS_MAX_BYTES, Object, ObjectKind,
+};
 pub use rows::{
-    AccountRow, AccountState, Delivered, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse,
+    AccountRow, AccountState, Delivered, LogHead, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse,
+    Totals,
 };
 pub use sign_ins::{SIGN_INS_MAX, SignIn, SignInAttempt, SignInHistory, SignInProtocol, SignInResult};
 pub use structure::{STRUCTURES_BYTES, Structures};
 pub use transfer::{Batch, Transfer};
 pub use uid_maps::{UID_MAPS_BYTES, UidMaps};
+pub use view::{AccountView, ChangeSet, Email, Mailbox};
 pub use watch::{Listener, Notification, Topic, Watch, Watchers};

@@ -3,14 +3,17 @@
 //! Related rows, such as a mailbox and its messages, must be read from the same snapshot.
 
 use crate::block;
+use crate::email::{EmailRow, ThreadRow};
 use crate::error::{Error, HexKey};
 use crate::flags::KeywordTable;
-use crate::key::{AccountRef, Kind, MailboxRef, Parsed};
+use crate::key::{AccountRef, Kind, MailboxRef, Parsed, after};
+use crate::log::LogRow;
+use crate::objects::{Object, ObjectKind};
 use crate::rows::{AccountRow, AccountState, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse};
 use crate::sign_ins::SignInHistory;
 use estafette_storage::{Direction, Family, Read, Row, Scan};
 use estafette_types::MailboxName;
-use estafette_types::{AccountId, ModSeq, ShardId, Uid, UidSet};
+use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, ThreadId, Uid, UidSet};
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
 
@@ -526,4 +529,84 @@ pub fn recent_count<R: Read + ?Sized>(rows: &R, at: MailboxRef, row: &MailboxRow
         return Ok(0);
     }
     Ok(block::existing(rows, at, row, &UidSet::range(row.first_recent, row.uid_next))?.len())
+}
+
+/// Reads an email with all of its copies, whether JMAP shows them or not.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn email<R: Read + ?Sized>(rows: &R, at: AccountRef, id: EmailId) -> Result<Option<EmailRow>, Error> {
+    row(rows, Kind::Email, at.indexed(Kind::Email, id.0), EmailRow::decode)
+}
+
+/// Reads an email that another row refers to.
+pub(crate) fn existing_email<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+    id: EmailId,
+) -> Result<EmailRow, Error> {
+    let missing = || Error::Missing { what: Kind::Email.name(), key: HexKey(at.indexed(Kind::Email, id.0)) };
+    email(rows, at, id)?.ok_or_else(missing)
+}
+
+/// Reads a thread. One that does not exist has no emails.
+pub(crate) fn thread<R: Read + ?Sized>(rows: &R, at: AccountRef, id: ThreadId) -> Result<ThreadRow, Error> {
+    Ok(row(rows, Kind::Thread, at.indexed(Kind::Thread, id.0), ThreadRow::decode)?.unwrap_or_default())
+}
+
+/// Iterates over the rows of the change log that have a change after number `since`.
+pub(crate) fn log_rows<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+    since: u64,
+) -> Result<impl Iterator<Item = Result<LogRow, Error>> + '_, Error> {
+    let range = at.index().kind_from(Kind::Log, &since.saturating_add(1).to_be_bytes());
+    Ok(scan(rows, range)?.map(|row| LogRow::of(&row?)))
+}
+
+/// Lists the annotations of a mailbox, or of the account, in byte order of their lower-case names.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn annotations<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+    mailbox: Option<MailboxId>,
+) -> Result<Vec<(String, Vec<u8>)>, Error> {
+    let start = at.annotation(mailbox, "");
+    let parse = |row: Row| {
+        let name = row.key.get(start.len()..).and_then(|name| String::from_utf8(name.to_vec()).ok());
+        name.zip(decode_annotation(&row.value)).ok_or_else(|| damaged(Kind::Annotation, &row.key))
+    };
+    scan(rows, start.clone()..after(start.clone()))?.map(|row| parse(row?)).collect()
+}
+
+pub(crate) fn encode_annotation(value: &[u8]) -> Vec<u8> {
+    crate::codec::Writer::new(1).raw(value).done()
+}
+
+pub(crate) fn decode_annotation(bytes: &[u8]) -> Option<Vec<u8>> {
+    Some(crate::codec::Reader::new(bytes, 1)?.rest().to_vec())
+}
+
+pub(crate) fn objects<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+    kind: ObjectKind,
+) -> Result<Vec<(u64, Object)>, Error> {
+    let start = at.key(Kind::Object, &[kind as u8]);
+    let parse = |row: Row| {
+        let id = Parsed::of(&row.key).and_then(|key| ObjectKind::parse(key.tail)).map(|(_, id)| id);
+        id.zip(Object::decode(&row.value)).ok_or_else(|| damaged(Kind::Object, &row.key))
+    };
+    scan(rows, start.clone()..after(start))?.map(|row| parse(row?)).collect()
+}
+
+pub(crate) fn object<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+    kind: ObjectKind,
+    id: u64,
+) -> Result<Option<Object>, Error> {
+    row(rows, Kind::Object, at.key(Kind::Object, &kind.tail(id)), Object::decode)
 }

@@ -1,12 +1,13 @@
 //! Row values and their on-disk encoding.
 //!
-//! Each value starts with a version byte, and all older versions must remain readable (see the
-//! tests below and `tests/fixtures`). The rows that every delivery writes must stay small.
+//! Each value starts with a version byte, and all versions that a store of the current format can
+//! hold must remain readable (see the tests below and `tests/fixtures`). The rows that every
+//! delivery writes must stay small.
 
 use super::codec::{Reader, Writer};
 use super::flags::{KeywordSet, SystemFlags};
 use estafette_storage::BlobHash;
-use estafette_types::{EmailId, MailboxId, ModSeq, Uid, UidValidity};
+use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidValidity};
 use serde::{Deserialize, Serialize};
 
 /// The lifecycle state of an account in one shard.
@@ -32,7 +33,7 @@ pub enum AccountState {
 }
 
 impl AccountState {
-    /// All states, indexed by their on-disk number. Rows before version 3 use only the first three.
+    /// All states, indexed by their on-disk number.
     const ALL: [AccountState; 8] = [
         AccountState::Live,
         AccountState::Purging,
@@ -58,6 +59,41 @@ impl AccountState {
 /// Identifies an account migration. Each one that the directory starts has a higher ID.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MigrationId(pub u64);
+
+/// The number of types of objects that have a state.
+pub(crate) const DATA_TYPES: usize = 9;
+
+/// The extent of an account's change log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LogHead {
+    /// The number of the latest change.
+    pub last: u64,
+    /// The number of the latest change that was trimmed.
+    pub floor: u64,
+    /// The time of the oldest change that is kept, in ms since 1970.
+    pub(crate) oldest_ms: u64,
+    /// The number of the latest change of each type.
+    pub(crate) states: [u64; DATA_TYPES],
+    /// The number of the latest trimmed change of each type.
+    pub(crate) floors: [u64; DATA_TYPES],
+}
+
+impl LogHead {
+    fn write(&self, row: Writer) -> Writer {
+        let numbers =
+            [self.last, self.floor, self.oldest_ms].into_iter().chain(self.states).chain(self.floors);
+        numbers.fold(row, Writer::number)
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<LogHead> {
+        let (last, floor, oldest_ms) = (reader.number()?, reader.number()?, reader.number()?);
+        let mut head = LogHead { last, floor, oldest_ms, ..LogHead::default() };
+        for number in head.states.iter_mut().chain(&mut head.floors) {
+            *number = reader.number()?;
+        }
+        Some(head)
+    }
+}
 
 /// Counters and usage of an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,6 +122,10 @@ pub struct AccountRow {
     pub last_migration: MigrationId,
     /// The number of batches installed by a migration to this shard.
     pub installed: u64,
+    /// The extent of its change log.
+    pub log: LogHead,
+    /// No object expires before this time, in ms since 1970.
+    pub next_expiry_ms: Option<u64>,
 }
 
 impl AccountRow {
@@ -104,19 +144,15 @@ impl AccountRow {
             request_period: 0,
             last_migration: MigrationId(0),
             installed: 0,
+            log: LogHead::default(),
+            next_expiry_ms: None,
         }
     }
 
     /// Encodes the row in its on-disk format.
     pub fn encode(&self) -> Vec<u8> {
-        // The oldest sufficient version is used. A standalone node never uses request IDs.
-        let version = match (self.last_migration, self.request_period) {
-            (MigrationId(0), 0) => 1,
-            (MigrationId(0), _) => 2,
-            _ => 3,
-        };
         let state = AccountState::ALL.into_iter().zip(0_u8..).find(|(state, _)| *state == self.state);
-        let row = Writer::new(version)
+        let row = Writer::new(4)
             .byte(state.map_or(0, |(_, number)| number))
             .number(self.created_ms)
             .number(self.bytes)
@@ -125,16 +161,17 @@ impl AccountRow {
             .number(self.next_mailbox.0)
             .number(self.next_email.0)
             .number(self.last_uid_validity)
-            .number(self.delivery_period);
-        let row = if version == 1 { row } else { row.number(self.request_period) };
-        if version < 3 { row.done() } else { row.number(self.last_migration.0).number(self.installed).done() }
+            .number(self.delivery_period)
+            .number(self.request_period)
+            .number(self.last_migration.0)
+            .number(self.installed);
+        let row = self.log.write(row).flag(self.next_expiry_ms.is_some());
+        self.next_expiry_ms.into_iter().fold(row, Writer::number).done()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<AccountRow> {
-        let version = bytes.first().copied().filter(|version| (1..=3).contains(version))?;
-        let mut reader = Reader::new(bytes, version)?;
-        let number = usize::from(reader.byte()?);
-        let state = *AccountState::ALL.get(number).filter(|_| number < 3 || version == 3)?;
+        let mut reader = Reader::new(bytes, 4)?;
+        let state = *AccountState::ALL.get(usize::from(reader.byte()?))?;
         let row = AccountRow {
             state,
             created_ms: reader.number()?,
@@ -145,9 +182,11 @@ impl AccountRow {
             next_email: EmailId(reader.number()?),
             last_uid_validity: reader.short()?,
             delivery_period: reader.short()?,
-            request_period: if version == 1 { 0 } else { reader.short()? },
-            last_migration: MigrationId(if version < 3 { 0 } else { reader.number()? }),
-            installed: if version < 3 { 0 } else { reader.number()? },
+            request_period: reader.short()?,
+            last_migration: MigrationId(reader.number()?),
+            installed: reader.number()?,
+            log: LogHead::read(&mut reader)?,
+            next_expiry_ms: if reader.flag()? { Some(reader.number()?) } else { None },
         };
         reader.end(row)
     }
@@ -191,7 +230,7 @@ impl SpecialUse {
 }
 
 /// The value of a mailbox name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameRow {
     /// The mailbox; `None` for a placeholder (`\Noselect`) that only has children.
     pub mailbox: Option<MailboxId>,
@@ -216,6 +255,39 @@ impl NameRow {
             Some(place) => Some(*SpecialUse::ALL.get(place)?),
         };
         reader.end(NameRow { mailbox, special_use })
+    }
+}
+
+/// The counts of a mailbox that JMAP shows (RFC 8621 §2). They leave out copies with `\Deleted`, and
+/// count an email once however many copies of it the mailbox has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Totals {
+    /// The emails in the mailbox.
+    pub emails: u32,
+    /// Those of them that have neither `\Seen` nor `\Draft` in any mailbox.
+    pub unread_emails: u32,
+    /// The threads with an email in the mailbox.
+    pub threads: u32,
+    /// The threads with an unread email in the mailbox.
+    pub unread_threads: u32,
+}
+
+impl Totals {
+    /// Counts a thread that has these numbers of emails in the mailbox.
+    pub(crate) fn add_thread(&mut self, emails: u32, unread_emails: u32) {
+        let thread = Totals { emails, unread_emails, threads: 1, unread_threads: unread_emails.min(1) };
+        *self = self.replace(Totals::default(), thread);
+    }
+
+    /// Subtracts `old` and adds `new`.
+    pub(crate) fn replace(self, old: Totals, new: Totals) -> Totals {
+        let field = |of: fn(Totals) -> u32| of(self).saturating_sub(of(old)).saturating_add(of(new));
+        Totals {
+            emails: field(|totals| totals.emails),
+            unread_emails: field(|totals| totals.unread_emails),
+            threads: field(|totals| totals.threads),
+            unread_threads: field(|totals| totals.unread_threads),
+        }
     }
 }
 
@@ -247,10 +319,17 @@ pub struct MailboxRow {
     /// The messages from this UID on are `\Recent` for the next session (RFC 3501 §2.3.2). It is at
     /// most `uid_next`.
     pub first_recent: Uid,
+    /// Whether the mailbox is internal to the server, like the quarantine. Its totals are then zero.
+    pub hidden: bool,
+    /// Its place among its siblings in JMAP clients.
+    pub sort_order: u32,
+    /// The counts that JMAP shows.
+    pub totals: Totals,
 }
 
 impl MailboxRow {
-    pub(crate) fn new(uid_validity: UidValidity, created_ms: u64) -> MailboxRow {
+    /// Returns the row of an empty mailbox.
+    pub fn new(uid_validity: UidValidity, created_ms: u64) -> MailboxRow {
         MailboxRow {
             uid_validity,
             uid_next: Uid::MIN,
@@ -264,13 +343,14 @@ impl MailboxRow {
             expunge_floor: ModSeq(0),
             expunge_rows: 0,
             first_recent: Uid::MIN,
+            hidden: false,
+            sort_order: 0,
+            totals: Totals::default(),
         }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        // The oldest sufficient version is used, so that replaying an old log yields the same rows.
-        let version = if self.first_recent == Uid::MIN { 1 } else { 2 };
-        let row = Writer::new(version)
+        Writer::new(3)
             .number(self.uid_validity.0.get())
             .number(self.uid_next.value())
             .number(self.highest_modseq.0)
@@ -281,13 +361,19 @@ impl MailboxRow {
             .number(self.created_ms)
             .number(self.expunged_modseq.0)
             .number(self.expunge_floor.0)
-            .number(self.expunge_rows);
-        if version == 1 { row.done() } else { row.number(self.first_recent.value()).done() }
+            .number(self.expunge_rows)
+            .number(self.first_recent.value())
+            .flag(self.hidden)
+            .number(self.sort_order)
+            .number(self.totals.emails)
+            .number(self.totals.unread_emails)
+            .number(self.totals.threads)
+            .number(self.totals.unread_threads)
+            .done()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<MailboxRow> {
-        let version = bytes.first().copied().filter(|version| (1..=2).contains(version))?;
-        let mut reader = Reader::new(bytes, version)?;
+        let mut reader = Reader::new(bytes, 3)?;
         let row = MailboxRow {
             uid_validity: UidValidity(reader.short()?.try_into().ok()?),
             uid_next: Uid::new(reader.short()?)?,
@@ -300,9 +386,14 @@ impl MailboxRow {
             expunged_modseq: ModSeq(reader.number()?),
             expunge_floor: ModSeq(reader.number()?),
             expunge_rows: reader.short()?,
-            first_recent: match version {
-                1 => Uid::MIN,
-                _ => Uid::new(reader.short()?).filter(|uid| *uid > Uid::MIN)?,
+            first_recent: Uid::new(reader.short()?)?,
+            hidden: reader.flag()?,
+            sort_order: reader.short()?,
+            totals: Totals {
+                emails: reader.short()?,
+                unread_emails: reader.short()?,
+                threads: reader.short()?,
+                unread_threads: reader.short()?,
             },
         };
         reader.end(row)
@@ -310,7 +401,7 @@ impl MailboxRow {
 }
 
 /// A message in a mailbox.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MessageRow {
     /// The mod-sequence at which the message was added. It never decreases with the UID.
     pub arrival: ModSeq,
@@ -327,9 +418,12 @@ pub struct MessageRow {
     /// RFC822.SIZE in bytes.
     pub size: u64,
     /// The hash of the blob.
+    #[serde(with = "super::codec::hash")]
     pub blob: BlobHash,
     /// EMAILID.
     pub email: EmailId,
+    /// THREADID.
+    pub thread: ThreadId,
 }
 
 impl MessageRow {
@@ -340,7 +434,7 @@ impl MessageRow {
 
     /// Encodes the row in its on-disk format.
     pub fn encode(&self) -> Vec<u8> {
-        let writer = Writer::new(1)
+        let writer = Writer::new(2)
             .raw(&self.blob.0)
             .number(self.arrival.0)
             .number(self.modseq.0.saturating_sub(self.arrival.0))
@@ -353,12 +447,13 @@ impl MessageRow {
             .number(self.save_date_ms)
             .number(self.size)
             .number(self.email.0)
+            .number(self.thread.0)
             .done()
     }
 
     /// Reads what [`MessageRow::encode`] wrote; `None` for anything else.
     pub fn decode(bytes: &[u8]) -> Option<MessageRow> {
-        let mut reader = Reader::new(bytes, 1)?;
+        let mut reader = Reader::new(bytes, 2)?;
         let blob = BlobHash(reader.raw(32)?.try_into().ok()?);
         let arrival = reader.number()?;
         let modseq = ModSeq(arrival.checked_add(reader.number()?)?);
@@ -377,6 +472,7 @@ impl MessageRow {
             size: reader.number()?,
             blob,
             email: EmailId(reader.number()?),
+            thread: ThreadId(reader.number()?),
         };
         reader.end(row)
     }
@@ -426,11 +522,11 @@ mod tests {
         UidValidity(NonZeroU32::new(value).unwrap())
     }
 
-    /// Version 1 rows must remain readable: never change these bytes.
+    /// These rows must remain readable: never change their bytes.
     #[test]
-    fn rows_of_version_one() {
+    fn accounts_of_version_four() {
         let account = AccountRow {
-            state: AccountState::Purging,
+            state: AccountState::Ready,
             created_ms: 300,
             bytes: 1,
             messages: 2,
@@ -439,28 +535,22 @@ mod tests {
             next_email: EmailId(7),
             last_uid_validity: 8,
             delivery_period: 9,
-            request_period: 0,
-            last_migration: MigrationId(0),
-            installed: 0,
-        };
-        let bytes = [1, 1, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9];
-        assert_eq!(account.encode(), bytes);
-        assert_eq!(AccountRow::decode(&bytes), Some(account));
-        let account = AccountRow { request_period: 10, ..account };
-        let bytes = [2, 1, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10];
-        assert_eq!(account.encode(), bytes);
-        assert_eq!(AccountRow::decode(&bytes), Some(account));
-        let account = AccountRow {
-            state: AccountState::Ready,
+            request_period: 10,
             last_migration: MigrationId(300),
             installed: 2,
-            ..account
+            log: LogHead { last: 20, floor: 11, oldest_ms: 12, states: [13; 9], floors: [4; 9] },
+            next_expiry_ms: Some(14),
         };
-        let bytes = [3, 5, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10, 0xAC, 2, 2];
+        let start = [5, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10, 0xAC, 2, 2];
+        let bytes = [&[4][..], &start, &[20, 11, 12], &[13; 9], &[4; 9], &[1, 14]].concat();
         assert_eq!(account.encode(), bytes);
         assert_eq!(AccountRow::decode(&bytes), Some(account));
-        assert_eq!(AccountRow::decode(&[2, 5, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10]), None);
+        // Earlier versions have no change log, and exist only in stores that are refused.
+        assert_eq!(AccountRow::decode(&[&[3][..], &start].concat()), None);
+    }
 
+    #[test]
+    fn rows_of_version_one() {
         let name = NameRow { mailbox: Some(MailboxId(3)), special_use: Some(SpecialUse::Junk) };
         assert_eq!(name.encode(), [1, 3, 3]);
         assert_eq!(NameRow::decode(&[1, 3, 3]), Some(name));
@@ -478,7 +568,7 @@ mod tests {
     }
 
     #[test]
-    fn mailboxes_of_versions_one_and_two() {
+    fn mailboxes_of_version_three() {
         let mailbox = MailboxRow {
             uid_validity: validity(1),
             uid_next: Uid::new(2).unwrap(),
@@ -491,22 +581,20 @@ mod tests {
             expunged_modseq: ModSeq(9),
             expunge_floor: ModSeq(10),
             expunge_rows: 11,
-            first_recent: Uid::MIN,
+            first_recent: Uid::new(2).unwrap(),
+            hidden: true,
+            sort_order: 12,
+            totals: Totals { emails: 13, unread_emails: 14, threads: 15, unread_threads: 16 },
         };
-        let bytes = [1, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11];
+        let bytes = [3, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 2, 1, 12, 13, 14, 15, 16];
         assert_eq!(mailbox.encode(), bytes);
         assert_eq!(MailboxRow::decode(&bytes), Some(mailbox));
-        assert_eq!(MailboxRow::decode(&bytes[..11]), None);
+        assert_eq!(MailboxRow::decode(&bytes[..18]), None);
         assert_eq!(MailboxRow::decode(&[&bytes[..], &[0]].concat()), None);
-        let mailbox = MailboxRow { first_recent: Uid::new(2).unwrap(), ..mailbox };
-        let bytes = [2, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 2];
-        assert_eq!(mailbox.encode(), bytes);
-        assert_eq!(MailboxRow::decode(&bytes), Some(mailbox));
-        assert_eq!(MailboxRow::decode(&bytes[..12]), None);
     }
 
     #[test]
-    fn messages_of_version_one() {
+    fn messages_of_version_two() {
         let message = MessageRow {
             arrival: ModSeq(5),
             modseq: ModSeq(7),
@@ -517,10 +605,11 @@ mod tests {
             size: 9,
             blob: BlobHash([0xAB; 32]),
             email: EmailId(4),
+            thread: ThreadId(3),
         };
-        let mut bytes = vec![1];
+        let mut bytes = vec![2];
         bytes.extend_from_slice(&[0xAB; 32]);
-        bytes.extend_from_slice(&[5, 2, 17, 2, 2, 100, 3, 0xAC, 2, 9, 4]);
+        bytes.extend_from_slice(&[5, 2, 17, 2, 2, 100, 3, 0xAC, 2, 9, 4, 3]);
         assert_eq!(message.encode(), bytes);
         assert_eq!(MessageRow::decode(&bytes), Some(message));
         for cut in 0..bytes.len() {

@@ -21,12 +21,19 @@ pub enum Topic {
     Mailbox(AccountId, MailboxId),
     /// Names, subscriptions and uses of the mailboxes of an account.
     Mailboxes(AccountId),
+    /// Every entry of an account's change log, its deletion, and its arrival in another shard.
+    Account(AccountId),
+    /// The notifications of [`Topic::Account`] for all accounts.
+    AllAccounts,
 }
 
 impl Topic {
-    fn account(&self) -> AccountId {
+    fn account(&self) -> Option<AccountId> {
         match self {
-            Topic::Mailbox(account, _) | Topic::Mailboxes(account) => *account,
+            Topic::Mailbox(account, _) | Topic::Mailboxes(account) | Topic::Account(account) => {
+                Some(*account)
+            }
+            Topic::AllAccounts => None,
         }
     }
 }
@@ -36,18 +43,23 @@ impl Topic {
 pub struct Notification {
     /// The subject that changed.
     pub topic: Topic,
-    /// The mailbox's new HIGHESTMODSEQ, or [`Notification::GONE`]. Unused for [`Topic::Mailboxes`].
+    /// The mailbox's new HIGHESTMODSEQ, the number of the account's latest change, or
+    /// [`Notification::GONE`]. Unused for [`Topic::Mailboxes`].
     pub modseq: ModSeq,
     /// The shard that applied the change.
     pub shard: ShardId,
 }
 
 impl Notification {
-    /// The mod-sequence that signals the deletion of a mailbox.
+    /// The mod-sequence that signals the deletion of a mailbox or an account.
     pub const GONE: ModSeq = ModSeq(u64::MAX);
 
     pub(crate) fn of_mailbox(at: MailboxRef, modseq: ModSeq) -> Notification {
         Notification { topic: Topic::Mailbox(at.account, at.mailbox), modseq, shard: at.shard }
+    }
+
+    pub(crate) fn of_account(at: AccountRef, last_change: u64) -> Notification {
+        Notification { topic: Topic::Account(at.account), modseq: ModSeq(last_change), shard: at.shard }
     }
 
     pub(crate) fn of_names(at: AccountRef) -> Notification {
@@ -113,8 +125,28 @@ impl Watchers {
         notifications.reverse();
         notifications.dedup_by_key(|notification| notification.topic);
         for notification in notifications.drain(..) {
-            let Some(stripe) = self.stripe(notification.topic) else { continue };
-            if let Some(entries) = stripe.0.lock().get(&notification.topic) {
+            self.deliver(notification.topic, notification);
+            if matches!(notification.topic, Topic::Account(_)) {
+                self.deliver(Topic::AllAccounts, notification);
+            }
+        }
+    }
+
+    fn deliver(&self, topic: Topic, notification: Notification) {
+        let Some(stripe) = self.stripe(topic) else { return };
+        if let Some(entries) = stripe.0.lock().get(&topic) {
+            entries.iter().for_each(|entry| entry.listener.changed(entry.token, notification));
+        }
+    }
+
+    /// Wakes every watch of [`Topic::Account`] with the change number 0, after a snapshot has replaced
+    /// the rows of `shard`. This scans the whole registry.
+    pub fn wake_accounts(&self, shard: ShardId) {
+        for stripe in &self.stripes {
+            for (topic, entries) in
+                stripe.0.lock().iter().filter(|(topic, _)| matches!(topic, Topic::Account(_)))
+            {
+                let notification = Notification { topic: *topic, modseq: ModSeq(0), shard };
                 entries.iter().for_each(|entry| entry.listener.changed(entry.token, notification));
             }
         }
@@ -125,14 +157,22 @@ impl Watchers {
     pub fn notify_gone(&self, is_gone: impl Fn(AccountId) -> bool) {
         for stripe in &self.stripes {
             let topics = stripe.0.lock();
-            let gone = topics.iter().filter(|(topic, _)| is_gone(topic.account()));
+            let gone = topics.iter().filter(|(topic, _)| topic.account().is_some_and(&is_gone));
             gone.flat_map(|(_, entries)| entries).for_each(|entry| entry.listener.gone(entry.token));
         }
     }
 
-    /// The number of active watches.
+    /// The number of active watches, without those of [`Topic::AllAccounts`].
     pub fn count(&self) -> usize {
-        self.stripes.iter().map(|stripe| stripe.0.lock().values().map(Vec::len).sum::<usize>()).sum()
+        let of_stripe = |stripe: &Stripe| -> usize {
+            let topics = stripe.0.lock();
+            topics
+                .iter()
+                .filter(|(topic, _)| topic.account().is_some())
+                .map(|(_, entries)| entries.len())
+                .sum()
+        };
+        self.stripes.iter().map(of_stripe).sum()
     }
 
     fn stripe(&self, topic: Topic) -> Option<&Stripe> {

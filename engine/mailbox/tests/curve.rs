@@ -10,11 +10,13 @@
 )]
 
 use estafette_mailbox::{
-    AccountRef, Action, COMMAND_MESSAGES_MAX, Command, Context, DeliveryId, Flags, MailboxRef, NewMessage,
-    Target, UidMaps, apply, read,
+    AccountRef, AccountView, Action, COMMAND_MESSAGES_MAX, Command, Context, DeliveryId, Flags, MailboxRef,
+    NewMessage, Target, UidMaps, apply, read,
 };
-use estafette_storage::{BlobHash, Settings, Store};
+use estafette_storage::{BlobHash, Direction, Settings, Store};
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(1) };
@@ -28,8 +30,11 @@ fn run(store: &Store, action: Action) {
     store.apply(tx).unwrap();
 }
 
+/// Every three messages are a thread.
 fn message() -> NewMessage {
-    NewMessage { flags: Flags::default(), internal_date_ms: None, size: 4096, blob: BlobHash([9; 32]) }
+    static MADE: AtomicU64 = AtomicU64::new(0);
+    let links = vec![MADE.fetch_add(1, Ordering::Relaxed) / 3].into();
+    NewMessage { flags: Flags::default(), internal_date_ms: None, size: 4096, blob: BlobHash([9; 32]), links }
 }
 
 /// Mean microseconds of a round.
@@ -46,6 +51,15 @@ fn open(store: &Store, maps: &UidMaps, at: MailboxRef) -> u32 {
     uids.len()
 }
 
+fn newest_threads(store: &Store, at: MailboxRef) {
+    let view = AccountView::new(store.view(), AT).unwrap().unwrap();
+    let mut emails = view.received(&[at.mailbox], i64::MIN..i64::MAX, Direction::Backward).unwrap();
+    let mut threads = BTreeSet::new();
+    while threads.len() < 50 {
+        threads.insert(emails.next().unwrap().unwrap().thread);
+    }
+}
+
 #[test]
 #[ignore = "a measurement"]
 fn costs_by_size() {
@@ -53,10 +67,13 @@ fn costs_by_size() {
     let store = Store::open(dir.path(), Settings::default()).unwrap();
     let inbox = AT.mailbox(MailboxId(1));
     let (mut size, mut deliveries) = (0, 0);
-    println!("messages | deliver | open cold | open after delivery | last 50 | changed since last (µs)");
+    println!(
+        "messages | deliver | open cold | open after delivery | last 50 | changed since last | 50 threads (µs)"
+    );
     for wanted in [1_000, 10_000, 100_000, 1_000_000] {
         while size < wanted {
-            let messages = vec![message(); COMMAND_MESSAGES_MAX.min(wanted - size)];
+            let messages =
+                (0..COMMAND_MESSAGES_MAX.min(wanted - size)).map(|_| message()).collect::<Vec<_>>();
             size += messages.len();
             run(&store, Action::Append { mailbox: inbox.mailbox, messages, quota: None });
         }
@@ -83,8 +100,9 @@ fn costs_by_size() {
         let since = ModSeq(row.highest_modseq.0 - 1);
         let changed =
             mean_us(|_| assert_eq!(read::changed_since(&store, inbox, &all, since).unwrap().len(), 1));
+        let threads = mean_us(|_| newest_threads(&store, inbox));
         println!(
-            "{exists:8} | {delivering:7} | {cold:9} | {:19} | {last:7} | {changed:7}",
+            "{exists:8} | {delivering:7} | {cold:9} | {:19} | {last:7} | {changed:18} | {threads:7}",
             after - delivering
         );
     }

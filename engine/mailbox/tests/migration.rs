@@ -2,12 +2,13 @@
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 use estafette_mailbox::{
-    AccountRef, AccountState, Action, Command, Context, DeliveryId, FlagChange, Flags, Keyword, Listener,
-    MailboxName, MigratedRow, MigrationId, NewMessage, Notification, Refusal, RequestId, Response,
-    SystemFlags, Target, Topic, Transfer, Watchers, apply, check, read,
+    AccountRef, AccountState, Action, CHANGE_RETENTION_MS, Command, Context, DeliveryId, Edit, FlagChange,
+    Flags, HeldBlob, Keyword, Listener, MailboxName, MigratedRow, MigrationId, NewMessage, Notification,
+    Object, ObjectKind, Patch, Refusal, RequestId, Response, SystemFlags, Target, Topic, Transfer, Watchers,
+    apply, check, read,
 };
 use estafette_storage::{Batch, BlobHash, Direction, Family, Read, Settings, Store, View};
-use estafette_types::{AccountId, MailboxId, ShardId, Uid, UidSet};
+use estafette_types::{AccountId, EmailId, MailboxId, ShardId, Uid, UidSet};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, mpsc};
@@ -87,8 +88,9 @@ impl Node {
     }
 
     fn message(&self, blob: usize) -> NewMessage {
+        let links = vec![blob as u64 % 6, self.time_ms / 5000].into();
         let blob = self.blobs[blob % self.blobs.len()];
-        NewMessage { flags: Flags::default(), internal_date_ms: None, size: 100, blob }
+        NewMessage { flags: Flags::default(), internal_date_ms: None, size: 100, blob, links }
     }
 
     fn append(&mut self, at: AccountRef, count: usize) -> Response {
@@ -181,7 +183,7 @@ impl Rng {
             keywords: vec![Keyword::parse(["work", "home"][usize::from(self.below(2))]).unwrap()],
         };
         let id = DeliveryId { message: [self.below(40); 16], recipient: 0 };
-        match self.below(11) {
+        match self.below(14) {
             0 | 1 => Action::Deliver { id, target: Target::Inbox, message, quota },
             2 => Action::Append { mailbox, messages: vec![message; 3], quota },
             3 => Action::Import { name: name(self), messages: vec![(id, message)], quota },
@@ -195,6 +197,18 @@ impl Rng {
             7 => Action::Expunge { mailbox, uids: self.uids(), only_deleted: self.below(2) == 0 },
             8 => Action::Create { name: name(self), special_use: None },
             9 => Action::Delete { name: name(self) },
+            10 => Action::SetAnnotations {
+                mailbox: Some(mailbox),
+                entries: vec![("/a".into(), Some(vec![self.below(9)]))],
+            },
+            11 | 12 => {
+                let (id, blob) = (self.below(20).into(), Some(HeldBlob { hash: message.blob, size: 100 }));
+                let object = Object { value: Vec::new(), blob, expires_ms: Some(node.time_ms + 20_000) };
+                let (flags, mailboxes) = (Patch::replace(flags), Patch::replace(vec![mailbox, other]));
+                let update = Edit::UpdateEmail { id: EmailId(id), flags, mailboxes };
+                let edits = vec![update, Edit::PutObject { kind: ObjectKind::Upload, id: id % 3, object }];
+                Action::Edit { if_state: None, edits, quota }
+            }
             _ => Action::Rename { from: name(self), to: name(self) },
         }
     }
@@ -208,12 +222,20 @@ fn migration_converges_under_concurrent_commands() {
         let (mut from, mut to) = (ONE, TWO);
         for turn in 1..4 {
             let of = MigrationId(turn);
-            let rows_max = 1 + usize::from(rng.below(20));
+            let rows_max = 1 + usize::from(rng.below(if turn == 2 { 20 } else { 120 }));
             let mut pass = node.pass(of, from, to, rows_max);
             for _ in 0..60 {
                 let action = rng.action(&node);
                 let request = (rng.below(3) == 0).then(|| rng.below(200));
+                // The source trims its change log, at times beyond what the target has.
+                if seed % 3 == 0 && rng.below(8) == 0 {
+                    node.time_ms += CHANGE_RETENTION_MS * 2 / 3;
+                }
                 node.named(from, request, action);
+                // The migration job reads each batch from a new snapshot.
+                if seed % 2 == 0 {
+                    pass.view = node.store.view();
+                }
                 if rng.below(2) == 0 && !node.send(&mut pass, None) {
                     pass = node.pass(of, from, to, rows_max);
                 }
@@ -387,7 +409,30 @@ fn a_second_pass_sends_little() {
     while node.send(&mut pass, None) {}
     node.append(ONE, 1);
     let batch = node.pass(OF, ONE, TWO, 500).transfer.next(&node.store.view(), 500, 1 << 20).unwrap();
-    // The message, its block, and the mailbox's own row at the end.
+    // The message, its block, its date and the mailbox's own row; then what the change log names.
     let kinds: Vec<u8> = batch.rows.iter().map(|row| row.tail[4]).collect();
-    assert_eq!((kinds, batch.last), (vec![18, 19, 16], true));
+    assert_eq!((kinds, batch.last), (vec![18, 19, 23, 16, 32, 33, 34, 34, 35], true));
+}
+
+/// Only the rows that the change log names are compared, so a row that it does not name goes unnoticed.
+#[test]
+fn a_second_pass_does_not_read_all_emails() {
+    let mut node = Node::new();
+    node.append(ONE, 10);
+    let mut pass = node.pass(OF, ONE, TWO, 500);
+    while node.send(&mut pass, None) {}
+    let tail = [&[0xFF, 0xFF, 0xFF, 0xFF, 32][..], &3_u64.to_be_bytes()].concat();
+    let rows = vec![MigratedRow { tail: tail.clone(), value: None }];
+    assert_eq!(node.run(TWO, Action::Install { of: OF, after: pass.after, rows, whole: None }), DONE);
+    let is_sent = |node: &Node| {
+        let batch = Transfer::new(ONE, TWO).next(&node.store.view(), 500, 1 << 20).unwrap();
+        batch.rows.iter().any(|row| row.tail == tail)
+    };
+    node.append(ONE, 1);
+    assert!(!is_sent(&node));
+    // Once the source has trimmed changes that the target lacks, all rows are compared again.
+    node.time_ms += 2 * CHANGE_RETENTION_MS;
+    node.append(ONE, 1);
+    assert!(is_sent(&node));
+    node.finish(MigrationId(11), ONE, TWO, 3);
 }

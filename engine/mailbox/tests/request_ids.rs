@@ -68,6 +68,7 @@ fn append(count: usize) -> Action {
         internal_date_ms: None,
         size: 100,
         blob: BlobHash([1; 32]),
+        links: Default::default(),
     };
     Action::Append { mailbox: INBOX, messages: vec![message; count], quota: Some(700) }
 }

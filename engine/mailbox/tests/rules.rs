@@ -13,24 +13,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const SHARD: ShardId = ShardId(1);
-const AT: AccountRef = AccountRef { shard: SHARD, account: AccountId(7) };
-const INBOX: MailboxId = MailboxId(1);
+pub(crate) const AT: AccountRef = AccountRef { shard: SHARD, account: AccountId(7) };
+pub(crate) const INBOX: MailboxId = MailboxId(1);
 
-struct Node {
-    store: Store,
-    time_ms: u64,
+pub(crate) struct Node {
+    pub(crate) store: Store,
+    pub(crate) time_ms: u64,
     _dir: tempfile::TempDir,
 }
 
 impl Node {
-    fn new() -> Node {
+    pub(crate) fn new() -> Node {
         let dir = tempfile::tempdir().unwrap();
         let settings = Settings { min_free_bytes: 0, ..Settings::default() };
         let store = Store::open(dir.path(), settings).unwrap();
         Node { store, time_ms: 1_790_000_000_000, _dir: dir }
     }
 
-    fn run(&mut self, action: Action) -> Response {
+    pub(crate) fn run(&mut self, action: Action) -> Response {
         let mut tx = self.store.transaction();
         let command = Command::new(AT.account, action);
         let context = Context { shard: SHARD, time_ms: self.time_ms };
@@ -39,7 +39,7 @@ impl Node {
         response
     }
 
-    fn fill(&mut self, count: usize) {
+    pub(crate) fn fill(&mut self, count: usize) {
         let mut left = count;
         while left > 0 {
             let now = left.min(COMMAND_MESSAGES_MAX);
@@ -53,21 +53,22 @@ impl Node {
         AT.mailbox(INBOX)
     }
 
-    fn assert_consistent(&self) {
+    pub(crate) fn assert_consistent(&self) {
         assert_eq!(check(&self.store.view(), SHARD, &mut |_, _| {}).unwrap().problems, []);
     }
 }
 
-fn message() -> NewMessage {
+pub(crate) fn message() -> NewMessage {
     NewMessage {
         flags: Flags::default(),
         internal_date_ms: Some(1_790_000_000_000),
         size: 4096,
         blob: BlobHash([9; 32]),
+        links: Default::default(),
     }
 }
 
-fn delivery(number: u32) -> Action {
+pub(crate) fn delivery(number: u32) -> Action {
     let id = DeliveryId { message: [5; 16], recipient: number };
     Action::Deliver { id, target: Target::Inbox, message: message(), quota: None }
 }
@@ -79,11 +80,11 @@ fn delivered(response: &Response) -> Delivered {
     }
 }
 
-fn name(text: &str) -> MailboxName {
+pub(crate) fn name(text: &str) -> MailboxName {
     MailboxName::parse(text).unwrap()
 }
 
-fn set(first: u32, last: u32) -> UidSet {
+pub(crate) fn set(first: u32, last: u32) -> UidSet {
     UidSet::range(Uid::new(first).unwrap(), Uid::new(last).unwrap())
 }
 
@@ -97,7 +98,9 @@ fn a_delivery_into_a_large_mailbox_writes_a_handful_of_small_rows() {
         node.run(Action::Expunge { mailbox: INBOX, uids, only_deleted: false });
     }
     let before = rows(&node.store);
-    node.run(delivery(1));
+    let (id, message) =
+        (DeliveryId { message: [5; 16], recipient: 1 }, NewMessage { links: vec![1].into(), ..message() });
+    node.run(Action::Deliver { id, target: Target::Inbox, message, quota: None });
     let changed: Vec<(Vec<u8>, usize)> = rows(&node.store)
         .into_iter()
         .filter(|(key, value)| before.get(key) != Some(value))
@@ -106,16 +109,19 @@ fn a_delivery_into_a_large_mailbox_writes_a_handful_of_small_rows() {
     for (key, bytes) in &changed {
         println!("kind {}: key {} bytes, value {bytes} bytes", key[16], key.len());
     }
-    // Account, delivery, mailbox, block, message.
-    assert_eq!(changed.iter().map(|(key, _)| key[16]).collect::<Vec<_>>(), [1, 4, 16, 18, 19]);
+    // Account, delivery, mailbox, block, message, date index, email, thread, link, change log.
+    assert_eq!(
+        changed.iter().map(|(key, _)| key[16]).collect::<Vec<_>>(),
+        [1, 4, 16, 18, 19, 23, 32, 33, 34, 35]
+    );
     let largest = changed.iter().map(|(_, bytes)| *bytes).max().unwrap();
     assert!(largest <= 258, "{largest}");
     let total: usize = changed.iter().map(|(key, bytes)| key.len() + bytes).sum();
-    assert!(total < 650, "{total}");
+    assert!(total < 950, "{total}");
     node.assert_consistent();
 }
 
-fn rows(store: &Store) -> std::collections::BTreeMap<Vec<u8>, Vec<u8>> {
+pub(crate) fn rows(store: &Store) -> std::collections::BTreeMap<Vec<u8>, Vec<u8>> {
     let rows = store.scan(Family::Row, Vec::new()..Vec::new(), Direction::Forward).unwrap();
     rows.map(|row| row.unwrap()).map(|row| (row.key.to_vec(), row.value.to_vec())).collect()
 }
@@ -245,7 +251,7 @@ fn large_mailboxes_and_accounts_are_purged_in_steps() {
     assert_eq!(node.run(Action::Ensure), Response::Refused(Refusal::NoAccount));
 }
 
-fn references(store: &Store) -> i64 {
+pub(crate) fn references(store: &Store) -> i64 {
     let key = [&[9; 32][..], &SHARD.0.to_be_bytes()].concat();
     let value = store.read(Family::BlobRef, &key).unwrap();
     value.map_or(0, |value| i64::from_be_bytes(value[1..].try_into().unwrap()))
@@ -384,6 +390,8 @@ fn changes_notify_watchers() {
 fn damage_is_found() {
     let mut node = Node::new();
     node.fill(20);
+    let linked = NewMessage { links: vec![1, 2].into(), ..message() };
+    node.run(Action::Append { mailbox: INBOX, messages: vec![linked; 2], quota: None });
     let change = FlagChange::Replace;
     let flags = Flags::from(SystemFlags::DELETED.with(SystemFlags::SEEN));
     node.run(Action::Store { mailbox: INBOX, uids: set(3, 5), change, flags, unchanged_since: None });

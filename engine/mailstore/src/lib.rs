@@ -3,6 +3,7 @@
 //! [`MailStore`] locates an account's shard, proposes commands to it and reads its rows.
 //! [`AccountSession`] adds what a logged-in client needs: folders, append, fetch, flags, copy,
 //! expunge, search and change notifications. [`MaildropSession`] is the POP3 view of an INBOX.
+//! [`MailStore::read_account`], [`MailStore::edit`] and [`MailStore::watch_account`] serve JMAP.
 //! [`Spool`] streams a large message to disk, and [`QueueClient`] adds to the outbound queue.
 //! [`Recorder`] and [`MailStore::search_log`] write and read the message log.
 //!
@@ -24,6 +25,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod account;
 mod blob_fetch;
 mod error;
 mod line_endings;
@@ -42,6 +44,7 @@ mod store;
 mod tickets;
 pub mod verify;
 
+pub use account::AccountWatch;
 pub use blob_fetch::HEDGE_DELAY;
 pub use error::Error;
 pub use line_endings::LineEndings;
@@ -53,8 +56,9 @@ pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantineOrder, Quaranti
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{AccountActivity, MailboxInfo, Usage};
 pub use session::{
-    AccountSession, BATCH_MESSAGES, Candidate, Changes, Copied, CopyOptions, Counts, Depth, Detail, Expunged,
-    FetchOptions, Fetched, FetchedMessage, Folder, Matches, Query, Quota, Selection, Snapshot, Stored,
+    AccountSession, AppendBatch, BATCH_MESSAGES, Candidate, Changes, Copied, CopyOptions, Counts, Depth,
+    Detail, Expunged, FetchOptions, Fetched, FetchedMessage, Folder, Matches, Query, Quota, Replaced,
+    Selection, Snapshot, Stored,
 };
 pub use settings::Settings;
 pub use shard::{ShardMachine, Shards};

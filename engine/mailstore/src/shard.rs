@@ -226,6 +226,7 @@ impl Machine for ShardMachine {
             ));
         }
         self.quarantines.forget(self.shard);
+        self.watchers.wake_accounts(self.shard);
         self.wakeup.wake(self.shard);
         Ok(())
     }
@@ -575,6 +576,27 @@ mod tests {
     }
 
     const SHARD: ShardId = ShardId(1);
+
+    struct Count(std::sync::atomic::AtomicU64);
+
+    impl estafette_mailbox::Listener for Count {
+        fn changed(&self, token: u64, _: Notification) {
+            self.0.fetch_add(token, std::sync::atomic::Ordering::Relaxed);
+        }
+    }
+
+    /// The changes in a snapshot are never applied, and so make no notifications.
+    #[test]
+    fn a_snapshot_wakes_the_watchers_of_accounts() {
+        use estafette_mailbox::Topic;
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(&folder.path().join("store"), Default::default()).unwrap();
+        let (watchers, count) = (Arc::new(Watchers::default()), Arc::new(Count(0.into())));
+        let _watches = [(Topic::Account(AccountId(1)), 1), (Topic::AllAccounts, 10)]
+            .map(|(topic, token)| watchers.watch(topic, count.clone(), token));
+        ShardMachine::new(SHARD, watchers, Arc::default()).load(&store.view()).unwrap();
+        assert_eq!(count.0.load(std::sync::atomic::Ordering::Relaxed), 1);
+    }
 
     /// Takes the shard off the node during a proposal, whose response is lost.
     struct Departure(Shards);

@@ -10,7 +10,7 @@ use estafette_mailbox::{
 use estafette_peers::{Peers, Service};
 use estafette_queue::Wakeup;
 use estafette_raft::{NewBlob, Timeouts};
-use estafette_storage::{BlobHash, Health, Store};
+use estafette_storage::{Health, Store};
 use estafette_types::{AccountId, ShardId, UidSet};
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -191,11 +191,10 @@ impl MailStore {
         let mut blobs: Vec<NewBlob> = Vec::with_capacity(messages.len());
         let mut list = Vec::with_capacity(messages.len());
         for ImportedMessage { id, flags, date_ms, body } in messages {
-            let (size, chunks) = (body.len() as u64, vec![body]);
-            let hash = BlobHash::of(&chunks);
-            list.push((id, NewMessage { flags, internal_date_ms: date_ms, size, blob: hash }));
-            if !blobs.iter().any(|known| known.hash() == hash) {
-                blobs.push(NewBlob::with_hash(hash, chunks));
+            let blob = NewBlob::of(vec![body]);
+            list.push((id, NewMessage::of(&blob, flags, date_ms)?));
+            if !blobs.iter().any(|known| known.hash() == blob.hash()) {
+                blobs.push(blob);
             }
         }
         let action = Action::Import { name, messages: list, quota: self.quota(at.account) };

@@ -39,6 +39,10 @@ number!(
     EmailId, u64
 );
 number!(
+    /// A thread within its account (THREADID of RFC 8474). It has the number of its first email.
+    ThreadId, u64
+);
+number!(
     /// The modification sequence of a mailbox (RFC 7162 §3.1.1): 63 bits, only grows.
     #[derive(Default)]
     ModSeq, u64

@@ -97,7 +97,9 @@ fn check_copy(dir: &Path, acknowledged: u64, outcomes: &mut Outcomes, what: &str
                 assert!(store.behind().is_some(), "{what}");
             }
         }
-        Err(Error::Locked { .. } | Error::Full { .. } | Error::NewerFormat { .. }) => {
+        Err(
+            Error::Locked { .. } | Error::Full { .. } | Error::NewerFormat { .. } | Error::OlderFormat { .. },
+        ) => {
             panic!("{what}: a misleading error")
         }
         Err(error) => {

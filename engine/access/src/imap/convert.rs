@@ -57,6 +57,7 @@ pub(super) fn message(table: &KeywordTable, fetched: FetchedMessage) -> Message 
         internal_date: date(message.row.internal_date_ms),
         size_bytes: message.row.size,
         email_id: message.row.email,
+        thread_id: message.row.thread,
         save_date: Some(seconds(message.row.save_date_ms)),
         structure,
         blob_key: BlobKey(message.row.blob.0),
@@ -119,12 +120,15 @@ pub(super) fn refusal(refusal: Refusal) -> Failure {
         | Refusal::Moved
         | Refusal::NotMigrating
         | Refusal::BadRow
+        | Refusal::StateMismatch
         | Refusal::AutoReplyLimit => Failure::Unavailable,
         Refusal::Expunged => Failure::ExpungeIssued,
-        Refusal::NoMailbox => Failure::NonExistent,
+        Refusal::NoMailbox | Refusal::NotFound => Failure::NonExistent,
         Refusal::Exists => Failure::AlreadyExists,
         Refusal::HasChildren => Failure::HasChildren,
-        Refusal::Inbox | Refusal::BadName => Failure::Cannot,
+        Refusal::Inbox | Refusal::BadName | Refusal::NoMailboxes | Refusal::HasEmails => Failure::Cannot,
+        Refusal::ValueTooLarge | Refusal::TooManyAnnotations => Failure::Limit,
+        Refusal::TooManyCopies | Refusal::TooManyObjects => Failure::Limit,
         Refusal::UseTaken => Failure::UseAttribute,
         Refusal::TooManyMailboxes | Refusal::TooManyKeywords | Refusal::TooMuch | Refusal::MailboxFull => {
             Failure::Limit

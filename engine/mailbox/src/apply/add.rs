@@ -1,4 +1,5 @@
-//! Commands that add messages to a mailbox: Deliver, Append, Import, Copy, Move and Withdraw.
+//! Commands that add messages to a mailbox: Deliver, Append, Replace, Import, Copy, Move and
+//! Withdraw.
 //!
 //! All messages that one step adds get consecutive UIDs and the same mod-sequence.
 
@@ -6,22 +7,19 @@ use super::delivery::PERMANENT;
 use super::{Abort, Applier, BlobRefs, Open};
 use crate::block::{self, blocks, span};
 use crate::command::{COMMAND_MESSAGES_MAX, DeliveryId, Imported, NewMessage, Refusal, Response, Target};
+use crate::email::{EMAIL_COPIES_MAX, EmailRow};
 use crate::flags::{KeywordSet, SystemFlags};
 use crate::key::Kind;
 use crate::read::Message;
 use crate::rows::{Delivered, MessageRow, NameRow, SpecialUse};
-use estafette_storage::BlobHash;
 use estafette_types::MailboxName;
-use estafette_types::{EmailId, MailboxId, Uid, UidSet};
+use estafette_types::{EmailId, MailboxId, ThreadId, Uid, UidSet};
 
-/// A message that has no UID yet.
+/// A copy that has no UID yet.
 pub(super) struct Arriving {
-    flags: SystemFlags,
-    keywords: KeywordSet,
-    internal_date_ms: i64,
-    size: u64,
-    blob: BlobHash,
-    email: EmailId,
+    pub(super) email: EmailId,
+    pub(super) flags: SystemFlags,
+    pub(super) keywords: KeywordSet,
 }
 
 impl Applier<'_> {
@@ -88,6 +86,32 @@ impl Applier<'_> {
         let uids = self.add(&mut open, &arriving, BlobRefs::Update)?;
         self.close(open);
         Ok(Response::Appended { uid_validity, uids })
+    }
+
+    pub(super) fn replace(
+        &mut self,
+        from: MailboxId,
+        uid: Uid,
+        to: MailboxId,
+        message: &NewMessage,
+        quota: Option<u64>,
+    ) -> Result<Response, Abort> {
+        let source = self.open(from)?;
+        let old = self.pick(&source, &UidSet::one(uid))?;
+        let freed = old.first().ok_or(Refusal::Expunged)?.row.size;
+        let mut open = self.open(to)?;
+        if message.size > freed {
+            self.check_quota(message.size - freed, quota)?;
+        }
+        let arriving = self.arriving(&mut open, message)?;
+        let Delivered { uid_validity, uid, .. } = self.add_one(&mut open, &arriving)?;
+        self.close(open);
+        // The source may be the mailbox that has just changed.
+        let mut source = self.open(from)?;
+        self.remove_messages(&mut source, &old, BlobRefs::Update)?;
+        let source_modseq = source.row.highest_modseq;
+        self.close(source);
+        Ok(Response::Replaced { uid_validity, uid, source_modseq })
     }
 
     pub(super) fn import(
@@ -186,14 +210,7 @@ impl Applier<'_> {
                 }
                 _ => row.keywords,
             };
-            copies.push(Arriving {
-                flags: row.flags,
-                keywords,
-                internal_date_ms: row.internal_date_ms,
-                size: row.size,
-                blob: row.blob,
-                email: row.email,
-            });
+            copies.push(Arriving { email: row.email, flags: row.flags, keywords });
         }
         Ok(copies)
     }
@@ -215,7 +232,7 @@ impl Applier<'_> {
         }
     }
 
-    fn check_quota(&self, more: u64, quota: Option<u64>) -> Result<(), Abort> {
+    pub(super) fn check_quota(&self, more: u64, quota: Option<u64>) -> Result<(), Abort> {
         let after = self.account.bytes.saturating_add(more);
         if quota.is_some_and(|quota| after > quota) { Err(Refusal::OverQuota.into()) } else { Ok(()) }
     }
@@ -223,17 +240,32 @@ impl Applier<'_> {
     /// Assigns the EMAILID and keyword numbers. Keywords beyond the limit are dropped, so that they
     /// never fail a delivery.
     fn arriving(&mut self, open: &mut Open, message: &NewMessage) -> Result<Arriving, Abort> {
+        let (email, _) = self.register(message)?;
+        let keywords = self.number_keywords(open, &message.flags.keywords)?.0;
+        Ok(Arriving { email, flags: message.flags.system, keywords })
+    }
+
+    /// Makes a message an email. The command must give it a copy.
+    pub(super) fn register(&mut self, message: &NewMessage) -> Result<(EmailId, ThreadId), Abort> {
         let now = i64::try_from(self.context.time_ms).unwrap_or(i64::MAX);
-        let email = self.account.next_email;
-        self.account.next_email = EmailId(email.0.saturating_add(1));
-        Ok(Arriving {
-            flags: message.flags.system,
-            keywords: self.number_keywords(open, &message.flags.keywords)?.0,
-            internal_date_ms: message.internal_date_ms.unwrap_or(now),
-            size: message.size,
+        self.new_email(EmailRow {
+            thread: ThreadId(0),
             blob: message.blob,
-            email,
+            size: message.size,
+            received_ms: message.internal_date_ms.unwrap_or(now),
+            links: message.links.clone(),
+            copies: Vec::new(),
         })
+    }
+
+    /// Returns the email that a new copy belongs to. That is a new one if `id` has too many.
+    fn email_with_room(&mut self, id: EmailId, blob_refs: BlobRefs) -> Result<EmailId, Abort> {
+        let row = self.email_row(id)?;
+        if blob_refs == BlobRefs::Keep || row.copies.len() < EMAIL_COPIES_MAX {
+            return Ok(id);
+        }
+        let row = row.clone();
+        Ok(self.new_email(row)?.0)
     }
 
     fn add_one(&mut self, open: &mut Open, arriving: &Arriving) -> Result<Delivered, Abort> {
@@ -257,23 +289,27 @@ impl Applier<'_> {
         let next = first.value().checked_add(count).and_then(Uid::new).ok_or(Refusal::MailboxFull)?;
         let modseq = open.next_modseq();
         for (uid, message) in (first.value()..).filter_map(Uid::new).zip(messages) {
+            let email = self.email_with_room(message.email, blob_refs)?;
+            let EmailRow { thread, blob, size, received_ms, .. } = *self.email_row(email)?;
             let row = MessageRow {
                 arrival: modseq,
                 modseq,
                 flags: message.flags,
                 keywords: message.keywords,
-                internal_date_ms: message.internal_date_ms,
+                internal_date_ms: received_ms,
                 save_date_ms: self.context.time_ms,
-                size: message.size,
-                blob: message.blob,
-                email: message.email,
+                size,
+                blob,
+                email,
+                thread,
             };
             self.put(open.at.message(uid), row.encode());
+            self.copy_added(open, uid, &row)?;
             if message.flags.has(SystemFlags::DELETED) {
                 self.put(open.at.key(Kind::Deleted, &uid.value().to_be_bytes()), vec![1]);
             }
             if blob_refs == BlobRefs::Update {
-                self.tx.add_blob_ref(message.blob, self.at.shard.0, 1);
+                self.tx.add_blob_ref(blob, self.at.shard.0, 1);
             }
             self.count_in(open, &row);
         }

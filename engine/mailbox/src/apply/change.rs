@@ -53,7 +53,9 @@ impl Applier<'_> {
             }
             let (system, keywords) = changed_flags(&row, change, flags.system, keywords);
             if (system, keywords) != (row.flags, row.keywords) {
-                self.rewrite(&mut open, uid, &row, MessageRow { modseq, flags: system, keywords, ..row });
+                let new = MessageRow { modseq, flags: system, keywords, ..row };
+                self.rewrite(&mut open, uid, &row, new);
+                self.copy_flagged(mailbox, uid, &row, &new)?;
                 changed.push(uid);
             }
         }
@@ -144,6 +146,7 @@ impl Applier<'_> {
                 self.tx.add_blob_ref(row.blob, self.at.shard.0, -1);
             }
             self.count_out(open, row);
+            self.copy_removed(open.at.mailbox, *uid, row)?;
         }
         let gone: UidSet = messages.iter().map(|message| message.uid).collect();
         for block in blocks(&gone) {

@@ -2,10 +2,9 @@
 //!
 //! Invariant: every ancestor of a name exists, as a mailbox or as a `\Noselect` placeholder.
 
-use super::purge::purge_mailbox;
 use super::{Abort, Applier};
 use crate::command::{COMMAND_MESSAGES_MAX, MAILBOXES_MAX, Refusal, Response, SUBSCRIPTIONS_MAX};
-use crate::key::{Kind, MailboxRef, after};
+use crate::key::{INDEX, Kind, MailboxRef, after};
 use crate::read;
 use crate::rows::{MailboxRow, NameRow, SpecialUse};
 use crate::watch::Notification;
@@ -19,15 +18,16 @@ const _: () = assert!(COMMAND_UIDS_MAX as usize == COMMAND_MESSAGES_MAX);
 
 impl Applier<'_> {
     /// Creates INBOX, Drafts, Sent, Junk and Trash, and subscribes to them.
-    pub(super) fn create_default_mailboxes(&mut self) {
-        self.new_mailbox(&MailboxName::inbox(), None);
-        self.set_subscribed(&MailboxName::inbox(), true);
+    pub(super) fn create_default_mailboxes(&mut self) -> Result<(), Abort> {
+        self.new_mailbox(&MailboxName::inbox(), None)?;
+        self.set_subscribed(&MailboxName::inbox(), true)?;
         for special_use in [SpecialUse::Drafts, SpecialUse::Sent, SpecialUse::Junk, SpecialUse::Trash] {
             if let Ok(name) = MailboxName::parse(special_use.default_name()) {
-                self.new_mailbox(&name, Some(special_use));
-                self.set_subscribed(&name, true);
+                self.new_mailbox(&name, Some(special_use))?;
+                self.set_subscribed(&name, true)?;
             }
         }
+        Ok(())
     }
 
     pub(super) fn create(
@@ -35,12 +35,21 @@ impl Applier<'_> {
         name: &MailboxName,
         special_use: Option<SpecialUse>,
     ) -> Result<Response, Abort> {
+        let (at, row) = self.create_checked(name, special_use)?;
+        Ok(Response::Created { mailbox: at.mailbox, uid_validity: row.uid_validity })
+    }
+
+    /// Creates a mailbox unless its name or its special use is taken.
+    pub(super) fn create_checked(
+        &mut self,
+        name: &MailboxName,
+        special_use: Option<SpecialUse>,
+    ) -> Result<(MailboxRef, MailboxRow), Abort> {
         if self.name_row(name)?.is_some_and(|row| row.mailbox.is_some()) {
             return Err(Refusal::Exists.into());
         }
         self.check_use_free(special_use)?;
-        let (at, row) = self.make(name, special_use)?;
-        Ok(Response::Created { mailbox: at.mailbox, uid_validity: row.uid_validity })
+        self.make(name, special_use)
     }
 
     pub(super) fn delete(&mut self, name: &MailboxName) -> Result<Response, Abort> {
@@ -53,20 +62,21 @@ impl Applier<'_> {
             if has_children {
                 return Err(Refusal::HasChildren.into());
             }
-            self.remove_name(name);
+            self.remove_name(name)?;
             return Ok(Response::Purged { more: false });
         };
         let open = self.open(id)?;
         self.account.bytes = self.account.bytes.saturating_sub(open.row.bytes);
         self.account.messages = self.account.messages.saturating_sub(u64::from(open.row.exists));
         if has_children {
-            self.put_name(name, NameRow { mailbox: None, special_use: None });
+            self.put_name(name, NameRow { mailbox: None, special_use: None })?;
         } else {
-            self.remove_name(name);
+            self.remove_name(name)?;
         }
         self.remove_row(open.at.key(Kind::Mailbox, &[]));
         self.notify(Notification::of_mailbox(open.at, Notification::GONE));
-        let done = purge_mailbox(self.tx, open.at, COMMAND_MESSAGES_MAX)?.is_some();
+        self.remove_annotations(id)?;
+        let done = self.purge_mailbox(id)?;
         if !done {
             self.put(self.at.key(Kind::Purging, &id.0.to_be_bytes()), vec![1]);
         }
@@ -78,10 +88,13 @@ impl Applier<'_> {
         if self.name_row(to)?.is_some() {
             return Err(Refusal::Exists.into());
         }
+        if to.is_hidden() {
+            return Err(Refusal::BadName.into());
+        }
         if from.is_inbox() {
             return self.rename_inbox(row, to);
         }
-        if to.is_below(from) {
+        if to.is_below(from) || from.is_hidden() {
             return Err(Refusal::BadName.into());
         }
         self.make_parents(to)?;
@@ -91,12 +104,12 @@ impl Applier<'_> {
                 continue;
             }
             let new = name.moved(from, to).map_err(|_| Refusal::BadName)?;
-            self.remove_name(&name);
-            self.put_name(&new, row);
+            self.remove_name(&name)?;
+            self.put_name(&new, row)?;
             self.account.mailboxes = self.account.mailboxes.saturating_add(1);
             if self.is_subscribed(&name)? {
-                self.set_subscribed(&name, false);
-                self.set_subscribed(&new, true);
+                self.set_subscribed(&name, false)?;
+                self.set_subscribed(&new, true)?;
             }
         }
         Ok(Response::Done)
@@ -107,6 +120,7 @@ impl Applier<'_> {
     fn rename_inbox(&mut self, row: NameRow, to: &MailboxName) -> Result<Response, Abort> {
         let from = row.mailbox.ok_or(Refusal::NoMailbox)?;
         let (new, _) = self.make(to, None)?;
+        self.copy_annotations(from, new.mailbox)?;
         let mut rest = read::uids(&*self.tx, self.at.mailbox(from))?;
         self.move_(from, new.mailbox, &rest.split_off_first(COMMAND_UIDS_MAX))?;
         if rest.is_empty() {
@@ -125,7 +139,7 @@ impl Applier<'_> {
                 return Err(Refusal::TooManyMailboxes.into());
             }
         }
-        self.set_subscribed(name, subscribed);
+        self.set_subscribed(name, subscribed)?;
         Ok(Response::Done)
     }
 
@@ -142,7 +156,7 @@ impl Applier<'_> {
             return Err(Refusal::Inbox.into());
         }
         self.check_use_free(special_use)?;
-        self.put_name(name, NameRow { special_use, ..row });
+        self.put_name(name, NameRow { special_use, ..row })?;
         Ok(Response::Done)
     }
 
@@ -162,7 +176,7 @@ impl Applier<'_> {
             return Ok(found);
         }
         let (at, _) = self.make(name, None)?;
-        self.set_subscribed(name, true);
+        self.set_subscribed(name, true)?;
         Ok(at.mailbox)
     }
 
@@ -181,7 +195,7 @@ impl Applier<'_> {
         }
         let id = self.mailbox_or_create(&name)?;
         if self.name_row(&name)?.is_some_and(|row| row.special_use.is_none()) {
-            self.put_name(&name, NameRow { mailbox: Some(id), special_use: Some(special_use) });
+            self.put_name(&name, NameRow { mailbox: Some(id), special_use: Some(special_use) })?;
         }
         Ok(id)
     }
@@ -195,9 +209,9 @@ impl Applier<'_> {
         self.make_parents(name)?;
         self.check_mailbox_limit()?;
         if self.name_row(name)?.is_some() {
-            self.remove_name(name);
+            self.remove_name(name)?;
         }
-        Ok(self.new_mailbox(name, special_use))
+        self.new_mailbox(name, special_use)
     }
 
     fn make_parents(&mut self, name: &MailboxName) -> Result<(), Abort> {
@@ -205,7 +219,7 @@ impl Applier<'_> {
         for parent in parents.into_iter().rev() {
             if self.name_row(&parent)?.is_none() {
                 self.check_mailbox_limit()?;
-                self.new_mailbox(&parent, None);
+                self.new_mailbox(&parent, None)?;
             }
         }
         Ok(())
@@ -216,22 +230,23 @@ impl Applier<'_> {
         &mut self,
         name: &MailboxName,
         special_use: Option<SpecialUse>,
-    ) -> (MailboxRef, MailboxRow) {
+    ) -> Result<(MailboxRef, MailboxRow), Abort> {
         let id = self.account.next_mailbox;
         self.account.next_mailbox = MailboxId(id.0.saturating_add(1));
         let seconds = u32::try_from(self.context.time_ms / 1000).unwrap_or(u32::MAX);
         let validity = seconds.max(self.account.last_uid_validity.saturating_add(1));
         self.account.last_uid_validity = validity;
         let validity = UidValidity(NonZeroU32::new(validity).unwrap_or(NonZeroU32::MIN));
-        let (at, row) = (self.at.mailbox(id), MailboxRow::new(validity, self.context.time_ms));
+        let at = self.at.mailbox(id);
+        let row = MailboxRow { hidden: name.is_hidden(), ..MailboxRow::new(validity, self.context.time_ms) };
         self.put(at.key(Kind::Mailbox, &[]), row.encode());
-        self.put_name(name, NameRow { mailbox: Some(id), special_use });
+        self.put_name(name, NameRow { mailbox: Some(id), special_use })?;
         self.account.mailboxes = self.account.mailboxes.saturating_add(1);
-        (at, row)
+        Ok((at, row))
     }
 
     fn check_mailbox_limit(&self) -> Result<(), Abort> {
-        let full = self.account.mailboxes >= MAILBOXES_MAX || self.account.next_mailbox.0 == u32::MAX;
+        let full = self.account.mailboxes >= MAILBOXES_MAX || self.account.next_mailbox == INDEX;
         if full { Err(Refusal::TooManyMailboxes.into()) } else { Ok(()) }
     }
 
@@ -244,38 +259,51 @@ impl Applier<'_> {
         if taken { Err(Refusal::UseTaken.into()) } else { Ok(()) }
     }
 
-    fn has_children(&self, name: &MailboxName) -> Result<bool, Abort> {
+    pub(super) fn has_children(&self, name: &MailboxName) -> Result<bool, Abort> {
         let start = self.at.key(Kind::Name, format!("{name}{SEPARATOR}").as_bytes());
         Ok(read::scan(&*self.tx, start.clone()..after(start))?.next().transpose()?.is_some())
     }
 
-    fn name_row(&self, name: &MailboxName) -> Result<Option<NameRow>, Abort> {
+    pub(super) fn name_row(&self, name: &MailboxName) -> Result<Option<NameRow>, Abort> {
         Ok(read::name(&*self.tx, self.at, name)?)
     }
 
-    fn put_name(&mut self, name: &MailboxName, row: NameRow) {
-        self.put(self.at.key(Kind::Name, name.as_str().as_bytes()), row.encode());
+    /// Keeps the old values of a name for the change log. Call this before writing them.
+    fn touch_name(&mut self, name: &MailboxName) -> Result<(), Abort> {
+        if !self.pending.names.contains_key(name) {
+            let old = (self.name_row(name)?, self.is_subscribed(name)?);
+            self.pending.names.insert(name.clone(), old);
+        }
         self.notify(Notification::of_names(self.at));
+        Ok(())
     }
 
-    fn remove_name(&mut self, name: &MailboxName) {
+    fn put_name(&mut self, name: &MailboxName, row: NameRow) -> Result<(), Abort> {
+        self.touch_name(name)?;
+        self.put(self.at.key(Kind::Name, name.as_str().as_bytes()), row.encode());
+        Ok(())
+    }
+
+    pub(super) fn remove_name(&mut self, name: &MailboxName) -> Result<(), Abort> {
+        self.touch_name(name)?;
         self.remove_row(self.at.key(Kind::Name, name.as_str().as_bytes()));
         self.account.mailboxes = self.account.mailboxes.saturating_sub(1);
-        self.notify(Notification::of_names(self.at));
+        Ok(())
     }
 
-    fn is_subscribed(&self, name: &MailboxName) -> Result<bool, Abort> {
+    pub(super) fn is_subscribed(&self, name: &MailboxName) -> Result<bool, Abort> {
         let key = self.at.key(Kind::Subscription, name.as_str().as_bytes());
         Ok(read::row(&*self.tx, Kind::Subscription, key, |_| Some(()))?.is_some())
     }
 
-    fn set_subscribed(&mut self, name: &MailboxName, subscribed: bool) {
+    fn set_subscribed(&mut self, name: &MailboxName, subscribed: bool) -> Result<(), Abort> {
+        self.touch_name(name)?;
         let key = self.at.key(Kind::Subscription, name.as_str().as_bytes());
         if subscribed {
             self.put(key, vec![1]);
         } else {
             self.remove_row(key);
         }
-        self.notify(Notification::of_names(self.at));
+        Ok(())
     }
 }

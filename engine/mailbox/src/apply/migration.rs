@@ -8,13 +8,16 @@
 //! Invariants:
 //! - A batch is installed only if it states the number of earlier batches, so the target is in the
 //!   state that the batch was computed from.
-//! - Blob references are updated together with message rows, so they are exact at every step.
+//! - Blob references are updated together with their rows, so they are exact at every step.
 
 use super::{Abort, purge};
-use crate::command::{Context, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, MigratedRow, Refusal, Response};
+use crate::command::{
+    Context, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, MigratedRow, Refusal, Response, referenced_blob,
+};
 use crate::key::{AccountRef, Kind, Parsed};
+use crate::objects::ObjectKind;
 use crate::read::{self, damaged};
-use crate::rows::{AccountRow, AccountState, MessageRow, MigrationId};
+use crate::rows::{AccountRow, AccountState, MigrationId};
 use crate::watch::Notification;
 use estafette_storage::{Family, Read, Transaction};
 
@@ -81,18 +84,25 @@ pub(super) fn install(
 fn install_one(at: AccountRef, moved: &MigratedRow, tx: &mut Transaction) -> Result<(), Abort> {
     let key = at.full_key(&moved.tail);
     let parsed = Parsed::of(&key).ok_or(Refusal::BadRow)?;
-    if parsed.kind == Kind::Account || parsed.kind.is_of_account() != (parsed.at.mailbox.0 == 0) {
+    if parsed.kind == Kind::Account || !parsed.kind.belongs_in(parsed.at.mailbox) {
         return Err(Refusal::BadRow.into());
     }
-    if parsed.kind == Kind::Message {
-        parsed.uid().ok_or(Refusal::BadRow)?;
-        let decode = |value: &[u8]| MessageRow::decode(value);
+    if matches!(parsed.kind, Kind::Message | Kind::Object) {
+        let is_valid = match parsed.kind {
+            Kind::Message => parsed.uid().is_some(),
+            _ => ObjectKind::parse(parsed.tail).is_some(),
+        };
+        let decode =
+            |value: &[u8]| referenced_blob(parsed.kind, value).map(|blob| blob.map(|(hash, _)| hash));
+        if !is_valid {
+            return Err(Refusal::BadRow.into());
+        }
         let before = match tx.read(Family::Row, &key)? {
-            Some(value) => Some(decode(&value).ok_or_else(|| damaged(Kind::Message, &key))?.blob),
+            Some(value) => decode(&value).ok_or_else(|| damaged(parsed.kind, &key))?,
             None => None,
         };
         let after = match &moved.value {
-            Some(value) => Some(decode(value).ok_or(Refusal::BadRow)?.blob),
+            Some(value) => decode(value).ok_or(Refusal::BadRow)?,
             None => None,
         };
         if before != after {
@@ -160,6 +170,7 @@ pub(super) fn adopt(
                 }
             }
             notifications.push(Notification::of_names(at));
+            notifications.push(Notification::of_account(at, row.log.last));
             put(at, AccountRow { state: AccountState::Live, installed: 0, ..row }, tx)
         }
         AccountState::Live => Ok(Response::Done),

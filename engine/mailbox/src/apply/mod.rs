@@ -5,14 +5,20 @@
 //!
 //! `add` adds messages, `change` flags and expunges them, `folders` manages the hierarchy, and
 //! `purge` removes deleted data. `delivery` and `request` deduplicate retries, `auto_reply` limits
-//! auto-replies, and `migration` transfers accounts between shards.
+//! auto-replies, and `migration` transfers accounts between shards. `edit` addresses emails and
+//! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`,
+//! which updates emails and threads, and in `log`, which records its changes.
 
 mod add;
 pub(crate) mod auto_reply;
 mod change;
 mod delivery;
+mod edit;
 mod folders;
+mod index;
+mod log;
 mod migration;
+mod objects;
 mod purge;
 mod request;
 
@@ -21,6 +27,7 @@ use crate::command::{Action, COMMAND_MESSAGES_MAX, Command, Context, Refusal, Re
 use crate::error::{Error, HexKey};
 use crate::flags::{KeywordSet, KeywordTable};
 use crate::key::{AccountRef, Kind, MailboxRef};
+use crate::log::Change;
 use crate::read::{self, Message};
 use crate::rows::{AccountRow, AccountState, MailboxRow};
 use crate::watch::Notification;
@@ -67,9 +74,8 @@ fn run(
     let mut applier = match (&command.action, read::account_row(&*tx, at)?) {
         (Action::DeleteAccount, row) => return purge::delete_account(context, at, row, tx, notifications),
         (Action::Purge, None) => return Ok(Response::Purged { more: false }),
-        (Action::Purge, Some(row)) => match row.state {
+        (Action::Purge, Some(row)) if row.state != AccountState::Live => match row.state {
             AccountState::Purging | AccountState::Leaving => return purge::account(at, row, tx),
-            AccountState::Live => return purge::mailboxes(at, tx),
             AccountState::Gone | AccountState::Moved => return Ok(Response::Purged { more: false }),
             _ => return Err(Refusal::Moved.into()),
         },
@@ -89,11 +95,11 @@ fn run(
         }
         let response = applier.execute(&command.action)?;
         applier.remember_request(id, &response);
-        applier.finish();
+        applier.finish()?;
         return Ok(response);
     }
     let response = applier.execute(&command.action)?;
-    applier.finish();
+    applier.finish()?;
     Ok(response)
 }
 
@@ -132,6 +138,11 @@ pub(crate) struct Applier<'a> {
     before: Option<AccountRow>,
     tx: &'a mut Transaction,
     notifications: &'a mut Vec<Notification>,
+    pending: index::Pending,
+    /// The changes that are not in the log yet.
+    changes: Vec<Change>,
+    /// The number of messages that the command may still purge.
+    purge_budget: usize,
 }
 
 /// A mailbox that the command modifies. [`Applier::close`] writes its row.
@@ -166,17 +177,27 @@ impl<'a> Applier<'a> {
             delivery_period: period_of(context.time_ms),
             ..AccountRow::empty(AccountState::Live, context.time_ms)
         };
-        let mut applier =
-            Applier { context, at, account: row.unwrap_or(new), before: row, tx, notifications };
+        let mut applier = Applier {
+            context,
+            at,
+            account: row.unwrap_or(new),
+            before: row,
+            tx,
+            notifications,
+            pending: index::Pending::default(),
+            changes: Vec::new(),
+            purge_budget: COMMAND_MESSAGES_MAX,
+        };
         if row.is_none() {
-            applier.create_default_mailboxes();
+            applier.create_default_mailboxes()?;
         }
         Ok(applier)
     }
 
     fn execute(&mut self, action: &Action) -> Result<Response, Abort> {
         match action {
-            Action::Ensure | Action::DeleteAccount | Action::Purge => Ok(Response::Done),
+            Action::Ensure | Action::DeleteAccount => Ok(Response::Done),
+            Action::Purge => self.purge_mailboxes(),
             // An account that has no rows yet migrates with its default mailboxes.
             Action::Seal { of } => {
                 (self.account.state, self.account.last_migration) = (AccountState::Sealed, *of);
@@ -216,13 +237,22 @@ impl<'a> Applier<'a> {
             Action::Rename { from, to } => self.rename(from, to),
             Action::Subscribe { name, subscribed } => self.subscribe(name, *subscribed),
             Action::SetSpecialUse { name, special_use } => self.set_special_use(name, *special_use),
+            Action::Replace { from, uid, to, message, quota } => {
+                self.replace(*from, *uid, *to, message, *quota)
+            }
+            Action::SetAnnotations { mailbox, entries } => self.set_annotations(*mailbox, entries),
+            Action::Edit { if_state, edits, quota } => self.edit(*if_state, edits, *quota),
         }
     }
 
-    fn finish(self) {
+    fn finish(mut self) -> Result<(), Abort> {
+        self.settle()?;
+        self.expire_objects()?;
+        self.write_log()?;
         if self.before != Some(self.account) {
             self.tx.put(Family::Row, self.at.key(Kind::Account, &[]), self.account.encode());
         }
+        Ok(())
     }
 
     fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
@@ -346,7 +376,7 @@ mod tests {
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
         let mut tx = store.transaction();
         let (blob, flags) = (BlobHash([9; 32]), Flags::default());
-        let message = NewMessage { flags, internal_date_ms: None, size: 1, blob };
+        let message = NewMessage { flags, internal_date_ms: None, size: 1, blob, links: Default::default() };
         run(&mut tx, Action::Ensure).unwrap();
         run(&mut tx, Action::Append { mailbox: INBOX, messages: vec![message; 9], quota: None }).unwrap();
         store.apply(tx).unwrap();

@@ -1,56 +1,57 @@
 //! Removes deleted mailboxes and accounts in bounded steps. Blob references are released message by
 //! message, and rows are removed by range deletions.
 
-use super::Abort;
+use super::{Abort, Applier};
 use crate::command::{COMMAND_MESSAGES_MAX, Context, Response};
 use crate::key::{AccountRef, Kind, MailboxRef, after, parse};
-use crate::read::{self, damaged};
-use crate::rows::{AccountRow, AccountState, MessageRow};
+use crate::objects::ObjectKind;
+use crate::read::{self, Message};
+use crate::rows::{AccountRow, AccountState};
 use crate::watch::Notification;
 use estafette_storage::{Family, Transaction};
-use estafette_types::MailboxId;
+use estafette_types::{MailboxId, Uid};
 
-/// Removes up to `limit` messages. If none remain, removes the rest of the mailbox and returns the
-/// unused part of the limit. Returns `None` if more work remains.
-pub(super) fn purge_mailbox(
-    tx: &mut Transaction,
-    at: MailboxRef,
-    limit: usize,
-) -> Result<Option<usize>, Abort> {
-    let messages = at.kind_range(Kind::Message);
-    let mut blobs = Vec::new();
-    let mut last = None;
-    for row in read::scan(&*tx, messages.clone())?.take(limit) {
-        let row = row?;
-        blobs.push(MessageRow::decode(&row.value).ok_or_else(|| damaged(Kind::Message, &row.key))?.blob);
-        last = Some(row.key);
+/// Removes and returns up to `limit` messages. If there were fewer, the rest of the mailbox is
+/// removed too.
+fn remove_messages(tx: &mut Transaction, at: MailboxRef, limit: usize) -> Result<Vec<Message>, Abort> {
+    let messages =
+        read::messages(&*tx, at, Uid::MIN..=Uid::MAX)?.take(limit).collect::<Result<Vec<_>, _>>()?;
+    for message in &messages {
+        tx.add_blob_ref(message.row.blob, at.shard.0, -1);
     }
-    for blob in &blobs {
-        tx.add_blob_ref(*blob, at.shard.0, -1);
-    }
-    if blobs.len() < limit {
+    if messages.len() < limit {
         tx.delete_range(Family::Row, at.range());
-        return Ok(Some(limit - blobs.len()));
+    } else if let Some(last) = messages.last() {
+        tx.delete_range(Family::Row, at.key(Kind::Message, &[])..after(at.message(last.uid)));
     }
-    if let Some(last) = last {
-        tx.delete_range(Family::Row, messages.start..after(last.to_vec()));
-    }
-    Ok(None)
+    Ok(messages)
 }
 
-/// Continues purging the deleted mailboxes of a live account.
-pub(super) fn mailboxes(at: AccountRef, tx: &mut Transaction) -> Result<Response, Abort> {
-    let mut limit = COMMAND_MESSAGES_MAX;
-    loop {
-        let Some(row) = read::scan(&*tx, at.kind_range(Kind::Purging))?.next().transpose()? else {
-            return Ok(Response::Purged { more: false });
-        };
-        let id = parse(&row.key)?.number().ok_or_else(|| damaged(Kind::Purging, &row.key))?;
-        match purge_mailbox(tx, at.mailbox(MailboxId(id)), limit)?.and_then(|left| left.checked_sub(1)) {
-            Some(left) => limit = left,
-            None => return Ok(Response::Purged { more: true }),
+impl Applier<'_> {
+    /// Purges a deleted mailbox as far as the budget allows, and returns whether it is gone.
+    pub(super) fn purge_mailbox(&mut self, mailbox: MailboxId) -> Result<bool, Abort> {
+        let removed = remove_messages(self.tx, self.at.mailbox(mailbox), self.purge_budget)?;
+        for Message { uid, row } in &removed {
+            self.copy_removed(mailbox, *uid, row)?;
         }
-        tx.delete(Family::Row, row.key);
+        self.purge_budget -= removed.len();
+        Ok(self.purge_budget > 0)
+    }
+
+    /// Continues purging the deleted mailboxes of a live account.
+    pub(super) fn purge_mailboxes(&mut self) -> Result<Response, Abort> {
+        loop {
+            let Some(row) = read::scan(&*self.tx, self.at.kind_range(Kind::Purging))?.next().transpose()?
+            else {
+                return Ok(Response::Purged { more: false });
+            };
+            let id = parse(&row.key)?.number().ok_or_else(|| read::damaged(Kind::Purging, &row.key))?;
+            if !self.purge_mailbox(MailboxId(id))? {
+                return Ok(Response::Purged { more: true });
+            }
+            self.purge_budget -= 1;
+            self.remove_row(row.key.to_vec());
+        }
     }
 }
 
@@ -70,6 +71,7 @@ pub(super) fn delete_account(
                 notifications.push(Notification::of_mailbox(mailbox, Notification::GONE));
             }
             notifications.push(Notification::of_names(at));
+            notifications.push(Notification::of_account(at, Notification::GONE.0));
             remove(at, AccountState::Purging, row, tx)
         }
         AccountState::Arriving | AccountState::Ready | AccountState::Leaving => {
@@ -101,6 +103,11 @@ pub(super) fn remove(
     row: AccountRow,
     tx: &mut Transaction,
 ) -> Result<Response, Abort> {
+    for kind in ObjectKind::ALL {
+        for blob in read::objects(&*tx, at, kind)?.into_iter().filter_map(|(_, object)| object.blob) {
+            tx.add_blob_ref(blob.hash, at.shard.0, -1);
+        }
+    }
     tx.delete_range(Family::Row, at.key(Kind::Name, &[])..at.key(Kind::Mailbox, &[]));
     account(at, AccountRow { state, bytes: 0, messages: 0, mailboxes: 0, installed: 0, ..row }, tx)
 }
@@ -113,7 +120,7 @@ pub(super) fn account(at: AccountRef, row: AccountRow, tx: &mut Transaction) -> 
             break false;
         };
         let mailbox = parse(&next.key)?.at;
-        match purge_mailbox(tx, mailbox, limit)?.and_then(|left| left.checked_sub(1)) {
+        match limit.checked_sub(remove_messages(tx, mailbox, limit)?.len() + 1) {
             Some(left) => limit = left,
             None => break true,
         }

@@ -1,11 +1,13 @@
 //! The consistency check of one account. Its account-level rows are scanned before its mailboxes.
 
+use super::index::IndexCheck;
 use super::mailbox::MailboxCheck;
 use super::{Report, prefix};
 use crate::apply::PERMANENT;
 use crate::command::Response;
 use crate::error::Error;
-use crate::key::{AccountRef, Kind, Parsed};
+use crate::key::{AccountRef, INDEX, Kind, Parsed};
+use crate::objects::{Object, ObjectKind};
 use crate::rows::{AccountRow, AccountState, Delivered, NameRow};
 use estafette_storage::{BlobHash, Read};
 use estafette_types::MailboxId;
@@ -23,6 +25,7 @@ pub(super) struct AccountCheck {
     bytes: u64,
     messages: u64,
     mailbox: Option<MailboxCheck>,
+    index: IndexCheck,
 }
 
 impl AccountCheck {
@@ -37,6 +40,7 @@ impl AccountCheck {
             bytes: 0,
             messages: 0,
             mailbox: None,
+            index: IndexCheck::default(),
         }
     }
 
@@ -56,8 +60,13 @@ impl AccountCheck {
         // A partly migrated account is inconsistent by design, but its blob references are exact.
         let mut passed_over = Report::default();
         let report = if self.is_partial() { &mut passed_over } else { report };
-        if parsed.at.mailbox == MailboxId(0) {
-            if self.own_row(key, parsed, value, report).is_none() {
+        if matches!(parsed.at.mailbox, MailboxId(0) | INDEX) {
+            let read = match (parsed.at.mailbox, parsed.kind) {
+                (INDEX, _) => self.index.row(parsed, value),
+                (_, Kind::Object) => self.object(parsed, value, reference),
+                _ => self.own_row(key, parsed, value, report),
+            };
+            if read.is_none() {
                 report.problem(key, format!("the {} row is corrupt", parsed.kind.name()));
             }
             return Ok(());
@@ -67,7 +76,7 @@ impl AccountCheck {
             self.mailbox = Some(MailboxCheck::new(parsed.at));
         }
         match &mut self.mailbox {
-            Some(check) => check.row(rows, key, parsed, value, report, reference),
+            Some(check) => check.row(rows, (key, value), parsed, &mut self.index, report, reference),
             None => Ok(()),
         }
     }
@@ -95,10 +104,33 @@ impl AccountCheck {
                 drop(crate::apply::auto_reply::decode(value).filter(|_| parsed.tail.len() == 16)?)
             }
             Kind::SignIns => drop(crate::SignInHistory::decode(value)?),
+            Kind::Annotation => {
+                let (mailbox, name) = parsed.tail.split_first_chunk::<4>()?;
+                std::str::from_utf8(name).ok().and(crate::read::decode_annotation(value))?;
+                let mailbox = MailboxId(u32::from_be_bytes(*mailbox));
+                if mailbox.0 != 0 && !self.named.contains_key(&mailbox) {
+                    report.problem(key, "the annotation belongs to a nonexistent mailbox");
+                }
+            }
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,
         }
         Some(())
+    }
+
+    fn object(
+        &self,
+        parsed: Parsed<'_>,
+        value: &[u8],
+        reference: &mut dyn FnMut(BlobHash, u64),
+    ) -> Option<()> {
+        let object = ObjectKind::parse(parsed.tail).and(Object::decode(value))?;
+        object.blob.into_iter().for_each(|blob| reference(blob.hash, blob.size));
+        let next_ms = self.row.and_then(|row| row.next_expiry_ms);
+        object
+            .expires_ms
+            .is_none_or(|time_ms| next_ms.is_some_and(|next_ms| next_ms <= time_ms))
+            .then_some(())
     }
 
     fn delivery(&self, key: &[u8], parsed: Parsed<'_>, value: &[u8], report: &mut Report) -> Option<()> {
@@ -168,6 +200,7 @@ impl AccountCheck {
             }
             return;
         }
+        self.index.finish(&key, &row, report);
         report.accounts += 1;
         report.messages = report.messages.saturating_add(self.messages);
         report.bytes = report.bytes.saturating_add(self.bytes);

@@ -1,7 +1,9 @@
 //! The consistency check of one mailbox. Its rows are scanned in the order of their kinds.
 
+use super::index::IndexCheck;
 use super::{Report, prefix};
 use crate::block;
+use crate::email::Received;
 use crate::error::Error;
 use crate::flags::{KeywordTable, SystemFlags};
 use crate::key::{Kind, MailboxRef, Parsed};
@@ -53,20 +55,25 @@ impl MailboxCheck {
     pub(super) fn row<R: Read + ?Sized>(
         &mut self,
         rows: &R,
-        key: &[u8],
+        (key, value): (&[u8], &[u8]),
         parsed: Parsed<'_>,
-        value: &[u8],
+        index: &mut IndexCheck,
         report: &mut Report,
         reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Result<(), Error> {
         let read = match parsed.kind {
-            Kind::Mailbox => MailboxRow::decode(value).map(|row| self.row = Some(row)),
+            Kind::Mailbox => {
+                MailboxRow::decode(value).map(|row| index.mailbox(self.at.mailbox, *self.row.insert(row)))
+            }
             Kind::Keywords => KeywordTable::decode(value).map(|table| self.keywords = table.all().len()),
             Kind::Block => self.block(key, parsed, value, report),
-            Kind::Message => self.message(key, parsed, value, report, reference),
+            Kind::Message => self.message(key, parsed, value, index, report, reference),
             Kind::Change => self.change(rows, key, parsed, report)?,
             Kind::Expunged => self.expunged(key, parsed, value, report),
             Kind::Deleted => self.deleted(rows, key, parsed, report)?,
+            Kind::Received => {
+                Received::decode(parsed.tail, value).map(|entry| index.received(self.at.mailbox, entry))
+            }
             _ => None,
         };
         if read.is_none() {
@@ -89,11 +96,13 @@ impl MailboxCheck {
         key: &[u8],
         parsed: Parsed<'_>,
         value: &[u8],
+        index: &mut IndexCheck,
         report: &mut Report,
         reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Option<()> {
         let (uid, message) = (parsed.uid()?, MessageRow::decode(value)?);
         reference(message.blob, message.size);
+        index.message(self.at.mailbox, uid, &message);
         self.messages += 1;
         self.bytes = self.bytes.saturating_add(message.size);
         self.unseen += u64::from(!message.flags.has(SystemFlags::SEEN));

@@ -1,9 +1,10 @@
-//! The consistency check of a shard: counters, UID blocks, indexes, names and usage.
+//! The consistency check of a shard: counters, UID blocks, indexes, names, threads and usage.
 //!
 //! The check scans all rows once, in order, and holds little more than the UIDs of one mailbox in
 //! memory. It reports problems and never repairs them.
 
 mod account;
+mod index;
 mod mailbox;
 
 use crate::error::{Error, HexKey};
@@ -61,7 +62,7 @@ impl Report {
 }
 
 /// Checks all rows of a shard in one snapshot. Calls `reference` with the blob hash and size of
-/// every message row, so that the caller can verify reference counts
+/// every row that refers to a blob, so that the caller can verify reference counts
 /// ([`estafette_storage::Store::verify`]).
 ///
 /// # Errors

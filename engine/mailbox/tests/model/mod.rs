@@ -2,6 +2,7 @@
 //! model.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
+mod emails;
 mod plain;
 
 use estafette_mailbox::{
@@ -73,6 +74,7 @@ fn message() -> impl Strategy<Value = NewMessage> {
             internal_date_ms,
             size,
             blob: BlobHash([blob; 32]),
+            links: Vec::from_iter((size % 4).checked_sub(1)).into(),
         },
     )
 }

@@ -132,6 +132,10 @@ impl Account {
             Action::CopyAll { .. } | Action::MoveAll { .. } | Action::ClaimRecent { .. } => {
                 Err(Refusal::Expunged)
             }
+            // Tested in `tests/model/emails.rs` and `tests/emails.rs`.
+            Action::Replace { .. } | Action::SetAnnotations { .. } | Action::Edit { .. } => {
+                Err(Refusal::NotFound)
+            }
             // Tested in `src/sign_ins.rs`.
             Action::RecordSignIns { .. } => Ok(Response::Done),
             // Tested in `src/apply/auto_reply.rs`.

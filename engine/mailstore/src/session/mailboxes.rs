@@ -99,12 +99,7 @@ impl AccountSession {
     /// [`Error::Refused`] for INBOX or an unknown name.
     pub async fn delete(&mut self, name: MailboxName) -> Result<(), Error> {
         if self.execute(Action::Delete { name }, Vec::new()).await? == (Response::Purged { more: true }) {
-            let (locator, at) = (self.mail.locator().clone(), self.at);
-            tokio::spawn(async move {
-                if let Err(error) = locator.purge(at).await {
-                    tracing::warn!(%error, "purge of deleted mailbox postponed");
-                }
-            });
+            self.mail.purge_later(self.at);
         }
         Ok(())
     }
@@ -130,6 +125,36 @@ impl AccountSession {
     /// [`Error::Refused`] if a limit is reached.
     pub async fn subscribe(&mut self, name: MailboxName, subscribed: bool) -> Result<(), Error> {
         self.execute(Action::Subscribe { name, subscribed }, Vec::new()).await.map(drop)
+    }
+
+    /// The annotations of a mailbox, or of the account for `None`, by their lower-case names
+    /// (RFC 5464 §4.2).
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`].
+    pub async fn annotations(&mut self, name: Option<&MailboxName>) -> Result<Vec<(String, Vec<u8>)>, Error> {
+        let at = self.read_barrier().await?;
+        let snapshot = Snapshot::now(&self.mail);
+        require_present(&snapshot.view, at)?;
+        let mailbox = name.map(|name| snapshot.named(at, name)).transpose()?;
+        Ok(read::annotations(&snapshot.view, at, mailbox.map(|(found, _)| found.mailbox))?)
+    }
+
+    /// Sets annotations, all or none. An entry without a value is removed (RFC 5464 §4.3).
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`], [`Refusal::BadName`], [`Refusal::ValueTooLarge`],
+    /// [`Refusal::TooManyAnnotations`].
+    pub async fn set_annotations(
+        &mut self,
+        name: Option<&MailboxName>,
+        entries: Vec<(String, Option<Vec<u8>>)>,
+    ) -> Result<(), Error> {
+        let mailbox = match name {
+            Some(name) => Some(self.target(name).await?.mailbox),
+            None => None,
+        };
+        self.execute(Action::SetAnnotations { mailbox, entries }, Vec::new()).await.map(drop)
     }
 
     /// The account's quota, which covers all of its mailboxes.

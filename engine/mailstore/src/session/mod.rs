@@ -1,13 +1,15 @@
 //! [`AccountSession`]: what a logged-in client does with its mailboxes, whatever its protocol.
 //!
-//! `mailboxes` manages folders, `selected` watches one of them, `fetch` reads messages, `write` changes
-//! them, `copy` copies and moves them, `search` finds them and `recent` assigns `\Recent`.
+//! `mailboxes` manages folders, `selected` watches one of them, `append` adds messages, `fetch` reads
+//! them, `write` changes them, `copy` copies and moves them, `search` finds them and `recent` assigns
+//! `\Recent`.
 //!
 //! Invariants:
 //! - Each read is served from one snapshot, or from rows that never change.
 //! - Work that may take long leaves the calling thread, which serves other sessions too.
 //! - A session keeps no messages and no sequence numbers, so an idle one takes a few hundred bytes.
 
+mod append;
 mod candidate;
 mod copy;
 mod fetch;
@@ -18,6 +20,7 @@ mod selected;
 mod snapshot;
 mod write;
 
+pub use append::{AppendBatch, Replaced};
 pub use candidate::Candidate;
 pub use copy::{Copied, CopyOptions};
 pub use fetch::{FetchOptions, Fetched, FetchedMessage};
@@ -25,6 +28,7 @@ pub use mailboxes::{Counts, Detail, Folder, Quota};
 pub use search::{Depth, Matches, Query};
 pub use selected::{Changes, Selection};
 pub use snapshot::Snapshot;
+pub(crate) use snapshot::require_present;
 pub use write::{Expunged, Stored};
 
 use crate::{Error, MailStore};
@@ -57,6 +61,11 @@ impl AccountSession {
     /// A session of an account that [`MailStore::open_account`] found on this node.
     pub fn new(mail: Arc<MailStore>, at: AccountRef) -> AccountSession {
         AccountSession { mail, at, selected: None }
+    }
+
+    /// The account, and the shard in which it was last found.
+    pub fn account(&self) -> AccountRef {
+        self.at
     }
 
     /// Follows the account to its current shard. Call this before each command.
@@ -161,7 +170,7 @@ impl AccountSession {
 }
 
 /// Runs `work` on a blocking thread. A panic there has been logged.
-async fn blocking<T: Send + 'static>(
+pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
     tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Unexpected))

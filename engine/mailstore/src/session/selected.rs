@@ -200,6 +200,27 @@ impl AccountSession {
         }
     }
 
+    /// The messages that were expunged from a mailbox after `since` (RFC 7162 §3.2.6). If the expunges
+    /// are not recorded that far back, these are all missing UIDs below UIDNEXT.
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`], [`Error::Relocated`].
+    pub async fn vanished(&self, mailbox: MailboxId, since: ModSeq) -> Result<UidSet, Error> {
+        let at = self.mailbox(mailbox);
+        self.read(true, move |snapshot| {
+            let row = snapshot.mailbox(at)?;
+            Ok(match read::vanished_since(&snapshot.view, at, &row, since)? {
+                read::Vanished::Uids(uids) => uids,
+                read::Vanished::Unknown => {
+                    let assigned =
+                        UidSet::range(Uid::MIN, row.uid_next).difference(&UidSet::one(row.uid_next));
+                    assigned.difference(&*snapshot.uids(at, &row)?)
+                }
+            })
+        })
+        .await
+    }
+
     /// The latest notified mod-sequence. Every later read is at least this new, and anything newer will
     /// be notified.
     pub(super) fn latest_modseq(&self, at: MailboxRef) -> Result<ModSeq, Error> {

@@ -82,9 +82,20 @@ impl<'a> Snapshot<'a> {
 }
 
 impl MailStore {
-    /// The MIME structure of a message, from the cache or the store.
-    pub(super) fn structure(&self, hash: &BlobHash) -> Result<Arc<Structure>, Error> {
+    /// The MIME structure of a message, from the cache or the store. This call may block.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] if the blob is missing or damaged.
+    pub fn structure(&self, hash: &BlobHash) -> Result<Arc<Structure>, Error> {
         self.structures.read(&self.store, hash)?.ok_or_else(|| missing_blob(hash))
+    }
+
+    /// Opens the stored content of a message.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] if the blob is missing or damaged.
+    pub fn blob(&self, hash: &BlobHash) -> Result<Blob, Error> {
+        self.store.blob(hash)?.ok_or_else(|| missing_blob(hash))
     }
 }
 
@@ -93,7 +104,7 @@ fn missing_blob(hash: &BlobHash) -> Error {
 }
 
 /// Fails with [`Error::Relocated`] if the account has left the shard, so that missing rows prove nothing.
-pub(super) fn require_present(rows: &impl Read, at: AccountRef) -> Result<(), Error> {
+pub(crate) fn require_present(rows: &impl Read, at: AccountRef) -> Result<(), Error> {
     let has_left = read::state(rows, at)?.is_some_and(|(state, _)| state.is_relocated());
     if has_left { Err(Error::Relocated) } else { Ok(()) }
 }

@@ -1,15 +1,11 @@
-//! Appends, flags and expunges messages. Large sets are split into several commands.
+//! Flags and expunges messages. Large sets are split into several commands.
 
 use super::snapshot::require_present;
-use super::{AccountSession, BATCH_MESSAGES, INLINE_BYTES_MAX, Snapshot, blocking};
-use crate::{Error, LineEndings, Spool};
-use bytes::Bytes;
+use super::{AccountSession, BATCH_MESSAGES, Snapshot};
+use crate::Error;
 use estafette_mailbox::read::{self, Message};
-use estafette_mailbox::{
-    Action, FlagChange, Flags, KeywordTable, MailboxName, NewMessage, Refusal, Response, SystemFlags,
-};
-use estafette_raft::NewBlob;
-use estafette_types::{MailboxId, ModSeq, Uid, UidSet, UidValidity};
+use estafette_mailbox::{Action, FlagChange, Flags, KeywordTable, Refusal, Response, SystemFlags};
+use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 use std::sync::Arc;
 
 /// The result of [`AccountSession::store_flags`].
@@ -37,83 +33,6 @@ pub struct Expunged {
 }
 
 impl AccountSession {
-    /// Writes the next pieces of a large message of `size` bytes to its spool, which the first call creates.
-    ///
-    /// # Errors
-    /// [`Error::is_disk_full`], [`Refusal::OverQuota`].
-    pub async fn spool(
-        &self,
-        spool: Option<Spool>,
-        size: u64,
-        pieces: Vec<Bytes>,
-        line_endings: LineEndings,
-    ) -> Result<Spool, Error> {
-        self.require_disk_space()?;
-        let mut spool = match spool {
-            Some(spool) => spool,
-            None => {
-                self.check_quota(size)?;
-                Spool::new(&self.mail.store)?.with_line_endings(line_endings)
-            }
-        };
-        blocking(move || spool.push(&pieces).map(|()| spool)).await
-    }
-
-    /// Appends the message that consists of `spool` followed by `pieces`. `date_ms` is its INTERNALDATE,
-    /// by default now. Keywords for which the mailbox has no room are dropped.
-    ///
-    /// # Errors
-    /// [`Refusal::NoMailbox`], [`Refusal::OverQuota`], [`Error::is_disk_full`].
-    pub async fn append(
-        &mut self,
-        name: &MailboxName,
-        flags: Flags,
-        date_ms: Option<i64>,
-        spool: Option<Spool>,
-        pieces: Vec<Bytes>,
-        line_endings: LineEndings,
-    ) -> Result<(UidValidity, Uid), Error> {
-        let at = self.target(name).await?;
-        self.require_disk_space()?;
-        let is_large = pieces.iter().map(Bytes::len).sum::<usize>() as u64 > INLINE_BYTES_MAX;
-        let spool = match spool {
-            // Conversion can double the size, and so exceed what a log entry should carry.
-            None if is_large && line_endings.may_change(&pieces) => {
-                Some(Spool::new(&self.mail.store)?.with_line_endings(line_endings))
-            }
-            spool => spool,
-        };
-        let blob = match spool {
-            Some(mut spool) => blocking(move || spool.push(&pieces).and_then(|()| spool.finish())).await?,
-            None if is_large => blocking(move || Ok(NewBlob::of(pieces))).await?,
-            None => NewBlob::of(line_endings.apply(pieces)),
-        };
-        if blob.is_spooled() {
-            self.check_quota(blob.len())?;
-        }
-        let message = NewMessage { flags, internal_date_ms: date_ms, size: blob.len(), blob: blob.hash() };
-        let quota = self.mail.quota(at.account);
-        let action = Action::Append { mailbox: at.mailbox, messages: vec![message], quota };
-        match self.execute(action, vec![blob]).await? {
-            Response::Appended { uid_validity, uids } => {
-                Ok((uid_validity, uids.first().ok_or(Error::Unexpected)?))
-            }
-            _ => Err(Error::Unexpected),
-        }
-    }
-
-    fn require_disk_space(&self) -> Result<(), Error> {
-        if self.mail.accepts_mail() { Ok(()) } else { Err(Error::DiskFull) }
-    }
-
-    /// Rejects a large message early, so that it does not occupy the store until garbage collection. The
-    /// state machine makes the binding check.
-    fn check_quota(&self, size: u64) -> Result<(), Error> {
-        let Some(quota) = self.mail.quota(self.at.account) else { return Ok(()) };
-        let (used, _) = read::usage(&self.mail.store, self.at)?;
-        if used.saturating_add(size) > quota { Err(Refusal::OverQuota.into()) } else { Ok(()) }
-    }
-
     /// Changes the flags of messages in the selected mailbox (RFC 9051 §6.4.6).
     ///
     /// # Errors

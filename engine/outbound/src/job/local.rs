@@ -4,7 +4,7 @@ use super::{End, Job, Results};
 use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
 use estafette_delivery::{Incoming, Outcome as Accepted, Problem};
-use estafette_mailbox::{AccountRef, Target};
+use estafette_mailbox::{AccountRef, Target, ThreadLinks};
 use estafette_queue::{Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, ReversePath};
@@ -59,7 +59,7 @@ impl Job<'_> {
         let action = estafette_delivery::delivery(
             entry.message,
             account,
-            (entry.body, entry.size),
+            (entry.body, entry.size, ThreadLinks::of_blob(&body).unwrap_or_default()),
             None,
             filing,
             &Target::Inbox,

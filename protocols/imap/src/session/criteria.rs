@@ -9,7 +9,7 @@ use crate::codec::date::{Date, DateTime};
 use crate::codec::flag::Keyword;
 use crate::codec::search::When;
 use estafette_mime::{Envelope, EnvelopeAddress, decode_words};
-use estafette_types::{EmailId, ModSeq, Uid, UidSet};
+use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
 use std::borrow::Cow;
 use unicode_normalization::UnicodeNormalization;
 
@@ -105,6 +105,8 @@ pub enum Criterion {
     ModSeqFrom(ModSeq),
     /// Its EMAILID is this.
     EmailId(EmailId),
+    /// Its THREADID is this.
+    ThreadId(ThreadId),
 }
 
 /// Text normalized for case-insensitive matching: NFKD and full case folding. It matches whatever
@@ -210,6 +212,8 @@ pub trait SearchSubject {
     fn size_bytes(&self) -> u64;
     /// EMAILID
     fn email_id(&self) -> EmailId;
+    /// THREADID
+    fn thread_id(&self) -> ThreadId;
     /// The day in the Date header, in days since 1970-01-01; `None` if it is missing or invalid.
     ///
     /// # Errors
@@ -350,6 +354,7 @@ impl Criterion {
             }
             Criterion::ModSeqFrom(modseq) => of.modseq() >= *modseq,
             Criterion::EmailId(id) => of.email_id() == *id,
+            Criterion::ThreadId(id) => of.thread_id() == *id,
             _ => false,
         }
     }
@@ -390,6 +395,9 @@ mod tests {
         }
         fn email_id(&self) -> EmailId {
             EmailId(3)
+        }
+        fn thread_id(&self) -> ThreadId {
+            ThreadId(2)
         }
         fn sent_day(&mut self) -> Result<Option<i64>, Infallible> {
             Ok(Some(-1))
@@ -485,12 +493,14 @@ mod tests {
             Criterion::At { unix_seconds: 84_600, or_later: false },
             Criterion::ModSeqFrom(ModSeq(9)),
             Criterion::EmailId(EmailId(3)),
+            Criterion::ThreadId(ThreadId(2)),
         ];
         let false_ones = [
             Criterion::Flags(SystemFlags::SEEN.with(SystemFlags::DELETED)),
             Criterion::Keyword(Keyword::new("$junk").unwrap()),
             Criterion::Internal(When::On, day(0)),
             Criterion::LargerThan(100),
+            Criterion::ThreadId(ThreadId(3)),
             Criterion::SmallerThan(100),
             Criterion::ModSeqFrom(ModSeq(10)),
             Criterion::At { unix_seconds: 84_601, or_later: true },

@@ -14,7 +14,7 @@ use crate::codec::flag::{Keyword, SpecialUse};
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
-use estafette_types::{EmailId, MailboxId, ModSeq, Uid, UidSet, UidValidity};
+use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidSet, UidValidity};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -449,6 +449,8 @@ pub struct Message {
     pub size_bytes: u64,
     /// EMAILID (RFC 8474 §5.1).
     pub email_id: EmailId,
+    /// THREADID (RFC 8474 §5.2).
+    pub thread_id: ThreadId,
     /// SAVEDATE (RFC 8514), seconds since 1970-01-01 UTC.
     pub save_date: Option<i64>,
     /// The MIME structure, if requested.

@@ -31,6 +31,7 @@ fn initial_state() -> Vec<Command> {
         internal_date_ms: None,
         size: 100,
         blob: BlobHash([number; 32]),
+        links: vec![u64::from(number / 3)].into(),
     };
     let deliver = |number: u8| Action::Deliver {
         id: DeliveryId { message: [number; 16], recipient: 0 },

@@ -4,8 +4,12 @@
 
 #[path = "../../../../engine/mailbox/src/codec.rs"]
 mod codec;
+#[path = "../../../../engine/mailbox/src/email.rs"]
+mod email;
 #[path = "../../../../engine/mailbox/src/flags.rs"]
 mod flags;
+#[path = "../../../../engine/mailbox/src/objects.rs"]
+mod objects;
 #[path = "../../../../engine/mailbox/src/rows.rs"]
 mod rows;
 
@@ -27,7 +31,8 @@ pub(super) fn run(data: &[u8]) {
             rows::MessageRow,
             rows::Delivered
         );
-        round_trip!(data, flags::KeywordTable);
+        round_trip!(data, flags::KeywordTable, objects::Object);
+        round_trip!(data, email::EmailRow, email::ThreadRow, email::LinkRow);
         for base in [0, 2048, u32::MAX] {
             let runs = |bytes: &[u8]| codec::Reader::new(bytes, 1).and_then(|reader| reader.runs(base));
             if let Some(uids) = runs(data) {

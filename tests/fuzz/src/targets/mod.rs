@@ -25,6 +25,7 @@ mod list_cursor;
 mod mailbox_apply;
 mod mailbox_command_decode;
 mod mailbox_rows;
+mod mailbox_thread_links;
 mod mailfile_compression;
 mod mailfile_maildir;
 mod mailfile_mbox;
@@ -79,6 +80,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mailbox_apply", mailbox_apply::run),
     ("mailbox_command_decode", mailbox_command_decode::run),
     ("mailbox_rows", mailbox_rows::run),
+    ("mailbox_thread_links", mailbox_thread_links::run),
     ("mailfile_compression", mailfile_compression::run),
     ("mailfile_maildir", mailfile_maildir::run),
     ("mailfile_mbox", mailfile_mbox::run),

@@ -8,7 +8,7 @@ use estafette_imap::session::{Criterion, Flags, SearchDepth, SearchSubject, Syst
 use estafette_mailbox::MailboxRef;
 use estafette_mailstore::{Candidate, Depth, Error, Query, Snapshot};
 use estafette_mime::Envelope;
-use estafette_types::{EmailId, ModSeq, Uid, UidSet};
+use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
 
 /// Up to this many candidates, reading their rows is cheaper than reading a set of the whole mailbox.
 const FEW_CANDIDATES: u32 = 512;
@@ -73,6 +73,10 @@ impl SearchSubject for ImapCandidate<'_, '_> {
 
     fn email_id(&self) -> EmailId {
         self.candidate.message().row.email
+    }
+
+    fn thread_id(&self) -> ThreadId {
+        self.candidate.message().row.thread
     }
 
     fn sent_day(&mut self) -> Result<Option<i64>, Error> {

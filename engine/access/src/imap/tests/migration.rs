@@ -17,6 +17,7 @@ fn message_of(body: &NewBlob) -> NewMessage {
         internal_date_ms: None,
         size: 1,
         blob: body.hash(),
+        links: Default::default(),
     }
 }
 

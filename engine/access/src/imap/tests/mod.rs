@@ -1,5 +1,6 @@
 //! Tests of the IMAP backend over a real store and a real shard.
 
+mod account;
 mod cluster;
 mod messages;
 mod migration;
@@ -83,6 +84,7 @@ impl Fixture {
                 internal_date_ms: None,
                 size: body.len() as u64,
                 blob: hash,
+                links: Default::default(),
             };
             let messages = vec![message; estafette_mailbox::COMMAND_MESSAGES_MAX];
             let blobs = vec![NewBlob::with_hash(hash, vec![body.clone()])];

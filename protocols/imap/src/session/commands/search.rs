@@ -123,8 +123,7 @@ fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
             Criterion::Uids(view.recent().clone()),
             Criterion::Flags(SystemFlags::SEEN).negated(),
         ]),
-        // No message has a THREADID.
-        SearchKey::ThreadId(_) => Criterion::Never,
+        SearchKey::ThreadId(id) => fetch::parse_thread_id(&id).map_or(Criterion::Never, Criterion::ThreadId),
         SearchKey::And(keys) => Criterion::all_of(each(keys)),
         SearchKey::Or(keys) => Criterion::any_of(each(keys)),
         SearchKey::Not(key) => criterion(view, now, *key).negated(),

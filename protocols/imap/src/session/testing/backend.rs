@@ -14,7 +14,7 @@ use crate::session::{Flags, Request, Response, SystemFlags};
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
-use estafette_types::{EmailId, MailboxId, ModSeq, Uid, UidSet, UidValidity};
+use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidSet, UidValidity};
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -368,6 +368,7 @@ impl Backend {
                     internal_date: mail.date,
                     size_bytes: size,
                     email_id: mail.email_id,
+                    thread_id: ThreadId(mail.email_id.0),
                     save_date: None,
                     structure: items.structure.then(|| mail.structure.clone()),
                     blob_key,

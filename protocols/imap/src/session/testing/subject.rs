@@ -4,7 +4,7 @@ use super::backend::Mail;
 use crate::codec::date::DateTime;
 use crate::session::{Flags, SearchSubject};
 use estafette_mime::{Envelope, HeaderBlock, decode_words, fields};
-use estafette_types::{EmailId, ModSeq, Uid};
+use estafette_types::{EmailId, ModSeq, ThreadId, Uid};
 use std::convert::Infallible;
 
 pub(super) struct Subject<'a>(pub(super) Uid, pub(super) &'a Mail);
@@ -31,6 +31,9 @@ impl SearchSubject for Subject<'_> {
     }
     fn email_id(&self) -> EmailId {
         self.1.email_id
+    }
+    fn thread_id(&self) -> ThreadId {
+        ThreadId(self.1.email_id.0)
     }
     fn sent_day(&mut self) -> Result<Option<i64>, Infallible> {
         Ok(None)

@@ -18,7 +18,7 @@ fn items_of_a_message() {
     );
     assert_eq!(
         client.run("a FETCH 1 (UID EMAILID THREADID SAVEDATE)"),
-        "* 1 FETCH (UID 1 EMAILID (M1) THREADID NIL SAVEDATE NIL)\r\na OK FETCH completed\r\n"
+        "* 1 FETCH (UID 1 EMAILID (M1) THREADID (T1) SAVEDATE NIL)\r\na OK FETCH completed\r\n"
     );
     let output = client.run("a FETCH 1 ALL");
     assert!(output.contains("ENVELOPE (NIL \"Hi\" ((\"A\" NIL \"a\" \"example.org\"))"), "{output}");

@@ -20,7 +20,7 @@ use crate::codec::fetch_encode::without_nul;
 use crate::codec::response::Code;
 use bytes::Bytes;
 use estafette_mime::Global;
-use estafette_types::{EmailId, Uid, UidSet};
+use estafette_types::{EmailId, ThreadId, Uid, UidSet};
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
@@ -32,6 +32,16 @@ fn email_id(id: EmailId) -> String {
 /// Reads what [`email_id`] writes.
 pub(super) fn parse_email_id(text: &str) -> Option<EmailId> {
     text.strip_prefix('M')?.parse().ok().map(EmailId)
+}
+
+/// Formats a THREADID (RFC 8474 §5.2).
+fn thread_id(id: ThreadId) -> String {
+    format!("T{id}")
+}
+
+/// Reads what [`thread_id`] writes.
+pub(super) fn parse_thread_id(text: &str) -> Option<ThreadId> {
+    text.strip_prefix('T')?.parse().ok().map(ThreadId)
 }
 
 /// The items and limits of one FETCH.

@@ -5,7 +5,7 @@
 use super::super::super::core::Core;
 use super::super::super::request::BlobKey;
 use super::source::{self, Located, Source};
-use super::{Plan, email_id};
+use super::{Plan, email_id, thread_id};
 use crate::codec::date::DateTime;
 use crate::codec::fetch::{FetchAttribute, Section, SectionText};
 use crate::codec::fetch_encode::FetchWriter;
@@ -168,7 +168,7 @@ fn plain_item(
         FetchAttribute::Rfc822Size => line.size(message.size_bytes),
         FetchAttribute::ModSeq => line.mod_seq(message.modseq),
         FetchAttribute::EmailId => line.email_id(&email_id(message.email_id)),
-        FetchAttribute::ThreadId => line.thread_id(None),
+        FetchAttribute::ThreadId => line.thread_id(Some(&thread_id(message.thread_id))),
         FetchAttribute::SaveDate => line.save_date(message.save_date.map(DateTime::utc)),
         FetchAttribute::Envelope => message.structure.iter().for_each(|structure| line.envelope(structure)),
         FetchAttribute::Body => {

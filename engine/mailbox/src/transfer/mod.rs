@@ -8,14 +8,18 @@
 //! - Each call reads one snapshot, and later calls may use newer ones. The mailbox row is sent as
 //!   it was when the comparison of that mailbox began, so the next pass detects later changes.
 //!
-//! This module neither writes nor transports batches.
+//! The rows that span all mailboxes come last; see `index`. This module neither writes nor transports
+//! batches.
+
+mod index;
 
 use crate::command::MigratedRow;
 use crate::error::Error;
-use crate::key::{ACCOUNT_HEAD, AccountRef, Kind, after};
+use crate::key::{ACCOUNT_HEAD, AccountRef, INDEX, Kind, after};
 use crate::read;
 use bytes::Bytes;
 use estafette_storage::{Family, Read, Row, Scan};
+use index::IndexTransfer;
 
 /// A key without its shard and account prefix.
 type Tail = Vec<u8>;
@@ -38,6 +42,26 @@ impl Batch {
     }
 }
 
+/// The size at which a batch is full.
+#[derive(Clone, Copy)]
+struct Limits {
+    rows: usize,
+    bytes: usize,
+}
+
+impl Limits {
+    fn is_reached(self, batch: &Batch) -> bool {
+        batch.rows.len() >= self.rows || batch.bytes >= self.bytes
+    }
+}
+
+/// The source and the target.
+#[derive(Clone, Copy)]
+struct Sides {
+    from: AccountRef,
+    to: AccountRef,
+}
+
 /// The mailbox, or the account-level rows, currently being compared.
 struct Section {
     mailbox: u32,
@@ -49,16 +73,16 @@ struct Section {
 
 /// One comparison pass over an account.
 pub struct Transfer {
-    from: AccountRef,
-    to: AccountRef,
+    sides: Sides,
     section: Option<Section>,
     next_mailbox: Option<u32>,
+    index: Option<IndexTransfer>,
 }
 
 impl Transfer {
     /// Starts a pass from the source `from` to the target `to`.
     pub fn new(from: AccountRef, to: AccountRef) -> Transfer {
-        Transfer { from, to, section: None, next_mailbox: Some(0) }
+        Transfer { sides: Sides { from, to }, section: None, next_mailbox: Some(0), index: None }
     }
 
     /// Returns the next batch, of about `rows_max` rows or `bytes_max` bytes at most.
@@ -71,13 +95,13 @@ impl Transfer {
         rows_max: usize,
         bytes_max: usize,
     ) -> Result<Batch, Error> {
-        let mut batch = Batch::default();
+        let (mut batch, limits) = (Batch::default(), Limits { rows: rows_max, bytes: bytes_max });
         while let Some(mut section) = match self.section.take() {
             Some(section) => Some(section),
             None => self.next_section(rows)?,
         } {
-            let whole = self.compare(rows, &mut section, &mut batch, rows_max, bytes_max)?;
-            if !whole {
+            let end = after(section.mailbox.to_be_bytes().to_vec());
+            if !self.sides.compare(rows, &mut section.next, &end, &mut batch, limits)? {
                 // The target's copy is inconsistent until the remaining batches arrive.
                 if section.own.1.take().is_some() {
                     batch.push(own_tail(section.mailbox), None);
@@ -89,11 +113,15 @@ impl Transfer {
                 batch.push(own_tail(section.mailbox), section.own.0.map(Vec::from));
             }
             self.next_mailbox = section.mailbox.checked_add(1);
-            if batch.rows.len() >= rows_max || batch.bytes >= bytes_max {
+            if limits.is_reached(&batch) {
                 return Ok(batch);
             }
         }
-        batch.last = true;
+        let index = match &mut self.index {
+            Some(index) => index,
+            none => none.insert(IndexTransfer::new(rows, self.sides)?),
+        };
+        batch.last = index.next(rows, &mut batch, limits)?;
         Ok(batch)
     }
 
@@ -104,14 +132,14 @@ impl Transfer {
                 let next = [&mailbox.to_be_bytes()[..], &[Kind::Name as u8]].concat();
                 return Ok(Some(Section { mailbox, next, own: (None, None) }));
             }
-            let from = first_mailbox(rows, self.from, mailbox)?;
-            let to = first_mailbox(rows, self.to, mailbox)?;
-            let Some(mailbox) = from.into_iter().chain(to).min() else { break };
+            let from = first_mailbox(rows, self.sides.from, mailbox)?;
+            let to = first_mailbox(rows, self.sides.to, mailbox)?;
+            let Some(mailbox) = from.into_iter().chain(to).min().filter(|id| *id != INDEX.0) else { break };
             let own = |at: AccountRef| -> Result<Option<Bytes>, Error> {
                 let row = rows.read(Family::Row, &at.full_key(&own_tail(mailbox)))?;
                 Ok(row.map(|row| row.into_bytes()))
             };
-            let own = (own(self.from)?, own(self.to)?);
+            let own = (own(self.sides.from)?, own(self.sides.to)?);
             if own.0.is_none() || own.0 != own.1 {
                 let next = [&mailbox.to_be_bytes()[..], &[Kind::Mailbox as u8 + 1]].concat();
                 return Ok(Some(Section { mailbox, next, own }));
@@ -121,18 +149,20 @@ impl Transfer {
         self.next_mailbox = None;
         Ok(None)
     }
+}
 
-    /// Adds the differences to the batch. Returns false if the batch filled up first.
+impl Sides {
+    /// Adds the differences from `next` up to `end` to the batch. If the batch fills up first, sets
+    /// `next` to the key at which to resume, and returns false.
     fn compare<R: Read + ?Sized>(
-        &self,
+        self,
         rows: &R,
-        section: &mut Section,
+        next: &mut Tail,
+        end: &[u8],
         batch: &mut Batch,
-        rows_max: usize,
-        bytes_max: usize,
+        limits: Limits,
     ) -> Result<bool, Error> {
-        let end = after(section.mailbox.to_be_bytes().to_vec());
-        let range = |at: AccountRef| at.full_key(&section.next)..at.full_key(&end);
+        let range = |at: AccountRef| at.full_key(next)..at.full_key(end);
         let mut from = Side::new(read::scan(rows, range(self.from))?)?;
         let mut to = Side::new(read::scan(rows, range(self.to))?)?;
         loop {
@@ -142,9 +172,9 @@ impl Transfer {
                 (None, Some(_)) => std::cmp::Ordering::Greater,
                 (Some(one), Some(other)) => one.cmp(other),
             };
-            if batch.rows.len() >= rows_max || batch.bytes >= bytes_max {
-                let next = if order.is_le() { from.tail() } else { to.tail() };
-                section.next = next.unwrap_or_default().to_vec();
+            if limits.is_reached(batch) {
+                let first = if order.is_le() { from.tail() } else { to.tail() };
+                *next = first.unwrap_or_default().to_vec();
                 return Ok(false);
             }
             let coming = if order.is_le() { from.advance()? } else { None };

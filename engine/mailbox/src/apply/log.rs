@@ -1,0 +1,104 @@
+//! Appends a command's changes to the account's log, and trims the log.
+//!
+//! Only a command that appends trims, so the log of an idle account neither grows nor shrinks. Its
+//! newest row is never removed.
+
+use super::{Abort, Applier};
+use crate::key::Kind;
+use crate::log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, Event, LogRow, ROW_CHANGES_MAX};
+use crate::read;
+use crate::rows::NameRow;
+use crate::watch::Notification;
+use estafette_types::MailboxId;
+use std::collections::BTreeSet;
+
+/// Trimming waits until this much is overdue, so that few commands have to read the log.
+const SLACK_MS: u64 = 24 * 3600 * 1000;
+const SLACK_CHANGES: u64 = 1024;
+/// The number of rows that a command may remove beyond those that it adds.
+const TRIMMED_ROWS_MAX: usize = 64;
+
+impl Applier<'_> {
+    /// Numbers and writes the changes so far.
+    pub(super) fn write_log(&mut self) -> Result<(), Abort> {
+        let changes = std::mem::take(&mut self.changes);
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let (mut head, now_ms) = (self.account.log, self.context.time_ms);
+        if head.last == 0 {
+            head.oldest_ms = now_ms;
+        }
+        for part in changes.chunks(ROW_CHANGES_MAX) {
+            for change in part {
+                head.last = head.last.saturating_add(1);
+                change.mark(head.last, &mut head.states);
+            }
+            self.put(self.at.indexed(Kind::Log, head.last), LogRow::encode(now_ms, part));
+        }
+        self.account.log = head;
+        self.notify(Notification::of_account(self.at, head.last));
+        let is_old = now_ms.saturating_sub(head.oldest_ms) > CHANGE_RETENTION_MS + SLACK_MS;
+        if is_old || head.last.saturating_sub(head.floor) > CHANGES_MAX + SLACK_CHANGES {
+            self.trim_log(TRIMMED_ROWS_MAX + changes.len() / ROW_CHANGES_MAX)?;
+        }
+        Ok(())
+    }
+
+    /// Rows are deleted one by one, because range deletions slow down every read until a compaction.
+    fn trim_log(&mut self, rows_max: usize) -> Result<(), Abort> {
+        let (mut head, mut expired) = (self.account.log, Vec::new());
+        for row in read::log_rows(&*self.tx, self.at, head.floor)? {
+            let row = row?;
+            head.oldest_ms = row.time_ms;
+            let is_old = self.context.time_ms.saturating_sub(row.time_ms) > CHANGE_RETENTION_MS;
+            let is_excess = head.last.saturating_sub(row.last) >= CHANGES_MAX;
+            if expired.len() == rows_max || !(is_old || is_excess) {
+                break;
+            }
+            head.floor = row.last;
+            expired.push(row.last);
+            row.entries().for_each(|entry| entry.change.mark(entry.number, &mut head.floors));
+        }
+        for number in expired {
+            self.remove_row(self.at.indexed(Kind::Log, number));
+        }
+        self.account.log = head;
+        Ok(())
+    }
+
+    /// Logs the names that have changed, and the effect on the mailboxes that JMAP shows.
+    pub(super) fn settle_names(&mut self) -> Result<(), Abort> {
+        let (mut before, mut after) = (BTreeSet::<MailboxId>::new(), BTreeSet::new());
+        // A name that turns from a mailbox into a placeholder, or back, gives its children a new parent.
+        let mut parents = Vec::new();
+        for (name, (old, was_subscribed)) in std::mem::take(&mut self.pending.names) {
+            let new = self.name_row(&name)?;
+            if new == old && self.is_subscribed(&name)? == was_subscribed {
+                continue;
+            }
+            let id = |row: Option<NameRow>| row.and_then(|row| row.mailbox).filter(|_| !name.is_hidden());
+            before.extend(id(old));
+            after.extend(id(new));
+            if old.is_some() && new.is_some() && id(old) != id(new) {
+                parents.push(name.clone());
+            }
+            self.changes.push(Change::Name { name, old, was_subscribed });
+        }
+        if !parents.is_empty() {
+            for (name, row) in read::names(&*self.tx, self.at)? {
+                if let Some(id) = row.mailbox
+                    && parents.iter().any(|parent| name.is_below(parent))
+                    && after.insert(id)
+                {
+                    before.insert(id);
+                }
+            }
+        }
+        for id in before.union(&after) {
+            let event = Event::between(before.contains(id), after.contains(id), true);
+            self.changes.extend(event.map(|event| Change::Mailbox { id: *id, event }));
+        }
+        Ok(())
+    }
+}
