@@ -15,7 +15,8 @@ from test_filter import await_directory, until
 from test_user_rules import folder, rules, subjects
 
 REQUIRE = ('require ["body", "envelope", "fileinto", "imap4flags", "relational", "subaddress", "variables", '
-           '"comparator-i;ascii-numeric"];\n')
+           '"comparator-i;ascii-numeric", "date", "editheader", "enotify", "environment", "extracttext", "foreverypart", '
+           '"ihave", "index", "mime", "regex"];\n')
 COUNT = ':comparator "i;ascii-numeric" :count "eq"'
 HEADER = "From: Ann <ann+news@other.test>\nTo: undisclosed-recipients:;\nSubject: [team] lunch\n"
 INVITATION = HEADER + f"""MIME-Version: 1.0
@@ -83,8 +84,32 @@ TESTS = [
     'hasflag :contains "set" "y ee"',
     f'hasflag {COUNT} "set" "3"',
     "/*/ a comment */ true",
+    *(f'header :regex "subject" "{pattern}"' for pattern in (r"^\\[TEAM] l", "^[[:alpha:]]", "u.{2}h$", "(x|y)+", "[]m][]m]")),
+    'header :comparator "i;octet" :regex "subject" "TEAM"',
+    'allof (address :regex "from" "^(.*)[+](x)?(.*)@", string "${3}/${2}/${1}" "news//ann")',
+    *(f'header :index {index} "x-added" "{value}"' for index in ("1", "2", "1 :last", "3") for value in ("première", "last")),
+    'header :index 2 :contains ["subject", "from"] "ann"',
+    'header :count "eq" :comparator "i;ascii-numeric" "x-added" "2"',
+    *(f'header :mime {option} "content-type" "{value}"' for option, value in (
+        (":type", "multipart"), (":subtype", "html"), (":anychild :subtype", "html"), (":anychild :contenttype", "application/json"),
+        (':param "boundary"', "outer"), (':anychild :param ["method", "charset"]', "request"))),
+    'header :mime :anychild :param "filename" :matches "content-disposition" "*.csv"',
+    'exists :mime :anychild "content-disposition"',
+    'string "${parts}" "/multipart/multipart/text/text/text/text/application/message"',
+    'string :contains "${texts}" "soup,"',
+    *(f'valid_notify_method "{uri}"' for uri in ("mailto:a@other.test?subject=a%20b", "mailto:a b", "xmpp:a@other.test")),
+    'notify_method_capability "mailto:a@other.test" "online" "maybe"',
+    'environment :contains "unknown" ""',
+    *(f'ihave "{extension}"' for extension in ("copy", "unknown")),
 ]
-SCRIPT = (REQUIRE + 'set "kind" "text/csv"; set "set" "a b A \\\\Seen";\n'
+PREPARATION = """addheader "X-Added" "gone"; addheader "X-Added" "première"; addheader :last "X-Added" "last";
+deleteheader :index 2 :matches "x-added" "g*";
+foreverypart {
+    if header :mime :type :matches "content-type" "*" { set "parts" "${parts}/${1}"; }
+    extracttext :first 5 "text"; set "texts" "${texts}${text}";
+}
+"""
+SCRIPT = (REQUIRE + PREPARATION + 'set "kind" "text/csv"; set "set" "a b A \\\\Seen";\n'
           + "".join(f'if {test} {{ addflag "t{number}"; }}\n' for number, test in enumerate(TESTS))
           + 'keep :flags "overridden"; addflag "\\\\Flagged \\\\Odd"; keep;')
 
@@ -115,7 +140,7 @@ def pigeonhole_flags(script, text, sender, recipient):
         directory = pathlib.Path(name)
         directory.chmod(0o777)
         user = "mail_uid = nobody\nmail_gid = nogroup\n" if os.geteuid() == 0 else ""
-        settings = f"ssl = no\n{user}mail_location = maildir:{name}/mail\n"
+        settings = f"ssl = no\n{user}mail_location = maildir:{name}/mail\nplugin {{\nsieve_extensions = +editheader\n}}\n"
         for file, content in (("settings", settings), ("script.sieve", script), ("message", text)):
             (directory / file).write_text(content)
         command = ["sieve-test", "-c", "settings", "-f", sender, "-a", recipient, "script.sieve", "message"]

@@ -160,6 +160,7 @@ TESTS = {
     "test_shaping.py::test_cluster_rate": "full cluster",
     "test_shaping.py::test_cluster_slow_down": "full cluster",
     "test_sieve.py": "default any_driver",
+    "test_sieve_extensions.py": "default three_nodes any_driver",
     "test_smtp.py": "default three_nodes",
     "test_soak.py": "long serial",
     "test_srs.py": "default three_nodes any_driver",

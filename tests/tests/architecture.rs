@@ -53,7 +53,10 @@ const EDGES: &[(&str, &str)] = &[
     ("acme", "api-types directory net peers raft reactor types"),
     // Layer 4.
     ("auth", "directory mailbox mailstore peers raft reactor storage types"),
-    ("delivery", "directory filter machine mailbox mailstore mime queue msglog raft sieve srs storage types"),
+    (
+        "delivery",
+        "directory filter machine mailbox mailstore message mime queue msglog raft sieve srs storage types",
+    ),
     ("signing", "directory dkim net peers srs storage types"),
     // Layer 5.
     (

@@ -187,7 +187,7 @@ fn warnings(directory: &Directory, account: AccountId, script: &Script) -> Vec<&
         directory.user_rules(account).into_iter().flat_map(|rules| rules.responders.values());
     let mut warnings = Vec::new();
     if !services.redirect && !script.redirects().is_empty() {
-        warnings.push("redirect has no effect while forwarding is switched off for the account");
+        warnings.push("redirect and notify have no effect while forwarding is switched off");
     }
     if script.has_vacation() {
         if !services.autoresponders {

@@ -3,12 +3,15 @@
 //! Invariants:
 //! - A recipient is reported as [`Outcome::Done`] only after all of its targets have committed.
 //! - A delivery is identified by message and account, so it is idempotent on every path.
-//! - All recipients get the same blob, so a node stores the message once.
+//! - All recipients get the same blob, so a node stores the message once. Only a Sieve script that
+//!   edits the header makes another.
 //!
 //! In user space, each byte is copied at most three times on its way to the disk: into a chunk
 //! (unless the chunk is a single piece), into the write batch, and into RocksDB's memtable. A
 //! spooled message takes the same path while it arrives. Hashing takes one pass (decision 008).
 
+use crate::SieveFacts;
+use crate::edits::{self, Edits, VERSIONS_MAX, Version};
 use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
@@ -17,8 +20,10 @@ use estafette_directory::{Directory, MailboxTarget, Resolution, Targets, View};
 use estafette_mailbox::{
     AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
 };
-use estafette_mailstore::{AccountLocator, Error, NewQueueEntry, NewRecipient, QueueClient, Shards};
-use estafette_queue::{EntryId, FileTarget, LocalAction};
+use estafette_mailstore::{
+    AccountLocator, Error, MailStore, NewQueueEntry, NewRecipient, QueueClient, Shards,
+};
+use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, ShardId};
@@ -28,6 +33,8 @@ use std::sync::Arc;
 
 /// The bit that sets the queue entries of auto-replies apart from the variants of their message.
 pub const AUTO_REPLY_PARTS: u32 = 1 << 31;
+/// The bit that marks the queue entries of the edited versions of a variant.
+const EDITED_PARTS: u32 = 1 << 30;
 
 /// A received message whose final SMTP reply has not been sent yet.
 #[derive(Clone, Debug)]
@@ -55,6 +62,8 @@ pub struct Incoming {
     pub part: u32,
     /// What the message log should know about the message.
     pub log: LogDetails,
+    /// What Sieve scripts should know about it.
+    pub sieve: SieveFacts,
 }
 
 impl Incoming {
@@ -71,6 +80,7 @@ impl Incoming {
             may_forward: true,
             part: 0,
             log: LogDetails::default(),
+            sieve: SieveFacts::default(),
         }
     }
 
@@ -166,6 +176,8 @@ pub enum Problem {
     DiskFull,
     /// An internal error, which is either transient or needs an operator (4.3.0).
     Fault(Arc<Error>),
+    /// The recipient's Sieve script refuses the message with this text, which is ASCII (5.7.1).
+    Rejected(String),
 }
 
 impl Problem {
@@ -177,7 +189,7 @@ impl Problem {
             }
             Problem::Suspended | Problem::OverQuota | Problem::MailboxFull | Problem::DiskFull => true,
             Problem::Fault(_) => true,
-            Problem::Srs(_) => false,
+            Problem::Srs(_) | Problem::Rejected(_) => false,
         }
     }
 }
@@ -189,6 +201,8 @@ pub struct Acceptor {
     queue: QueueClient,
     /// This node's name, which is the domain of the sender of its DSNs.
     hostname: Option<Domain>,
+    /// Answers the lookups of Sieve scripts, which fail without it.
+    mail: Option<Arc<MailStore>>,
 }
 
 /// The parameters of one delivery.
@@ -212,15 +226,28 @@ struct Job<'a> {
     submitter: Option<AccountId>,
     body: NewBlob,
     links: ThreadLinks,
+    edits: Edits,
     options: Options,
     log: Description,
 }
 
 impl Job<'_> {
+    fn version(&self, to: &Mailbox) -> Version {
+        self.edits.of_copy(to.account, to.filing.copy)
+    }
+
+    fn body(&self, version: Version) -> &NewBlob {
+        self.edits.blob(version).unwrap_or(&self.body)
+    }
+
     fn delivery(&self, to: &Mailbox) -> Action {
+        let body = self.body(self.version(to));
         let (message, target) = (self.options.message.0, self.options.place.target());
-        let body = (self.body.hash(), self.body.len(), self.links.clone());
-        delivery(message, to.account, body, to.quota, &to.filing, &target)
+        let links = match self.version(to) {
+            Some(_) => ThreadLinks::of_blob(body).unwrap_or_default(),
+            None => self.links.clone(),
+        };
+        delivery(message, to.account, (body.hash(), body.len(), links), to.quota, &to.filing, &target)
     }
 }
 
@@ -228,10 +255,18 @@ impl Job<'_> {
 type Delivered = (ShardId, Vec<Mailbox>, Result<Vec<Response>, Error>);
 
 impl Acceptor {
-    /// Creates the acceptor of a node.
+    /// Creates the acceptor of the node called `hostname`.
+    pub fn of(mail: &Arc<MailStore>, hostname: &str) -> Acceptor {
+        Acceptor {
+            mail: Some(Arc::clone(mail)),
+            ..Acceptor::new(mail.locator().clone()).with_hostname(hostname)
+        }
+    }
+
+    /// Creates an acceptor whose Sieve scripts cannot look up mailboxes or duplicates.
     pub fn new(locator: AccountLocator) -> Acceptor {
         let queue = QueueClient::new(locator.shards().clone());
-        Acceptor { locator, queue, hostname: None }
+        Acceptor { locator, queue, hostname: None, mail: None }
     }
 
     /// Treats `postmaster@hostname` like `postmaster` without a domain (RFC 5321 §4.5.1), unless
@@ -248,6 +283,14 @@ impl Acceptor {
             && address.local.as_str().eq_ignore_ascii_case("postmaster")
             && !directory.is_local_domain(&address.domain);
         (!is_postmaster).then_some(address)
+    }
+
+    pub(crate) fn hostname(&self) -> Option<&Domain> {
+        self.hostname.as_ref()
+    }
+
+    pub(crate) fn mail_store(&self) -> Option<&MailStore> {
+        self.mail.as_deref()
     }
 
     /// The locator that maps accounts to shards.
@@ -346,16 +389,21 @@ impl Acceptor {
             .outcomes
     }
 
-    async fn take(&self, mut incoming: Incoming, options: Options) -> Accepted {
+    async fn take(&self, mut incoming: Incoming, mut options: Options) -> Accepted {
         let forwarded = Forwarded::of(&incoming.body);
         let mut plan = self.plan(&mut incoming, &forwarded, &options);
         let addressees = plan.addressees.clone();
-        self.apply_user_rules(&incoming, &forwarded, &mut plan);
+        if self.has_user_rules(&incoming, &plan) {
+            Box::pin(self.apply_user_rules(&incoming, &forwarded, &mut plan)).await;
+            // The scripts may have waited for a shard, which must not shorten the time for delivery.
+            options.wait = self.shards().deadline();
+        }
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
         // A message whose header cannot be read gets a thread of its own.
         let links = ThreadLinks::of_blob(&body).unwrap_or_default();
-        let job = Job { part, envelope: &envelope, submitter, body, links, options, log };
+        let edits = std::mem::take(&mut plan.edits);
+        let job = Job { part, envelope: &envelope, submitter, body, links, edits, options, log };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
         if job.body.is_spooled() {
             self.drop_over_quota(job.body.len(), &mut mailboxes, &mut plan);
@@ -376,12 +424,14 @@ impl Acceptor {
             plan.drop_failed(&mut BTreeMap::new());
         }
         let queued: Vec<_> = std::mem::take(&mut plan.outside).into_iter().chain(queued).collect();
-        let is_queued = !queued.is_empty() && self.enqueue(&job, queued, &failing, &mut plan).await;
-        if !is_queued && let Some(record) = job.log.of_rest(&[], &plan) {
+        let is_queued = self.enqueue_versions(&job, queued, &failing, &mut plan).await;
+        if !is_queued && let Some(record) = job.log.of_rest(&[], true, &plan) {
             Box::pin(self.shards().record_now(None, vec![record])).await;
         }
-        let mut auto_replies = std::mem::take(&mut plan.auto_replies);
-        auto_replies.retain(|due| plan.problems.get(due.owner).is_some_and(Option::is_none));
+        if !plan.seen.is_empty() {
+            Box::pin(self.record_duplicates(&job, &failing, &plan)).await;
+        }
+        let auto_replies = plan.take_due_replies();
         if !auto_replies.is_empty() {
             self.enqueue_auto_replies(&job, auto_replies).await;
         }
@@ -479,15 +529,26 @@ impl Acceptor {
         mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
-        let delivered = join_all(mailboxes.into_iter().map(|of_shard| self.deliver(job, of_shard))).await;
+        let mut proposals = Vec::with_capacity(mailboxes.len());
+        for (shard, of_shard) in mailboxes {
+            for (version, of_version) in edits::by_version(of_shard, |mailbox| job.version(mailbox)) {
+                proposals.push(self.deliver(job, version, (shard, of_version)));
+            }
+        }
+        let delivered = join_all(proposals).await;
         self.settle(job, delivered.into_iter().flatten().collect(), plan)
     }
 
-    async fn deliver(&self, job: &Job<'_>, of_shard: (ShardId, Vec<Mailbox>)) -> Vec<Delivered> {
+    async fn deliver(
+        &self,
+        job: &Job<'_>,
+        version: Version,
+        of_shard: (ShardId, Vec<Mailbox>),
+    ) -> Vec<Delivered> {
         let (shard, mailboxes) = of_shard;
         let commands =
             mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
-        let (bodies, record) = (vec![job.body.clone()], job.log.of_mailboxes(&mailboxes));
+        let (bodies, record) = (vec![job.body(version).clone()], job.log.of_mailboxes(&mailboxes));
         let responses =
             match self.shards().deliveries(shard, commands, record, bodies, job.options.wait).await {
                 Ok(responses) => responses,
@@ -503,7 +564,7 @@ impl Acceptor {
     /// Delivers to an account that is migrating to another shard.
     async fn deliver_after(&self, job: &Job<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
         let at = AccountRef { shard, account: mailbox.account };
-        let (action, bodies) = (job.delivery(&mailbox), vec![job.body.clone()]);
+        let (action, bodies) = (job.delivery(&mailbox), vec![job.body(job.version(&mailbox)).clone()]);
         let response = self.locator.mailbox_within(at, action, bodies, job.options.wait).await;
         if let Ok((home, response)) = &response
             && problem(response).is_none()
@@ -566,18 +627,38 @@ impl Acceptor {
         (failing, queued)
     }
 
-    /// Returns whether the entry was committed.
-    async fn enqueue(
+    /// Makes one queue entry for each version. Returns whether the last was committed, which records
+    /// the recipients without a destination.
+    async fn enqueue_versions(
         &self,
         job: &Job<'_>,
         queued: Vec<(NewRecipient, Owners)>,
         failing: &[ShardId],
         plan: &mut Plan,
     ) -> bool {
-        let record = job.log.of_rest(&queued, plan);
+        // A recipient without owners only asks for a success DSN, which must not show the edits.
+        let version =
+            |(new, owners): &(NewRecipient, Owners)| job.edits.of_queued(new).filter(|_| !owners.is_empty());
+        let (mut groups, mut is_queued) = (edits::by_version(queued, version), false);
+        while let Some(group) = groups.pop_first() {
+            is_queued = self.enqueue(job, group, groups.is_empty(), failing, plan).await;
+        }
+        is_queued
+    }
+
+    /// Returns whether the entry was committed.
+    async fn enqueue(
+        &self,
+        job: &Job<'_>,
+        (version, queued): (Version, Vec<(NewRecipient, Owners)>),
+        is_last: bool,
+        failing: &[ShardId],
+        plan: &mut Plan,
+    ) -> bool {
+        let record = job.log.of_rest(&queued, is_last, plan);
         let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
-        let entry = job.entry(recipients);
-        let bodies = vec![job.body.clone()];
+        let entry = job.entry(version, recipients);
+        let bodies = vec![job.body(version).clone()];
         let result = self.queue.enqueue_avoiding(entry, record, bodies, failing, job.options.wait).await;
         if let Err(error) = &result {
             tracing::warn!(queue_id = %job.options.message, %error, "cannot queue message");
@@ -589,24 +670,41 @@ impl Acceptor {
         problem.is_none()
     }
 
-    /// Queues auto-replies on the shard of each replying account. A failure here does not affect
-    /// the delivery of the message.
+    /// Records the IDs of `duplicate` tests for the accounts whose delivery has succeeded, so that the
+    /// retry of a failed one is no duplicate (RFC 7352 §3). A failure here only lets a duplicate pass.
+    async fn record_duplicates(&self, job: &Job<'_>, failing: &[ShardId], plan: &Plan) {
+        let mut proposals = Vec::new();
+        for (account, owners, ids) in &plan.seen {
+            if let Some(at) =
+                self.locator.of(*account).filter(|at| plan.is_wanted(owners) && !failing.contains(&at.shard))
+            {
+                let action = Action::RecordDuplicates { ids: ids.clone() };
+                proposals.push(self.locator.mailbox_within(at, action, Vec::new(), job.options.wait));
+            }
+        }
+        if let Some(error) = join_all(proposals).await.into_iter().find_map(Result::err) {
+            tracing::warn!(queue_id = %job.options.message, %error, "cannot record the IDs of a Sieve duplicate test");
+        }
+    }
+
+    /// Queues auto-replies and notifications on the shard of each replying account. A failure here
+    /// does not affect the delivery of the message.
     async fn enqueue_auto_replies(&self, job: &Job<'_>, auto_replies: Vec<PendingReply>) {
         let mut by_account: BTreeMap<AccountId, Vec<NewRecipient>> = BTreeMap::new();
-        for PendingReply { account, address, auto_reply, .. } in auto_replies {
+        for PendingReply { account, address, action, .. } in auto_replies {
             by_account.entry(account).or_default().push(NewRecipient {
                 address,
                 local: Some(account),
                 notify: Some(DsnNotify::Never),
                 original: None,
                 forwarded: false,
-                local_action: Some(LocalAction::AutoReply(Box::new(auto_reply))),
+                local_action: Some(action),
             });
         }
         for (account, recipients) in by_account {
             let shard = self.directory().read().account(account).and_then(|account| account.shard);
             let entry =
-                NewQueueEntry { part: AUTO_REPLY_PARTS | low(account), shard, ..job.entry(recipients) };
+                NewQueueEntry { part: AUTO_REPLY_PARTS | low(account), shard, ..job.entry(None, recipients) };
             if let Err(error) = self.queue.enqueue(entry, vec![job.body.clone()]).await {
                 tracing::warn!(queue_id = %job.options.message, %error, "cannot queue auto-reply");
             }
@@ -615,24 +713,25 @@ impl Acceptor {
 }
 
 impl Job<'_> {
-    /// Builds the queue entry for the message.
-    fn entry(&self, recipients: Vec<NewRecipient>) -> NewQueueEntry {
+    /// Builds the queue entry for a version of the message.
+    fn entry(&self, version: Version, recipients: Vec<NewRecipient>) -> NewQueueEntry {
         let (job, envelope) = (self, self.envelope);
         NewQueueEntry {
             message: job.options.message.0,
-            part: job.part,
+            part: version.map_or(job.part, |number| EDITED_PARTS | (job.part * VERSIONS_MAX + number)),
             shard: job.options.shard,
             reverse_path: envelope.reverse_path.clone(),
             recipients,
-            blob: job.body.hash(),
-            size: job.body.len(),
+            blob: job.body(version).hash(),
+            size: job.body(version).len(),
             body_type: envelope.body_type,
             smtputf8: envelope.smtputf8,
             require_tls: envelope.require_tls,
             dsn_return: envelope.dsn_return,
             dsn_envelope_id: envelope.dsn_envelope_id.clone(),
-            submitter: job.submitter,
-            generated: job.options.generated,
+            // These two entitle the message to a signature, which must not cover the edits of others.
+            submitter: job.submitter.filter(|_| job.edits.is_by_submitter(version)),
+            generated: job.options.generated && version.is_none(),
         }
     }
 }

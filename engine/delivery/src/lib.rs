@@ -24,6 +24,7 @@
 
 mod accept;
 pub mod compose;
+mod edits;
 mod log;
 mod loops;
 mod plan;
@@ -40,8 +41,11 @@ pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
 pub use loops::forwarding_headers;
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 pub use texts::Texts;
+pub use user_rules::context::{Refusing, SieveFacts};
 
+use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, EnhancedStatus};
+use std::pin::Pin;
 
 /// The reason on a queue entry that is held because its submitter is. It is stored in rows.
 pub const ACCOUNT_HOLD: &str = "account hold";
@@ -61,6 +65,17 @@ pub trait SentObserver: Send + Sync {
         _status: Option<EnhancedStatus>,
         _text: &str,
     ) {
+    }
+
+    /// Counts a message that the server wrote for `account` to `remote` addresses. Returns false, and
+    /// counts nothing, if that would exceed a sending limit.
+    fn admit_generated(
+        &self,
+        _account: AccountId,
+        _remote: Vec<Address>,
+        _message: NewBlob,
+    ) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        Box::pin(async { true })
     }
 }
 

@@ -354,8 +354,14 @@ impl Description {
         self.record(self.entries.iter().map(|(_, recipient)| recipient).filter(is_there).cloned().collect())
     }
 
-    /// The record of the recipients in `queued`, and of those without a destination, unless they failed.
-    pub(crate) fn of_rest(&self, queued: &[(NewRecipient, Owners)], plan: &Plan) -> Option<Record> {
+    /// The record of the recipients in `queued`, unless they failed. If `is_last`, it also has those
+    /// without a destination.
+    pub(crate) fn of_rest(
+        &self,
+        queued: &[(NewRecipient, Owners)],
+        is_last: bool,
+        plan: &Plan,
+    ) -> Option<Record> {
         // An entry without owners only asks for a success DSN.
         let waiting = queued.iter().filter(|(_, owners)| !owners.is_empty());
         let waiting: BTreeMap<Destination, bool> = waiting
@@ -376,7 +382,7 @@ impl Description {
                 Some(Recipient { event, ..recipient.clone() })
             }
             Some(false) => Some(recipient.clone()),
-            None => (recipient.destination == Destination::None).then(|| recipient.clone()),
+            None => (is_last && recipient.destination == Destination::None).then(|| recipient.clone()),
         });
         self.record(rest.collect())
     }

@@ -3,9 +3,11 @@
 //! A mailbox or address gets the message once, even if several recipients resolve to it.
 
 use crate::accept::{Place, Problem};
+use crate::edits::Edits;
 use crate::log::party_via;
 use crate::user_rules::PendingReply;
 use estafette_directory::{Directory, Targets};
+use estafette_mailbox::SeenId;
 use estafette_mailstore::NewRecipient;
 use estafette_msglog::Party;
 use estafette_queue::{FileTarget, LocalAction};
@@ -43,7 +45,12 @@ pub(crate) struct Plan {
     pub(crate) late: Vec<(AccountId, usize)>,
     /// The copies that each account's Sieve script asked for.
     pub(crate) sieve_copies: HashMap<AccountId, Vec<FileTarget>>,
-    /// Auto-replies to queue.
+    /// The versions of the message that Sieve scripts have edited.
+    pub(crate) edits: Edits,
+    /// The IDs that each account records for the Sieve test `duplicate`, if one of these recipients
+    /// succeeds.
+    pub(crate) seen: Vec<(AccountId, Owners, Vec<SeenId>)>,
+    /// Auto-replies and notifications to queue.
     pub(crate) auto_replies: Vec<PendingReply>,
     /// Accounts that get the message only through Bcc or a redirect.
     pub(crate) indirect: BTreeSet<AccountId>,
@@ -73,8 +80,19 @@ impl Plan {
     }
 
     /// Returns whether any of these recipients has not failed.
-    fn is_wanted(&self, owners: &[usize]) -> bool {
+    pub(crate) fn is_wanted(&self, owners: &[usize]) -> bool {
         owners.iter().any(|owner| self.problems.get(*owner).is_some_and(Option::is_none))
+    }
+
+    /// Removes and returns the auto-replies and notifications of the recipients that have not failed.
+    /// A script that rejects a message may still notify of it.
+    pub(crate) fn take_due_replies(&mut self) -> Vec<PendingReply> {
+        let mut due = std::mem::take(&mut self.auto_replies);
+        due.retain(|due| match self.problems.get(due.owner) {
+            Some(Some(Problem::Rejected(_))) => matches!(due.action, LocalAction::Notify(_)),
+            _ => self.is_wanted(&[due.owner]),
+        });
+        due
     }
 
     /// Drops targets whose recipients have all failed. The client's retry would duplicate them.

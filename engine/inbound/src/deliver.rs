@@ -4,7 +4,9 @@ use crate::log::recipient_details;
 use crate::pipeline::{Pipeline, Recipients};
 use crate::replies;
 use estafette_antispam::{Disposition, Group, Record, ScanResult};
-use estafette_delivery::{Accepted, Incoming, LogDetails, Outcome, Place};
+use estafette_delivery::{Accepted, Incoming, LogDetails, Outcome, Place, Refusing, SieveFacts};
+use estafette_filter::antivirus::Scanner;
+use estafette_filter::verdict::{Class, Effect, Verdict};
 use estafette_msglog::{Message, Status};
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
@@ -75,6 +77,7 @@ impl Pipeline<'_> {
                 may_auto_reply: scan.is_none_or(|scan| !scan.is_forged && !scan.is_sender_forged),
                 may_forward: group.is_none_or(|group| group.may_forward),
                 part,
+                sieve: self.sieve_facts(scan, group, indexes.len()),
                 log: LogDetails { received, recipients: details, ..LogDetails::default() },
             };
             let Accepted { outcomes, indirect, redirected } =
@@ -93,6 +96,28 @@ impl Pipeline<'_> {
             }
         }
         delivered
+    }
+
+    /// Describes a variant for `recipients` recipients to their Sieve scripts.
+    fn sieve_facts(&self, scan: Option<&ScanResult>, group: Option<&Group>, recipients: usize) -> SieveFacts {
+        let is_virus_free = |scan: &ScanResult| {
+            scan.unscanned.is_none()
+                && scan.results.iter().all(|result| result.effect != Effect::Virus)
+                && Scanner::parse(&self.inbound.antispam.settings().antivirus).is_some()
+        };
+        SieveFacts {
+            refusing: match self.kind {
+                Kind::Lmtp => Refusing::Each,
+                _ if recipients == self.envelope.recipients.len() => Refusing::All,
+                _ => Refusing::Never,
+            },
+            // An account without the filter has no results.
+            spam_percent: group
+                .filter(|group| !group.results.is_empty())
+                .map(|group| spam_percent(&group.verdict)),
+            is_virus_free: scan.is_some_and(is_virus_free),
+            client: Some(self.remote.to_canonical()),
+        }
     }
 
     /// Logs the message, and gives the filter its counts.
@@ -149,6 +174,19 @@ impl Pipeline<'_> {
             self.inbound.antispam.challenge_sender(scan, &sender, recipient, self.queue_id);
         }
     }
+}
+
+/// Scales a verdict for `spamtest` (RFC 5235 §3.2.2), so that the threshold is at 50.
+fn spam_percent(verdict: &Verdict) -> u8 {
+    let (least, most) = match (verdict.class == Class::Ham, verdict.decided_by.is_some()) {
+        (true, true) => (0, 0),
+        (true, false) => (0, 49),
+        (false, false) => (50, 100),
+        (false, true) => (100, 100),
+    };
+    #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, and fractions do not matter")]
+    let scaled = (50.0 * verdict.score / verdict.threshold) as u8;
+    scaled.clamp(least, most)
 }
 
 fn pick<T: Clone>(all: &[T], indexes: &[usize]) -> Vec<T> {

@@ -15,6 +15,7 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
             Reply::new(450, (4, 2, 1), "Recipient address rejected: Domain suspended, try again later")
         }
         Problem::Bounce => Reply::new(550, (5, 7, 1), "Recipient address rejected: Access denied"),
+        Problem::Rejected(reason) => Reply::new(550, (5, 7, 1), reason.clone()),
         Problem::Loop => Reply::new(550, (5, 4, 6), "Recipient address rejected: Mail forwarding loop"),
         Problem::Srs(error) => Reply::new(550, (5, 1, 1), format!("Recipient address rejected: {error}")),
         Problem::OverQuota => over_quota(),

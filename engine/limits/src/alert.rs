@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Sends alerts until the node stops.
 pub(crate) async fn run(limiter: Arc<Limiter>) {
-    let acceptor = Acceptor::new(limiter.mail.locator().clone()).with_hostname(&limiter.hostname);
+    let acceptor = Acceptor::of(&limiter.mail, &limiter.hostname);
     let mut sent = HashSet::new();
     loop {
         let (detected, manual): (Vec<_>, Vec<_>) = {

@@ -13,6 +13,7 @@ use estafette_filter::state::ContactHash;
 use estafette_raft::NewBlob;
 use estafette_smtp::BounceClass;
 use estafette_types::{AccountId, Address, EnhancedStatus};
+use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
@@ -110,6 +111,22 @@ impl Limiter {
 impl SentObserver for Limiter {
     fn sent(&self, account: AccountId, to: &Address) {
         self.antispam.sent(account, to);
+    }
+
+    fn admit_generated(
+        &self,
+        account: AccountId,
+        remote: Vec<Address>,
+        message: NewBlob,
+    ) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        Box::pin(async move {
+            let remote: Vec<&Address> = remote.iter().collect();
+            let Ok(admission) = self.admit(account, &remote).await else { return false };
+            if let Some(admission) = admission {
+                admission.commit(message);
+            }
+            true
+        })
     }
 
     fn failed(&self, account: AccountId, _: &Address, code: u16, status: Option<EnhancedStatus>, text: &str) {

@@ -366,6 +366,11 @@ pub enum Action {
         /// The account's quota in bytes. An edit is rejected if it would exceed it.
         quota: Option<u64>,
     },
+    /// Remembers IDs for the Sieve test `duplicate` (RFC 7352). → [`Response::Done`].
+    RecordDuplicates {
+        /// The IDs of one delivered message.
+        ids: Vec<crate::SeenId>,
+    },
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -424,6 +429,7 @@ impl Action {
             Action::Ensure | Action::Deliver { .. } | Action::Import { .. } => true,
             Action::Subscribe { .. } | Action::SetSpecialUse { .. } | Action::Withdraw { .. } => true,
             Action::AutoReply { .. } | Action::RecordSignIns { .. } => true,
+            Action::RecordDuplicates { .. } => true,
             Action::DeleteAccount | Action::Purge => true,
             // The account state records their effect.
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,

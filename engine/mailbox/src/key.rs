@@ -56,6 +56,8 @@ pub(crate) enum Kind {
     Annotation = 9,
     /// Kind and ID → a stored object.
     Object = 10,
+    /// Some of the IDs that the Sieve test `duplicate` has seen.
+    Duplicates = 15,
     /// Counters of a mailbox.
     Mailbox = 16,
     /// Keywords of a mailbox.
@@ -95,6 +97,7 @@ impl Kind {
             Kind::SignIns,
             Kind::Annotation,
             Kind::Object,
+            Kind::Duplicates,
             Kind::Mailbox,
             Kind::Keywords,
             Kind::Block,
@@ -124,6 +127,7 @@ impl Kind {
             Kind::SignIns => "sign-in history",
             Kind::Annotation => "annotation",
             Kind::Object => "object",
+            Kind::Duplicates => "duplicate list",
             Kind::Mailbox => "mailbox",
             Kind::Keywords => "keyword",
             Kind::Block => "UID block",

@@ -40,6 +40,7 @@ mod cache;
 mod check;
 mod codec;
 mod command;
+mod duplicates;
 mod edit;
 mod email;
 mod error;
@@ -47,6 +48,7 @@ mod flags;
 mod key;
 mod links;
 mod log;
+mod lookup;
 mod maildrops;
 mod objects;
 pub mod read;
@@ -67,6 +69,7 @@ pub use command::{
     MAILBOXES_MAX, MigratedRow, NewMessage, REQUEST_DEDUP_WINDOW_MS, Refusal, RequestId, Response,
     SUBSCRIPTIONS_MAX, Target,
 };
+pub use duplicates::SeenId;
 pub use edit::{EDITS_MAX, Edit, Edited, Outcome, Patch};
 pub use email::{EMAIL_COPIES_MAX, EmailCopy, EmailRow, Received, THREAD_EMAILS_MAX, ThreadLinks};
 pub use error::{Error, HexKey};
@@ -77,6 +80,7 @@ pub use estafette_types::{
 pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};
 pub use key::{AccountRef, MailboxRef, shard_range};
 pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged, States};
+pub use lookup::Lookup;
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
 pub use objects::{
     ANNOTATION_MAX_BYTES, ANNOTATION_NAME_MAX_BYTES, ANNOTATIONS_MAX, ANNOTATIONS_MAX_BYTES, HeldBlob,

@@ -212,6 +212,10 @@ impl SpecialUse {
     pub const ALL: [SpecialUse; 5] =
         [SpecialUse::Drafts, SpecialUse::Sent, SpecialUse::Junk, SpecialUse::Trash, SpecialUse::Archive];
 
+    /// The attributes whose mailboxes a new account has.
+    pub(crate) const DEFAULTS: [SpecialUse; 4] =
+        [SpecialUse::Drafts, SpecialUse::Sent, SpecialUse::Junk, SpecialUse::Trash];
+
     /// The mailbox attribute.
     pub fn attribute(self) -> &'static str {
         match self {

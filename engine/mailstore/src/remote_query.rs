@@ -6,7 +6,7 @@
 use crate::{Error, MailStore, quarantine};
 use bytes::Bytes;
 use estafette_mailbox::read::{self as mailboxes, Listed};
-use estafette_mailbox::{AccountRef, SignInHistory};
+use estafette_mailbox::{AccountRef, Lookup, SignInHistory};
 use estafette_mesh::BoxFuture;
 use estafette_peers::{RequestHandler, Service};
 use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
@@ -107,6 +107,8 @@ enum Query {
     Activity(Vec<AccountId>),
     Tickets(estafette_tickets::Query),
     QueueList(estafette_queue::Listing),
+    /// The questions of a Sieve script, after a read barrier.
+    Lookups(AccountId, Vec<Lookup>),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -133,6 +135,7 @@ enum Response {
     Activity(Vec<AccountActivity>),
     Tickets(estafette_tickets::Answer),
     QueueList(estafette_queue::Listed),
+    Lookups(Vec<Option<String>>),
 }
 
 impl MailStore {
@@ -180,6 +183,17 @@ impl MailStore {
     pub async fn mailboxes(&self, at: AccountRef) -> Result<(Vec<MailboxInfo>, Usage), Error> {
         match self.query(at.shard, Query::Mailboxes(at.account)).await? {
             Response::Mailboxes(mailboxes, usage) => Ok((mailboxes, usage)),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Answers questions about an account, in order.
+    ///
+    /// # Errors
+    /// As [`MailStore::mailboxes`].
+    pub async fn look_up(&self, at: AccountRef, lookups: Vec<Lookup>) -> Result<Vec<Option<String>>, Error> {
+        match self.query(at.shard, Query::Lookups(at.account, lookups)).await? {
+            Response::Lookups(answers) => Ok(answers),
             _ => Err(Error::NoShard(at.shard)),
         }
     }
@@ -342,7 +356,7 @@ impl MailStore {
         // Without a leader, the possibly stale local rows are used.
         let has_leader = self.shards.group(shard).is_ok_and(|group| group.status().leader.is_some());
         let is_current = has_leader && self.shards.read_barrier(shard).await.is_ok();
-        if let Query::Mailboxes(account) = query {
+        if let Query::Mailboxes(account) | Query::Lookups(account, _) = query {
             let at = self.read_barrier(AccountRef { shard, account }).await?;
             if at.shard != shard {
                 return Ok(Response::Unavailable);
@@ -366,6 +380,11 @@ impl MailStore {
                     let listed = mailboxes::mailboxes(&view, at(account))?;
                     let usage = mailboxes::usage(&view, at(account))?;
                     Response::Mailboxes(listed.into_iter().map(MailboxInfo::from).collect(), usage)
+                }
+                Query::Lookups(account, lookups) => {
+                    let answer =
+                        |lookup: &Lookup| lookup.run(&view, at(account), estafette_storage::now_ms());
+                    Response::Lookups(lookups.iter().map(answer).collect::<Result<_, _>>()?)
                 }
                 Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
                 Query::SignIns(account) => Response::SignIns(mailboxes::sign_ins(&view, at(account))?),

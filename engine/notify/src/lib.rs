@@ -65,7 +65,7 @@ impl Notifier {
     /// Creates the service. `hostname` and `https_port` are the public address of the manager.
     pub fn new(mail: &Arc<MailStore>, hostname: &str, https_port: Option<u16>) -> Arc<Notifier> {
         Arc::new(Notifier {
-            acceptor: Acceptor::new(mail.locator().clone()).with_hostname(hostname),
+            acceptor: Acceptor::of(mail, hostname),
             mail: Arc::clone(mail),
             hostname: hostname.to_owned(),
             https_port: https_port.unwrap_or(HTTPS_PORT),

@@ -16,11 +16,11 @@ use estafette_queue::{AutoReply, Entry, EntryId, LastReply, LocalAction, Recipie
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, ReversePath};
 
-fn done(text: &str) -> (State, LastReply) {
+pub(super) fn done(text: &str) -> (State, LastReply) {
     (State::Delivered, LastReply::own(250, (2, 0, 0), text))
 }
 
-fn later(text: &str) -> (State, LastReply) {
+pub(super) fn later(text: &str) -> (State, LastReply) {
     (State::Pending, LastReply::own(451, (4, 3, 0), text))
 }
 
@@ -112,7 +112,7 @@ impl Job<'_> {
         is_held.then_some("Auto-reply suppressed: the account's outgoing mail is held")
     }
 
-    fn deferred(&self, error: &dyn std::error::Error) -> (State, LastReply) {
+    pub(super) fn deferred(&self, error: &dyn std::error::Error) -> (State, LastReply) {
         tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), %error, "auto-reply deferred");
         later("Account temporarily unavailable")
     }

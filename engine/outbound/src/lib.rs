@@ -44,6 +44,7 @@ mod error;
 mod job;
 mod leases;
 mod message_reader;
+mod notification;
 mod origin;
 mod overdue;
 pub mod policy;

@@ -54,7 +54,7 @@ pub use info::{EntryInfo, EntryPage, RecipientInfo};
 pub use key::shard_range;
 pub use lane::{Destination, Lane};
 pub use listing::{Listed, Listing, Place, Sort};
-pub use local_action::{AutoReply, FileTarget, LocalAction, TextKind};
+pub use local_action::{AutoReply, FileTarget, LocalAction, Notification, TextKind};
 pub use read::{Counters, LeaseRow};
 pub use select::{Filter, Selection, select};
 pub use wakeup::{News, Notice, Subscription, Wakeup};

@@ -16,6 +16,23 @@ pub enum LocalAction {
     /// Forward the message to a remote address. The value is the local recipient, which the copy
     /// names in `Delivered-To` (RFC 9228).
     Forward(Address),
+    /// Send a notification for a Sieve script.
+    Notify(Box<Notification>),
+}
+
+/// The content of a notification by mail (RFC 5436).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notification {
+    /// The recipient.
+    pub to: Address,
+    /// An address of the account whose script asked for it.
+    pub from: Address,
+    /// 1 for high, 2 for normal and 3 for low.
+    pub importance: u8,
+    /// The subject.
+    pub subject: String,
+    /// The body, as plain text.
+    pub text: String,
 }
 
 /// The mailbox and flags for one copy of a message, as from Sieve's `fileinto` or `keep`.

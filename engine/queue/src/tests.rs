@@ -232,11 +232,14 @@ fn local_actions_round_trip() {
     let filing =
         FileTarget { target: Some(estafette_mailbox::Target::Inbox), flags: Default::default(), copy: 1 };
     let reply = Box::new(reply);
+    let (to, from) = (address("n@example.net"), address("r@example.org"));
+    let notification = crate::Notification { to, from, importance: 1, subject: "s".into(), text: "t".into() };
     let local_actions = [
         (0, LocalAction::File(filing)),
         (1, LocalAction::AutoReply(reply.clone())),
         (2, LocalAction::TransferredReply([3; 16], reply)),
         (3, LocalAction::Forward(recipient("c@example.org").address)),
+        (4, LocalAction::Notify(Box::new(notification))),
     ];
     let local_actions = local_actions.into();
     let entry =

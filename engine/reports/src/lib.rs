@@ -89,7 +89,7 @@ impl Reports {
         let reports = Arc::new(Reports {
             settings: ArcSwap::from_pointee(settings.clone()),
             hostname: hostname.to_owned(),
-            acceptor: Acceptor::new(mail.locator().clone()).with_hostname(hostname),
+            acceptor: Acceptor::of(&mail, hostname),
             mail,
             net,
             shared_state: GroupClient::new(shared_state, Timeouts::default()),

@@ -27,7 +27,7 @@ pub(crate) fn start(
     tasks: &mut JoinSet<()>,
 ) -> Result<Sender, StartError> {
     let Services { peers, mail, auth, antispam, cluster, membership, hostname, .. } = &**services;
-    let acceptor = Acceptor::new(mail.locator().clone()).with_hostname(hostname);
+    let acceptor = Acceptor::of(mail, hostname);
     let router = Router::new(services.net.clone(), config.relay.routing(hostname, &config.delivery)?)?;
     let settings = estafette_outbound::Settings {
         hostname: hostname.to_string(),

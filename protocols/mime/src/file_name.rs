@@ -1,5 +1,6 @@
 //! Extracts the file name of a part in every interpretation that mail clients use.
 
+use crate::content::ContentType;
 use crate::words::{decode_extended, decode_words};
 use crate::{Parameter, Part};
 
@@ -17,6 +18,16 @@ impl Part {
         names.dedup();
         names
     }
+}
+
+/// Returns the values of the parameter `name` in a field value such as that of `Content-Type`, each
+/// decoded (RFC 2047, RFC 2231) and truncated to `limit` bytes. Like [`Part::file_names`], it returns
+/// all interpretations. Empty values are omitted.
+pub fn parameter_values(field: &[u8], name: &str, limit: usize) -> Vec<String> {
+    let mut values = file_names_in(&ContentType::parse(field).parameters, name, limit);
+    values.retain(|value| !value.is_empty());
+    values.dedup();
+    values
 }
 
 fn file_names_in(parameters: &[Parameter], stem: &str, limit: usize) -> Vec<String> {

@@ -39,6 +39,7 @@ pub use body::{BodyDecoder, Decoded, decode_body, decode_page, decode_text, is_g
 pub use codec::DecodeError;
 pub use envelope::{Envelope, EnvelopeAddress};
 pub use fields::{Field, Fields, Select, field_values, fields, select_fields, unfolded};
+pub use file_name::parameter_values;
 pub use line_endings::{CrlfConverter, to_crlf};
 pub use part::{
     Disposition, Global, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Part, PartRef, Structure,

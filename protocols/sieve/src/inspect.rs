@@ -1,18 +1,23 @@
 //! Tells what a script could do, without running it.
 
-use crate::script::{Script, Step};
+use crate::mailto;
+use crate::script::{Script, Step, Text};
 
 impl Script {
-    /// The addresses to which the script can redirect, in any branch. An address that is computed
-    /// from variables is not listed.
+    /// The addresses to which the script can redirect a message or send a notification, in any branch.
+    /// An address that is computed from variables is not listed.
     pub fn redirects(&self) -> Vec<String> {
+        let constant = |text: &&Text| !text.has_variables;
+        let mailbox = |address: &Text| crate::address::mailbox(&address.text);
         let mut found = Vec::new();
-        visit(&self.steps, &mut |step| {
-            if let Step::Redirect { address, .. } = step
-                && !address.has_variables
-            {
-                found.extend(crate::address::mailbox(&address.text));
+        visit(&self.steps, &mut |step| match step {
+            Step::Redirect { address, .. } => found.extend(Some(address).filter(constant).and_then(mailbox)),
+            Step::Notify(notify) => {
+                let uri = Some(&notify.method).filter(constant).and_then(|uri| mailto::parse(&uri.text));
+                found.extend(uri.into_iter().flat_map(|uri| uri.recipients));
+                found.extend(notify.legacy_recipients.iter().flatten().filter(constant).filter_map(mailbox));
             }
+            _ => {}
         });
         found
     }
@@ -29,8 +34,10 @@ impl Script {
 fn visit(steps: &[Step], each: &mut dyn FnMut(&Step)) {
     for step in steps {
         each(step);
-        if let Step::If(branches) = step {
-            branches.iter().for_each(|(_, block)| visit(block, each));
+        match step {
+            Step::If(branches) => branches.iter().for_each(|(_, block)| visit(block, each)),
+            Step::ForEveryPart(block) => visit(block, each),
+            _ => {}
         }
     }
 }
@@ -41,11 +48,12 @@ mod tests {
 
     #[test]
     fn actions_are_found_in_every_branch() {
-        let source = r#"require ["variables", "vacation"];
+        let source = r#"require ["variables", "vacation", "enotify", "foreverypart"];
             if size :over 1K { redirect "Ann <a@x.example>"; }
-            else { if true { redirect "b@x.example"; redirect "${to}"; vacation "Away"; } }"#;
+            else { if true { redirect "b@x.example"; redirect "${to}"; vacation "Away"; } }
+            foreverypart { notify "mailto:c@x.example"; notify "mailto:${to}@x.example"; }"#;
         let script: Script = source.parse().unwrap();
-        assert_eq!(script.redirects(), ["a@x.example", "b@x.example"]);
+        assert_eq!(script.redirects(), ["a@x.example", "b@x.example", "c@x.example"]);
         assert!(script.has_vacation() && !"keep;".parse::<Script>().unwrap().has_vacation());
     }
 }

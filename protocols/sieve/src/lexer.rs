@@ -112,7 +112,7 @@ impl<'a> Lexer<'a> {
         number.map(Token::Number).ok_or_else(|| self.wrong(Fault::Number))
     }
 
-    /// Reads a quoted string. A backslash escapes the next character.
+    /// Reads a quoted string. A backslash escapes the next character, and a bare LF becomes CRLF.
     fn quoted(&mut self) -> Result<Token, Error> {
         let (mut text, mut escaped) = (String::new(), false);
         for (at, next) in self.rest.char_indices().skip(1) {
@@ -126,6 +126,7 @@ impl<'a> Lexer<'a> {
                     self.take(at + 1);
                     return Ok(Token::Text(text));
                 }
+                '\n' if !text.ends_with('\r') => text.push_str("\r\n"),
                 _ => text.push(next),
             }
         }
@@ -181,6 +182,11 @@ mod tests {
                 Token::Mark('['),
             ]
         );
+    }
+
+    #[test]
+    fn lines_in_a_quoted_string_end_with_crlf() {
+        assert_eq!(words("\"a\n\nb\r\n\"").unwrap(), [Token::Text("a\r\n\r\nb\r\n".to_owned())]);
     }
 
     #[test]

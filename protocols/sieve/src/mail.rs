@@ -1,13 +1,14 @@
 //! The input of a script: the message, its SMTP envelope and the current time.
 
-use std::collections::HashMap;
+use crate::{Problem, Script, TrackedId};
 
 /// The message and the delivery context that a script is evaluated against.
 #[derive(Clone, Copy)]
 pub struct Mail<'a> {
     /// The raw header block.
     pub header: &'a [u8],
-    /// The raw message, including its header. It may be truncated. Only `body` tests read it.
+    /// The raw message, including its header. It may be truncated. Only tests on the body
+    /// and on MIME parts read it.
     pub message: &'a [u8],
     /// The size of the whole message in bytes.
     pub size: u64,
@@ -21,46 +22,64 @@ pub struct Mail<'a> {
     pub separator: Option<char>,
     /// Returns the visible text of an HTML document, for `body :text`.
     pub html_to_text: &'a dyn Fn(&str) -> String,
+    /// The account and the server. `&()` stands for an empty account.
+    pub context: &'a dyn Context,
 }
 
-/// An index of header values by lowercase name, so that the header is parsed once per run.
-pub(crate) struct Header<'a>(HashMap<String, Vec<&'a [u8]>>);
-
-/// Decoded header values are truncated to this length.
-const FIELD_MAX_BYTES: usize = 16 * 1024;
-/// The maximum number of headers that are indexed.
-const FIELDS_MAX: usize = 10_000;
-/// The maximum number of addresses that are returned for one header name.
-const ADDRESSES_MAX: usize = 1000;
-
-impl<'a> Header<'a> {
-    pub(crate) fn of(block: &'a [u8]) -> Header<'a> {
-        let mut fields: HashMap<String, Vec<&'a [u8]>> = HashMap::new();
-        for field in estafette_mime::fields(block).take(FIELDS_MAX) {
-            let name = String::from_utf8_lossy(field.name()).to_ascii_lowercase();
-            fields.entry(name).or_default().push(field.value());
-        }
-        Header(fields)
+/// What a script can learn beyond the message. An error from any method ends the run.
+pub trait Context {
+    /// Returns the account's script of this name, for `include :personal` (RFC 6609 §3.2).
+    fn script(&self, _name: &str) -> Option<&Script> {
+        None
     }
 
-    fn values(&self, name: &str) -> impl Iterator<Item = &'a [u8]> {
-        self.0.get(&name.to_ascii_lowercase()).into_iter().flatten().copied()
+    /// Returns the value of an environment item (RFC 5183 §4.1), whose name is in lower case.
+    fn environment(&self, _item: &str) -> Option<String> {
+        None
     }
 
-    /// Returns the total size in bytes of the raw values of the headers called `name`.
-    pub(crate) fn bytes(&self, name: &str) -> usize {
-        self.values(name).map(<[u8]>::len).sum()
+    /// Returns the likelihood of spam from 0 to 100, or `None` if the message was not tested
+    /// (RFC 5235 §3.2.2).
+    fn spam_percent(&self) -> Option<u8> {
+        None
     }
 
-    /// Returns the values of the headers called `name`, unfolded and decoded (RFC 2047).
-    pub(crate) fn fields(&self, name: &str) -> Vec<String> {
-        let decoded = |value| estafette_mime::decode_words(value, FIELD_MAX_BYTES).into_owned();
-        self.values(name).map(decoded).collect()
+    /// Returns whether a scanner has tested the message and found no virus (RFC 5235 §3.3).
+    fn is_virus_free(&self) -> bool {
+        false
     }
 
-    /// Returns the addresses in the headers called `name`.
-    pub(crate) fn addresses(&self, name: &str) -> Vec<String> {
-        let values = self.values(name);
-        values.flat_map(|value| estafette_mime::addresses(value, ADDRESSES_MAX)).take(ADDRESSES_MAX).collect()
+    /// Returns whether a mailbox exists and can hold messages (RFC 5490 §3.1).
+    ///
+    /// # Errors
+    /// [`Problem::Unavailable`] or [`Problem::TooManyLookups`].
+    fn mailbox_exists(&self, _mailbox: &str) -> Result<bool, Problem> {
+        Ok(false)
+    }
+
+    /// Returns the name of the mailbox with a special-use attribute such as `\Junk` (RFC 8579).
+    ///
+    /// # Errors
+    /// As [`Context::mailbox_exists`].
+    fn mailbox_with_use(&self, _attribute: &str) -> Result<Option<String>, Problem> {
+        Ok(None)
+    }
+
+    /// Returns an IMAP annotation of a mailbox, or of the server if `mailbox` is `None` (RFC 5490).
+    ///
+    /// # Errors
+    /// As [`Context::mailbox_exists`].
+    fn annotation(&self, _mailbox: Option<&str>, _name: &str) -> Result<Option<String>, Problem> {
+        Ok(None)
+    }
+
+    /// Returns whether an earlier delivery has recorded this ID (RFC 7352 §3).
+    ///
+    /// # Errors
+    /// [`Problem::TooManyLookups`].
+    fn is_duplicate(&self, _id: &TrackedId) -> Result<bool, Problem> {
+        Ok(false)
     }
 }
+
+impl Context for () {}

@@ -4,19 +4,23 @@
 //! recipients get the message in their inboxes. The directory lock is never held while a script
 //! runs.
 
+use super::context::{Refusing, Runner};
 use super::responders::{self, Addressed};
-use super::{MessagePrefix, sieve};
+use super::sieve::{Actions, Environment};
+use super::{MessagePrefix, notification, rejection};
 use crate::Acceptor;
-use crate::accept::{Incoming, Place};
+use crate::accept::{Incoming, Place, Problem};
+use crate::edits::{self, Version};
 use crate::log::party_of;
 use crate::loops::Forwarded;
 use crate::plan::Plan;
 use estafette_directory::{Destination, Resolution, Services, Targets, UserRules};
-use estafette_filter::Message;
+use estafette_filter::{Message, backscatter};
 use estafette_mailbox::Target;
-use estafette_queue::{AutoReply, FileTarget};
+use estafette_queue::{AutoReply, FileTarget, LocalAction};
+use estafette_sieve::{Notification, Rejection};
 use estafette_types::{AccountId, Address, ForwardPath, Recipient};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 /// The work budget of one message, in steps of about one byte. It amounts to about 0.1 seconds.
@@ -24,22 +28,19 @@ const WORK_MAX: usize = 50_000_000;
 /// The cost of redirecting a message to one more mailbox or address.
 const TARGET_WORK: usize = 1000;
 
-/// A candidate auto-reply, with the index of the recipient that triggered it.
+/// A candidate auto-reply or notification, with the index of the recipient that triggered it.
 #[derive(Clone, Debug)]
 pub(crate) struct PendingReply {
     pub(crate) owner: usize,
     pub(crate) account: AccountId,
     /// The recipient address.
     pub(crate) address: Address,
-    pub(crate) auto_reply: AutoReply,
+    pub(crate) action: LocalAction,
 }
 
 impl Acceptor {
-    /// Applies the recipients' rules to `plan`. Messages for Junk or the quarantine are left alone.
-    pub(crate) fn apply_user_rules(&self, incoming: &Incoming, forwarded: &Forwarded, plan: &mut Plan) {
-        if incoming.place.target() != Target::Inbox || !self.has_user_rules(plan) {
-            return;
-        }
+    /// Applies the recipients' rules to `plan`.
+    pub(crate) async fn apply_user_rules(&self, incoming: &Incoming, forwarded: &Forwarded, plan: &mut Plan) {
         let reading = match MessagePrefix::of(&incoming.body) {
             Ok(reading) => reading,
             Err(error) => {
@@ -57,6 +58,8 @@ impl Acceptor {
             addressed: None,
             addressees: std::mem::take(&mut plan.addressees),
             redirects: HashMap::new(),
+            rejections: BTreeMap::new(),
+            runner: Runner::new(self, incoming.sieve),
             now_ms: estafette_storage::now_ms(),
             work: WORK_MAX,
         };
@@ -65,17 +68,25 @@ impl Acceptor {
         }
         loop {
             if let Some(account) = plan.sieve_pending.pop() {
-                evaluation.run_sieve(account, plan);
+                evaluation.run_sieve(account, plan).await;
             } else if let Some((account, owner)) = plan.late.pop() {
                 evaluation.join(account, owner, plan);
             } else {
                 break;
             }
         }
+        let rejected =
+            evaluation.rejections.keys().map(|account| (*account, plan.owners_of(*account))).collect();
         plan.expand_copies();
+        evaluation.reject(rejected, plan);
+        plan.edits.make_blobs(self.locator().store(), &incoming.body, message.header().len() as u64).await;
     }
 
-    fn has_user_rules(&self, plan: &Plan) -> bool {
+    /// Returns whether any rules apply. Messages for Junk or the quarantine are left alone.
+    pub(crate) fn has_user_rules(&self, incoming: &Incoming, plan: &Plan) -> bool {
+        if incoming.place.target() != Target::Inbox {
+            return false;
+        }
         let directory = self.directory().read();
         let accounts = plan.addressees.iter().map(|(_, account)| account).chain(&plan.sieve_pending);
         accounts.into_iter().any(|account| directory.user_rules(*account).is_some())
@@ -95,6 +106,9 @@ struct Evaluation<'a> {
     addressees: Vec<(usize, AccountId)>,
     /// The redirects of each account's script.
     redirects: HashMap<AccountId, Vec<(Address, Targets)>>,
+    /// The accounts whose scripts have rejected the message.
+    rejections: BTreeMap<AccountId, Rejection>,
+    runner: Runner<'a>,
     now_ms: u64,
     /// The remaining work budget.
     work: usize,
@@ -181,13 +195,17 @@ impl Evaluation<'_> {
 
     /// Adds an auto-reply, once per rule even if several addresses of the account were recipients.
     fn add_auto_reply(&self, owner: usize, account: AccountId, mut auto_reply: AutoReply, plan: &mut Plan) {
-        let is_there = |due: &PendingReply| (due.account, due.auto_reply.by) == (account, auto_reply.by);
+        let is_there = |due: &PendingReply| {
+            due.account == account
+                && matches!(&due.action, LocalAction::AutoReply(known) if known.by == auto_reply.by)
+        };
         if plan.auto_replies.iter().any(is_there) {
             return;
         }
         if let Some(address) = self.written_to(owner, account) {
             auto_reply.from = auto_reply.from.or_else(|| self.own_author(account, &address));
-            plan.auto_replies.push(PendingReply { owner, account, address, auto_reply });
+            let action = LocalAction::AutoReply(Box::new(auto_reply));
+            plan.auto_replies.push(PendingReply { owner, account, address, action });
         }
     }
 
@@ -282,7 +300,7 @@ impl Evaluation<'_> {
     }
 
     /// Runs the Sieve script of a target account.
-    fn run_sieve(&mut self, account: AccountId, plan: &mut Plan) {
+    async fn run_sieve(&mut self, account: AccountId, plan: &mut Plan) {
         let Some((user_rules, services)) = self.user_rules(account) else { return };
         let Some(script) = user_rules.rules.as_ref().and_then(|rules| rules.script()) else { return };
         let owners = plan.owners_of(account);
@@ -290,22 +308,82 @@ impl Evaluation<'_> {
         let recipient =
             self.written_to(first, account).map(|address| address.to_string()).unwrap_or_default();
         let separator = self.acceptor.directory().read().settings().detail_separator;
-        let environment = sieve::Environment {
+        let scripts = self.acceptor.directory().read().sieve_scripts(account);
+        let edited = plan.edits.header(plan.edits.received_by(account));
+        let environment = Environment {
+            header: edited.as_deref().unwrap_or(self.message.header()),
+            message: self.message.bytes(),
             sender: &self.incoming.envelope.reverse_path,
             recipient: &recipient,
             size: self.incoming.body.len(),
             now_ms: self.now_ms,
             separator,
-            may_redirect: self.is_clean() && services.redirect,
         };
-        let mut wanted = sieve::run(script, self.message, &environment, &mut self.work);
+        let (outcome, seen) =
+            self.runner.run(account, (script, &scripts), &environment, &mut self.work).await;
+        let wanted = Actions::of(outcome, self.is_clean() && services.redirect);
+        if !seen.is_empty() && wanted.rejection.is_none() {
+            plan.seen.push((account, owners.clone(), seen));
+        }
+        self.carry_out(account, services, &owners, wanted, plan);
+    }
+
+    /// Returns the version that an account makes by giving the message this header.
+    fn version(&self, by: AccountId, header: Option<&Arc<[u8]>>, plan: &mut Plan) -> Version {
+        let (received, size) = (plan.edits.received_by(by), self.incoming.body.len());
+        // A header that extends beyond the part of the message that was read cannot be replaced.
+        let is_whole = !self.message.body().is_empty() || self.message.bytes().len() as u64 == size;
+        let Some(header) = header.filter(|_| is_whole) else { return received };
+        plan.edits.add(received, header, self.incoming.submitter == Some(by), size)
+    }
+
+    /// Follows a redirect of a script, and returns whether a target keeps the message. The targets
+    /// that it adds get the edited `header`, unless that is a forgery.
+    fn follow(
+        &mut self,
+        by: AccountId,
+        owners: &[usize],
+        to: &Address,
+        header: Option<&Arc<[u8]>>,
+        plan: &mut Plan,
+    ) -> bool {
+        let (known_accounts, known_addresses) = (plan.sieve_pending.len(), plan.outside.len());
+        let targets = self.resolved(by, &Destination::Address(to.clone()));
+        if !self.redirect(by, owners, targets.clone(), plan) {
+            return false;
+        }
+        self.redirects.entry(by).or_default().extend(targets);
+        let header = header.filter(|edited| {
+            edits::may_pass_on(&self.acceptor.directory().read(), by, self.message.header(), edited)
+        });
+        if let version @ Some(_) = self.version(by, header, plan) {
+            let accounts = plan.sieve_pending.iter().skip(known_accounts);
+            plan.edits.received.extend(accounts.map(|account| (*account, version)));
+            let addresses = plan.outside.iter().skip(known_addresses);
+            plan.edits.addresses.extend(addresses.map(|(new, _)| (new.address.clone(), version)));
+        }
+        true
+    }
+
+    /// Adds the actions of an account's script to the plan.
+    fn carry_out(
+        &mut self,
+        account: AccountId,
+        services: Services,
+        owners: &[usize],
+        mut wanted: Actions,
+        plan: &mut Plan,
+    ) {
+        let first = owners.first().copied().unwrap_or_default();
+        for filing in &wanted.filings {
+            let version = self.version(account, wanted.copy_headers.get(&filing.copy), plan);
+            plan.edits.copies.extend(version.map(|_| ((account, filing.copy), version)));
+        }
         // Record the result before following redirects, so that two accounts that redirect
         // everything to each other do not lose the message.
         plan.sieve_copies.insert(account, wanted.filings.clone());
         for address in std::mem::take(&mut wanted.redirects) {
-            let targets = self.resolved(account, &Destination::Address(address.clone()));
-            if self.redirect(account, &owners, targets.clone(), plan) {
-                self.redirects.entry(account).or_default().extend(targets);
+            if self.follow(account, owners, &address, wanted.redirect_headers.get(&address), plan) {
                 wanted.redirects.push(address);
             } else {
                 wanted.is_lost = true;
@@ -322,6 +400,10 @@ impl Evaluation<'_> {
         let own =
             self.addressees.iter().filter(|(_, addressee)| *addressee == account).map(|(owner, _)| *owner);
         plan.describe(&own.collect::<Vec<_>>(), &wanted.description());
+        self.rejections.extend(wanted.rejection.map(|rejection| (account, rejection)));
+        for asked in wanted.notifications.into_iter().filter(|_| services.redirect) {
+            plan.auto_replies.extend(self.notification(first, account, asked));
+        }
         if let Some((mut auto_reply, more)) = wanted.auto_reply.filter(|_| services.autoresponders)
             && self.may_auto_reply(account, &more)
         {
@@ -329,6 +411,79 @@ impl Evaluation<'_> {
             auto_reply.from = auto_reply.from.filter(|from| directory.may_send_as(account, from));
             drop(directory);
             self.add_auto_reply(first, account, auto_reply, plan);
+        }
+    }
+
+    /// Completes a notification. It can carry the content of the message, so it is allowed only where a
+    /// redirect would be.
+    fn notification(&self, owner: usize, account: AccountId, asked: Notification) -> Option<PendingReply> {
+        if !self.is_clean() || !notification::is_allowed(&self.incoming.envelope.reverse_path, self.message) {
+            return None;
+        }
+        let (to, _) = self.resolved(account, &Destination::Address(Address::parse(&asked.to).ok()?))?;
+        let address = self.written_to(owner, account)?;
+        let directory = self.acceptor.directory().read();
+        let from = asked.from.as_deref().and_then(|from| Address::parse(from).ok());
+        let from = from.filter(|from| directory.may_send_as(account, from));
+        let from = from.or_else(|| directory.primary_address(directory.account(account)?))?;
+        let action = LocalAction::Notify(Box::new(notification::of(asked, from, to, self.message)));
+        Some(PendingReply { owner, account, address, action })
+    }
+
+    /// Tells the sender of the rejections: in the protocol where possible, and otherwise by a notice
+    /// if that is not backscatter. `rejected` has the recipients that resolve to each account.
+    fn reject(&self, rejected: Vec<(AccountId, Vec<usize>)>, plan: &mut Plan) {
+        if rejected.is_empty() {
+            return;
+        }
+        // The recipients for which some other target accepts the message.
+        let mailboxes = plan.mailboxes.values().flatten().flat_map(|mailbox| &mailbox.owners);
+        let discarded = plan.discarded.iter().filter(|(_, account)| !self.rejections.contains_key(account));
+        let outside = plan.outside.iter().flat_map(|(_, owners)| owners);
+        let accepted: HashSet<usize> =
+            mailboxes.chain(outside).chain(discarded.map(|(owner, _)| owner)).copied().collect();
+        // The sender learns nothing of a group member or a Bcc recipient who alone rejects.
+        let mut due: BTreeMap<usize, (AccountId, &Rejection)> = BTreeMap::new();
+        for ((account, owners), rejection) in rejected.into_iter().zip(self.rejections.values()) {
+            for owner in owners {
+                if self.addressees.contains(&(owner, account))
+                    || !(accepted.contains(&owner) || due.contains_key(&owner))
+                {
+                    due.insert(owner, (account, rejection));
+                }
+            }
+        }
+        let is_genuine = self.is_clean() && self.incoming.may_auto_reply;
+        let sender = self.incoming.envelope.reverse_path.to_string();
+        let may_reply = is_genuine && backscatter::may_auto_reply(&sender, self.message);
+        // `reject` must preserve its text, which a reply cannot do outside ASCII (RFC 5429 §2.2).
+        let can_refuse = |owner: &usize| {
+            let needs_notice =
+                |rejection: &Rejection| may_reply && !rejection.is_extended && !rejection.reason.is_ascii();
+            !accepted.contains(owner) && due.get(owner).is_some_and(|(_, rejection)| !needs_notice(rejection))
+        };
+        let refuses = match self.incoming.sieve.refusing {
+            Refusing::Never => false,
+            Refusing::All => (0..plan.problems.len()).all(|owner| can_refuse(&owner)),
+            // The server in front has accepted the message, and would turn a refusal into a bounce.
+            Refusing::Each => is_genuine,
+        };
+        for (owner, (account, rejection)) in &due {
+            if refuses && can_refuse(owner) {
+                plan.settle(&[*owner], Some(Problem::Rejected(rejection::reply_text(rejection))));
+            } else if may_reply && let Some(address) = self.written_to(*owner, *account) {
+                let mut rejection = Rejection::clone(rejection);
+                // An account without auto-replies does not get to choose the text.
+                if !self.user_rules(*account).is_some_and(|(_, services)| services.autoresponders) {
+                    rejection::DEFAULT_REASON.clone_into(&mut rejection.reason);
+                }
+                self.add_auto_reply(
+                    *owner,
+                    *account,
+                    rejection::notice(&rejection, &address, self.message),
+                    plan,
+                );
+            }
         }
     }
 }

@@ -119,7 +119,7 @@ fn subject(own: Option<&str>, message: &Message<'_>) -> String {
 }
 
 /// Removes control characters, and shortens a long text with an ellipsis.
-fn one_line(text: &str) -> String {
+pub(super) fn one_line(text: &str) -> String {
     let mut kept = text.trim().chars().map(|c| if c == '\t' { ' ' } else { c }).filter(|c| !c.is_control());
     let line: String = kept.by_ref().take(SUBJECT_MAX_CHARS).collect();
     if kept.next().is_some() { format!("{}…", line.trim_end()) } else { line }

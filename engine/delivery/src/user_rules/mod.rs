@@ -1,7 +1,9 @@
 //! Per-account delivery rules: auto-replies, and then the Sieve script.
 //!
 //! - `apply` evaluates both when a message is accepted, and extends the delivery plan.
-//! - `sieve` runs a script. A message that is not discarded always ends up in a mailbox or queue.
+//! - `sieve` runs a script, and `context` answers its questions. A message that is neither discarded
+//!   nor rejected always ends up in a mailbox or queue.
+//! - `rejection` and [`notification`] write the mail that a script sends.
 //! - `responders` decides who may get an auto-reply.
 //! - [`auto_reply`] composes the reply when its queue entry is processed, with attachments from
 //!   [`files`].
@@ -11,7 +13,10 @@
 
 mod apply;
 pub mod auto_reply;
+pub(crate) mod context;
 pub mod files;
+pub mod notification;
+mod rejection;
 mod responders;
 mod sieve;
 pub mod stored;
@@ -43,7 +48,7 @@ impl MessagePrefix {
     }
 }
 
-/// Hashes strings into a stable ID for an auto-reply rule or a sender. The IDs are stored.
+/// Hashes strings into a stable ID for an auto-reply rule, a sender or a duplicate. The IDs are stored.
 pub fn name_of(parts: &[&str]) -> [u8; 16] {
     let mut hasher = blake3::Hasher::new_derive_key("estafette: names of automatic answers");
     for part in parts {

@@ -2,11 +2,14 @@
 
 use super::auto_reply::visible;
 use super::name_of;
-use estafette_filter::Message;
 use estafette_mailbox::{AutoReplyLimits, Flags, MailboxName, Target};
 use estafette_queue::{AutoReply, FileTarget, TextKind};
-use estafette_sieve::{Action, AutoReply as Vacation, Mail, Outcome, Problem, Script};
+use estafette_sieve::{
+    Action, AutoReply as Vacation, Context, Mail, Notification, Outcome, Problem, Rejection, Script,
+};
 use estafette_types::{Address, ReversePath};
+use std::collections::HashMap;
+use std::sync::Arc;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// The default interval between vacation replies to one sender (RFC 5230 §4.1).
@@ -22,6 +25,11 @@ pub(super) struct Actions {
     /// The copies to store in the account. Empty if the message is not kept.
     pub(super) filings: Vec<FileTarget>,
     pub(super) redirects: Vec<Address>,
+    /// The edited headers of the copies, by number, and of the redirects.
+    pub(super) copy_headers: HashMap<u32, Arc<[u8]>>,
+    pub(super) redirect_headers: HashMap<Address, Arc<[u8]>>,
+    pub(super) rejection: Option<Rejection>,
+    pub(super) notifications: Vec<Notification>,
     /// The vacation reply, with its `:addresses`.
     pub(super) auto_reply: Option<(AutoReply, Vec<String>)>,
     /// Whether a redirect was undeliverable.
@@ -29,8 +37,12 @@ pub(super) struct Actions {
     problem: Option<Problem>,
 }
 
-/// The inputs of a script other than the message.
+/// The message as a script sees it.
 pub(super) struct Environment<'a> {
+    /// The header, with the edits of the script that redirected the message here.
+    pub(super) header: &'a [u8],
+    /// The beginning of the message.
+    pub(super) message: &'a [u8],
     pub(super) sender: &'a ReversePath,
     /// The envelope recipient.
     pub(super) recipient: &'a str,
@@ -38,68 +50,68 @@ pub(super) struct Environment<'a> {
     pub(super) now_ms: u64,
     /// The recipient delimiter of the directory.
     pub(super) separator: Option<char>,
-    /// Whether redirects are allowed. They never are for spam.
-    pub(super) may_redirect: bool,
 }
 
-/// Runs a script, and subtracts its cost from `work`.
+/// Runs a script once, and subtracts its cost from `work`.
 pub(super) fn run(
     script: &Script,
-    message: &Message<'_>,
     environment: &Environment<'_>,
+    context: &dyn Context,
     work: &mut usize,
-) -> Actions {
-    let sender = environment.sender.to_string();
-    let mail = Mail {
-        header: message.header(),
-        size: environment.size,
-        sender: &sender,
-        recipient: environment.recipient,
-        now_ms: environment.now_ms,
-        message: message.bytes(),
-        separator: environment.separator,
-        html_to_text: &visible,
-    };
-    let Outcome { actions, problem } = script.run_within(&mail, work);
-    let mut wanted = Actions { problem, ..Actions::default() };
-    for action in actions {
-        wanted.take(action, environment.may_redirect);
-    }
-    for (copy, filing) in (0..).zip(&mut wanted.filings) {
-        filing.copy = copy;
-    }
-    wanted
+) -> Outcome {
+    let Environment { header, message, sender, recipient, size, now_ms, separator } = *environment;
+    let sender = &sender.to_string();
+    let mail =
+        Mail { header, message, size, sender, recipient, now_ms, separator, html_to_text: &visible, context };
+    script.run_within(&mail, work)
 }
 
 impl Actions {
-    fn take(&mut self, action: Action, may_redirect: bool) {
+    /// Converts the outcome of a script. Unless `may_redirect`, as for spam, a redirect is a keep.
+    pub(super) fn of(outcome: Outcome, may_redirect: bool) -> Actions {
+        let Outcome { actions, mut headers, problem, .. } = outcome;
+        let mut wanted = Actions { problem, ..Actions::default() };
+        for (index, action) in actions.into_iter().enumerate() {
+            wanted.take(action, headers.remove(&index), may_redirect);
+        }
+        wanted
+    }
+
+    fn take(&mut self, action: Action, header: Option<Arc<[u8]>>, may_redirect: bool) {
         match action {
-            Action::Keep { flags } => self.file(None, &flags),
+            Action::Keep { flags } => self.file(None, &flags, header),
             Action::FileInto { mailbox, flags } => {
                 // An invalid mailbox name falls back to the inbox.
                 let name = MailboxName::parse(&mailbox).ok().filter(|name| !name.is_inbox());
-                self.file(name.map(|name| Target::Name { name, create: true }), &flags);
+                self.file(name.map(|name| Target::Name { name, create: true }), &flags, header);
             }
             Action::Redirect { address } => match Address::parse(&address) {
-                Ok(address) if may_redirect => self.redirects.push(address),
+                Ok(address) if may_redirect => {
+                    self.redirect_headers.extend(header.map(|header| (address.clone(), header)));
+                    self.redirects.push(address);
+                }
                 parsed => {
                     self.is_lost |= parsed.is_err();
-                    self.file(None, &[]);
+                    self.file(None, &[], header);
                 }
             },
             Action::AutoReply(auto_reply) => self.auto_reply = Some(auto_reply_of(*auto_reply)),
+            Action::Reject(rejection) => self.rejection = Some(rejection),
+            Action::Notify(notification) => self.notifications.push(*notification),
         }
     }
 
-    fn file(&mut self, target: Option<Target>, flags: &[String]) {
+    fn file(&mut self, target: Option<Target>, flags: &[String], header: Option<Arc<[u8]>>) {
         if !self.filings.iter().any(|filing| filing.target == target) {
-            self.filings.push(FileTarget { target, flags: flags_of(flags), copy: 0 });
+            let copy = self.filings.last().map_or(0, |last| last.copy + 1);
+            self.copy_headers.extend(header.map(|header| (copy, header)));
+            self.filings.push(FileTarget { target, flags: flags_of(flags), copy });
         }
     }
 
     /// Describes the actions for the log and the message trace.
     pub(super) fn description(&self) -> String {
-        if let Some(problem) = self.problem {
+        if let Some(problem) = &self.problem {
             return format!("delivered to the inbox because {problem}");
         }
         let place = |filing: &FileTarget| match &filing.target {
@@ -109,7 +121,7 @@ impl Actions {
         let mut words: Vec<String> = self.filings.iter().map(place).collect();
         words.extend(self.redirects.iter().map(|address| format!("redirected to {address}")));
         if words.is_empty() {
-            words.push("discarded".to_owned());
+            words.push(if self.rejection.is_some() { "rejected" } else { "discarded" }.to_owned());
         }
         if self.is_lost {
             return format!(
@@ -160,16 +172,17 @@ mod tests {
         let bytes = b"Subject: Offer\r\nTo: b@x.example\r\n\r\nCheap things\r\n";
         let sender = ReversePath::Address(Address::parse("a@y.example").unwrap());
         let environment = Environment {
+            header: bytes,
+            message: bytes,
             sender: &sender,
             recipient: "b@x.example",
             size: 50,
             now_ms: 0,
             separator: None,
-            may_redirect,
         };
         let all = "require [\"fileinto\", \"copy\", \"body\", \"imap4flags\", \"vacation\"];";
         let script = format!("{all}{script}").parse().unwrap();
-        run(&script, &Message::read(bytes, true), &environment, &mut 1_000_000)
+        Actions::of(run(&script, &environment, &(), &mut 1_000_000), may_redirect)
     }
 
     #[test]

@@ -41,6 +41,7 @@ impl Matcher {
             now_ms: 0,
             separator: None,
             html_to_text: &visible,
+            context: &(),
         });
         outcome.problem.is_none().then_some(outcome.actions.is_empty())
     }

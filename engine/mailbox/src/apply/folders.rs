@@ -21,7 +21,7 @@ impl Applier<'_> {
     pub(super) fn create_default_mailboxes(&mut self) -> Result<(), Abort> {
         self.new_mailbox(&MailboxName::inbox(), None)?;
         self.set_subscribed(&MailboxName::inbox(), true)?;
-        for special_use in [SpecialUse::Drafts, SpecialUse::Sent, SpecialUse::Junk, SpecialUse::Trash] {
+        for special_use in SpecialUse::DEFAULTS {
             if let Ok(name) = MailboxName::parse(special_use.default_name()) {
                 self.new_mailbox(&name, Some(special_use))?;
                 self.set_subscribed(&name, true)?;

@@ -225,6 +225,10 @@ impl<'a> Applier<'a> {
             }
             Action::Withdraw { id, target } => self.withdraw(*id, target),
             Action::AutoReply { name, limits } => self.auto_reply(name, limits),
+            Action::RecordDuplicates { ids } => {
+                crate::duplicates::record(self.tx, self.at, ids, self.context.time_ms)?;
+                Ok(Response::Done)
+            }
             Action::RecordSignIns { entries } => {
                 let mut history = read::sign_ins(&*self.tx, self.at)?;
                 history.merge(entries);

@@ -112,6 +112,7 @@ impl AccountCheck {
                     report.problem(key, "the annotation belongs to a nonexistent mailbox");
                 }
             }
+            Kind::Duplicates => drop(crate::duplicates::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,
         }

@@ -136,8 +136,8 @@ impl Account {
             Action::Replace { .. } | Action::SetAnnotations { .. } | Action::Edit { .. } => {
                 Err(Refusal::NotFound)
             }
-            // Tested in `src/sign_ins.rs`.
-            Action::RecordSignIns { .. } => Ok(Response::Done),
+            // Tested in `src/sign_ins.rs` and `src/duplicates.rs`.
+            Action::RecordSignIns { .. } | Action::RecordDuplicates { .. } => Ok(Response::Done),
             // Tested in `src/apply/auto_reply.rs`.
             Action::AutoReply { .. } => Err(Refusal::AutoReplyLimit),
             // Tested in `tests/migration.rs`.

@@ -15,9 +15,12 @@ pub(crate) fn record_of(change: &Change, time_ms: u64) -> Option<Record> {
     };
     let update = |index: &u32| {
         let recipient = entry.recipients.get(usize::try_from(*index).ok()?)?;
-        // An auto-reply is logged as a message of its own.
+        // An auto-reply or a notification is logged as a message of its own.
         let action = entry.local_actions.get(index);
-        if matches!(action, Some(LocalAction::AutoReply(_) | LocalAction::TransferredReply(..))) {
+        if matches!(
+            action,
+            Some(LocalAction::AutoReply(_) | LocalAction::TransferredReply(..) | LocalAction::Notify(_))
+        ) {
             return None;
         }
         let event =

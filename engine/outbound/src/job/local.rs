@@ -1,4 +1,4 @@
-//! The work of the local lane: DSNs, deferred local deliveries and auto-replies.
+//! The work of the local lane: DSNs, deferred local deliveries, auto-replies and notifications.
 
 use super::{End, Job, Results};
 use crate::Error;
@@ -36,6 +36,9 @@ impl Job<'_> {
                 Some(LocalAction::TransferredReply(name, auto_reply)) => {
                     let reply = (Some(EntryId(*name)), &**auto_reply);
                     self.send_auto_reply(entry, (index, recipient), account, reply).await?
+                }
+                Some(LocalAction::Notify(notification)) => {
+                    Box::pin(self.send_notification(entry, index, account, notification)).await
                 }
             };
             results.push((index, state, reply));

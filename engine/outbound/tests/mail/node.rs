@@ -197,6 +197,7 @@ impl Node {
             may_forward: true,
             part: 0,
             log: Default::default(),
+            sieve: Default::default(),
         }
     }
 

@@ -74,7 +74,7 @@ fn inbound(services: &Services, config: &Config) -> Inbound {
         reports: Arc::clone(&services.reports),
         notifier: Arc::clone(&services.notifier),
         limiter: Arc::clone(&services.limiter),
-        acceptor: Acceptor::new(services.mail.locator().clone()).with_hostname(&services.hostname),
+        acceptor: Acceptor::of(&services.mail, &services.hostname),
     }
 }
 

@@ -63,6 +63,10 @@ impl<'a> Arguments<'a> {
         Fault::Missing { of: self.of.name.clone(), what }.at(self.of.position)
     }
 
+    pub(crate) fn invalid(&self, value: &str, what: &'static str) -> Error {
+        Fault::Value { value: value.to_owned(), what }.at(self.of.position)
+    }
+
     pub(crate) fn unknown(&self, tag: &str) -> Error {
         unexpected(self.of, &format!("':{tag}'"))
     }

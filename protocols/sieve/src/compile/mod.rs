@@ -1,18 +1,24 @@
 //! Compiles the syntax tree into executable steps. Checks command names and arguments, and that
 //! every extension in use was declared with `require`.
 
+mod actions;
 mod arguments;
+mod control;
+mod tags;
 mod test;
 
 use crate::EXTENSIONS;
 use crate::error::{Error, Fault, Position};
 use crate::grammar::{Call, Value};
-use crate::script::{FlagChange, Modifier, Step, Test, Text, Vacation};
+use crate::script::{FlagChange, FromKeyword, Keyword, Modifier, Script, Step, Test, Text, Vacation};
 use arguments::Arguments;
 use std::collections::BTreeSet;
 
-/// The comparators that are available without `require` (RFC 5228 §2.7.3).
-const COMPARATORS: [&str; 2] = ["comparator-i;octet", "comparator-i;ascii-casemap"];
+/// The names that `require` accepts beyond [`EXTENSIONS`]: the comparators that are always available
+/// (RFC 5228 §2.7.3), and the draft that preceded `enotify`, which old scripts still use.
+const UNANNOUNCED: [&str; 3] = ["comparator-i;octet", "comparator-i;ascii-casemap", "notify"];
+/// The extensions that include another one (RFC 6131 §2, RFC 5235 §3.2).
+const IMPLIED: [(&str, &str); 2] = [("vacation-seconds", "vacation"), ("spamtestplus", "spamtest")];
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// The maximum length of one `${hex:…}` or `${unicode:…}` sequence.
 const CHARACTERS_MAX_BYTES: usize = 1000;
@@ -20,18 +26,33 @@ const CHARACTERS_MAX_BYTES: usize = 1000;
 const INTERVAL_MAX_MS: u64 = 366 * DAY_MS;
 
 /// Compiles the top-level commands of a script.
-pub(crate) fn script(commands: &[Call]) -> Result<Vec<Step>, Error> {
-    let mut compiler = Compiler { required: BTreeSet::new() };
+pub(crate) fn script(commands: &[Call]) -> Result<Script, Error> {
+    let mut compiler = Compiler { regex_work: crate::WORK_MAX, ..Compiler::default() };
     let requires = commands.iter().take_while(|command| command.name == "require").count();
     let (requires, rest) = commands.split_at_checked(requires).unwrap_or((commands, &[]));
     for command in requires {
         compiler.require(command)?;
     }
-    compiler.block(rest)
+    let steps = compiler.block(rest)?;
+    Ok(Script { steps, has_variables: compiler.has("variables"), globals: compiler.globals })
 }
 
+#[derive(Default)]
 pub(crate) struct Compiler {
     required: BTreeSet<&'static str>,
+    /// The variables that were declared with `global` so far.
+    globals: BTreeSet<String>,
+    /// The variables that were named so far, which `global` can no longer declare.
+    named: BTreeSet<String>,
+    /// The names of the enclosing loops, outermost first.
+    loops: Vec<Option<String>>,
+    /// The remaining budget for compiling regular expressions, in steps.
+    regex_work: usize,
+}
+
+/// Returns the supported extension of this name.
+fn extension(name: &str) -> Option<&'static str> {
+    EXTENSIONS.iter().chain(&UNANNOUNCED).copied().find(|known| *known == name)
 }
 
 impl Compiler {
@@ -40,14 +61,18 @@ impl Compiler {
         let names = arguments.texts("the names of extensions")?;
         arguments.end()?;
         for name in names {
-            let known = EXTENSIONS.iter().chain(&COMPARATORS).find(|known| **known == name);
-            self.required.insert(known.ok_or_else(|| Fault::Extension(name).at(command.position))?);
-        }
-        // RFC 6131 §2.
-        if self.required.contains("vacation-seconds") {
-            self.required.insert("vacation");
+            self.enable(extension(&name).ok_or_else(|| Fault::Extension(name).at(command.position))?);
         }
         Ok(())
+    }
+
+    fn enable(&mut self, extension: &'static str) {
+        self.required.insert(extension);
+        self.required.extend(IMPLIED.iter().filter(|(by, _)| *by == extension).map(|(_, implied)| *implied));
+    }
+
+    fn has(&self, extension: &str) -> bool {
+        self.required.contains(extension)
     }
 
     /// Fails unless the script has declared `extension` with `require`.
@@ -69,28 +94,57 @@ impl Compiler {
         texts.into_iter().map(|text| self.text(text)).collect()
     }
 
-    fn block(&self, commands: &[Call]) -> Result<Vec<Step>, Error> {
+    /// Compiles a string that must satisfy `is_valid`. One with variables is checked at run time.
+    fn checked(
+        &self,
+        arguments: &Arguments<'_>,
+        text: String,
+        what: &'static str,
+        is_valid: impl Fn(&str) -> bool,
+    ) -> Result<Text, Error> {
+        let text = self.text(text);
+        if text.has_variables || is_valid(&text.text) {
+            Ok(text)
+        } else {
+            Err(arguments.invalid(&text.text, what))
+        }
+    }
+
+    fn keyword<T: FromKeyword>(&self, arguments: &Arguments<'_>, text: String) -> Result<Keyword<T>, Error> {
+        let text = self.text(text);
+        if text.has_variables {
+            return Ok(Keyword::Variable(text));
+        }
+        T::parse(&text.text).map(Keyword::Known).ok_or_else(|| arguments.invalid(&text.text, T::WHAT))
+    }
+
+    fn block(&mut self, commands: &[Call]) -> Result<Vec<Step>, Error> {
         let mut steps = Vec::with_capacity(commands.len());
         let mut is_open = false;
         for command in commands {
-            let is_branch = matches!(command.name.as_str(), "if" | "elsif" | "else");
-            if !is_branch {
-                steps.push(self.command(command)?);
-                is_open = false;
-                continue;
+            match (command.name.as_str(), steps.last_mut()) {
+                ("if", _) => steps.push(Step::If(vec![self.branch(command)?])),
+                ("elsif" | "else", Some(Step::If(branches))) if is_open => {
+                    if !branches.iter().any(|(test, _)| self.is_decided(test, true)) {
+                        branches.push(self.branch(command)?);
+                    }
+                }
+                ("elsif" | "else", _) => return Err(Fault::NoIf(command.name.clone()).at(command.position)),
+                ("foreverypart", _) => steps.push(self.for_every_part(command)?),
+                _ => steps.extend(self.command(command)?),
             }
-            let branch = self.branch(command)?;
-            match steps.last_mut() {
-                Some(Step::If(branches)) if is_open && command.name != "if" => branches.push(branch),
-                _ if command.name == "if" => steps.push(Step::If(vec![branch])),
-                _ => return Err(Fault::NoIf(command.name.clone()).at(command.position)),
-            }
-            is_open = command.name != "else";
+            is_open = matches!(command.name.as_str(), "if" | "elsif");
         }
         Ok(steps)
     }
 
-    fn branch(&self, command: &Call) -> Result<(Test, Vec<Step>), Error> {
+    /// Returns whether `test` always has this result, in a script that uses `ihave`. Code that is then
+    /// unreachable may use unknown extensions, and is not compiled (RFC 5463 §4).
+    fn is_decided(&self, test: &Test, result: bool) -> bool {
+        self.has("ihave") && *test == Test::Always(result)
+    }
+
+    fn branch(&mut self, command: &Call) -> Result<(Test, Vec<Step>), Error> {
         let missing = |what| Fault::Missing { of: command.name.clone(), what }.at(command.position);
         let test = match (command.name.as_str(), command.tests.as_slice()) {
             ("else", []) => Test::Always(true),
@@ -102,10 +156,12 @@ impl Compiler {
             return Err(arguments::unexpected(command, &arguments::shown(value)));
         }
         let block = command.block.as_ref().ok_or_else(|| missing("a block"))?;
-        Ok((test, self.block(block)?))
+        let steps = if self.is_decided(&test, false) { Vec::new() } else { self.block(block)? };
+        Ok((test, steps))
     }
 
-    fn command(&self, command: &Call) -> Result<Step, Error> {
+    /// Compiles a command without a block. A declaration yields no step.
+    fn command(&mut self, command: &Call) -> Result<Option<Step>, Error> {
         if command.block.is_some() {
             return Err(arguments::unexpected(command, "a block"));
         }
@@ -125,11 +181,26 @@ impl Compiler {
             "removeflag" => self.flags(FlagChange::Remove, &mut arguments)?,
             "set" => self.set(&mut arguments)?,
             "vacation" => Step::Vacation(Box::new(self.vacation(&mut arguments)?)),
+            "reject" => self.reject("reject", &mut arguments)?,
+            "ereject" => self.reject("ereject", &mut arguments)?,
+            "notify" if self.has("notify") && !self.has("enotify") => self.legacy_notify(&mut arguments)?,
+            "notify" => self.notify(&mut arguments)?,
+            "addheader" => self.add_header(&mut arguments)?,
+            "deleteheader" => self.delete_header(&mut arguments)?,
+            "include" => self.include(&mut arguments)?,
+            "return" => self.need("include", position).map(|()| Step::Return)?,
+            "global" => return self.global(&mut arguments).and_then(|()| arguments.end()).map(|()| None),
+            "break" => self.break_loop(&mut arguments)?,
+            "extracttext" => self.extract_text(&mut arguments)?,
+            "error" => {
+                self.need("ihave", position)?;
+                Step::Error(self.text(arguments.text("a message")?))
+            }
             "require" => return Err(Fault::LateRequire.at(position)),
             name => return Err(Fault::Unknown { what: "command", name: name.to_owned() }.at(position)),
         };
         arguments.end()?;
-        Ok(step)
+        Ok(Some(step))
     }
 
     /// `:flags` (RFC 5232 §5).
@@ -151,17 +222,29 @@ impl Compiler {
 
     fn file_into(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
         self.need("fileinto", arguments.position())?;
-        let (mut copy, mut flags) = (false, None);
+        let (mut copy, mut flags, mut special_use) = (false, None, None);
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "copy" => copy = self.need("copy", arguments.position()).map(|()| true)?,
                 // Missing mailboxes are always created, so `:create` (RFC 5490 §3.2) has no effect.
                 "create" => self.need("mailbox", arguments.position())?,
+                "specialuse" => {
+                    self.need("special-use", arguments.position())?;
+                    let attribute = arguments.text("a special-use attribute")?;
+                    special_use = Some(self.attribute(arguments, attribute)?);
+                }
                 "flags" => flags = Some(self.flag_list(arguments)?),
                 _ => return Err(arguments.unknown(&tag)),
             }
         }
-        Ok(Step::FileInto { mailbox: self.text(arguments.text("a mailbox")?), copy, flags })
+        Ok(Step::FileInto { mailbox: self.text(arguments.text("a mailbox")?), special_use, copy, flags })
+    }
+
+    /// Compiles a special-use attribute such as `\Junk` (RFC 6154 §6).
+    fn attribute(&self, arguments: &Arguments<'_>, text: String) -> Result<Text, Error> {
+        self.checked(arguments, text, "special-use attribute", |text| {
+            text.strip_prefix('\\').is_some_and(|name| !name.is_empty() && crate::run::is_keyword(name))
+        })
     }
 
     fn redirect(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
@@ -180,7 +263,7 @@ impl Compiler {
     }
 
     /// Compiles `setflag`, `addflag` or `removeflag`: an optional variable name and a flag list.
-    fn flags(&self, change: FlagChange, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
+    fn flags(&mut self, change: FlagChange, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
         self.need("imap4flags", arguments.position())?;
         let first = arguments.texts("a list of flags")?;
         let Some(flags) = arguments.more_texts() else {
@@ -192,29 +275,48 @@ impl Compiler {
         };
         Ok(Step::Flags {
             change,
-            variable: Some(variable_name(&variable, arguments)?),
+            variable: Some(self.variable_name(&variable, arguments)?),
             flags: self.texts(flags),
         })
     }
 
-    fn set(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
+    fn set(&mut self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
         self.need("variables", arguments.position())?;
         let mut modifiers = Vec::new();
         while let Some(tag) = arguments.tag() {
-            modifiers.push(match tag.as_str() {
-                "lower" => Modifier::Lower,
-                "upper" => Modifier::Upper,
-                "lowerfirst" => Modifier::LowerFirst,
-                "upperfirst" => Modifier::UpperFirst,
-                "quotewildcard" => Modifier::QuoteWildcard,
-                "length" => Modifier::Length,
-                _ => return Err(arguments.unknown(&tag)),
-            });
+            modifiers.push(self.modifier(&tag, arguments)?);
         }
         modifiers.sort_unstable();
+        // Each repetition of a quoting modifier could double the value.
+        modifiers.dedup();
         let name = arguments.text("the name of a variable")?;
-        let name = variable_name(&name, arguments)?;
+        let name = self.variable_name(&name, arguments)?;
         Ok(Step::Set { name, modifiers, value: self.text(arguments.text("a value")?) })
+    }
+
+    fn modifier(&self, tag: &str, arguments: &Arguments<'_>) -> Result<Modifier, Error> {
+        match tag {
+            "lower" => Ok(Modifier::Lower),
+            "upper" => Ok(Modifier::Upper),
+            "lowerfirst" => Ok(Modifier::LowerFirst),
+            "upperfirst" => Ok(Modifier::UpperFirst),
+            "quotewildcard" => Ok(Modifier::QuoteWildcard),
+            "quoteregex" => self.need("regex", arguments.position()).map(|()| Modifier::QuoteRegex),
+            "encodeurl" => self.need("enotify", arguments.position()).map(|()| Modifier::EncodeUrl),
+            "length" => Ok(Modifier::Length),
+            _ => Err(arguments.unknown(tag)),
+        }
+    }
+
+    /// Validates the name of an assignable variable (RFC 5229 §3, RFC 6609 §3.4.2) and returns it in
+    /// lower case.
+    fn variable_name(&mut self, given: &str, arguments: &Arguments<'_>) -> Result<String, Error> {
+        let name = given.to_ascii_lowercase();
+        if !is_identifier(name.strip_prefix("global.").filter(|_| self.has("include")).unwrap_or(&name)) {
+            return Err(arguments.invalid(given, "variable name"));
+        }
+        self.named.insert(name.clone());
+        Ok(name)
     }
 
     fn vacation(&self, arguments: &mut Arguments<'_>) -> Result<Vacation, Error> {
@@ -245,15 +347,9 @@ impl Compiler {
     }
 }
 
-/// Validates the name of an assignable variable (RFC 5229 §3) and returns it in lower case.
-pub(crate) fn variable_name(name: &str, arguments: &Arguments<'_>) -> Result<String, Error> {
-    let mut letters = name.chars();
-    let is_good = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_')
-        && letters.all(|c| c.is_ascii_alphanumeric() || c == '_');
-    match is_good {
-        true => Ok(name.to_ascii_lowercase()),
-        false => Err(Fault::Value { value: name.to_owned(), what: "variable name" }.at(arguments.position())),
-    }
+fn is_identifier(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Decodes `${hex: 40 41}` and `${unicode: 40}` (RFC 5228 §2.4.2.4). Invalid sequences are left
@@ -334,7 +430,7 @@ mod tests {
         ] {
             assert_eq!(fault(script), Fault::NotRequired(extension), "{script}");
         }
-        assert_eq!(fault("require [\"copy\", \"enotify\"];"), Fault::Extension("enotify".to_owned()));
+        assert_eq!(fault("require [\"copy\", \"convert\"];"), Fault::Extension("convert".to_owned()));
         assert_eq!(fault("keep; require \"copy\";"), Fault::LateRequire);
         "require \"comparator-i;octet\"; keep;".parse::<Script>().unwrap();
     }

@@ -81,6 +81,7 @@ fn run(rule: Rule, header: &str) -> Vec<Action> {
         now_ms: 0,
         separator: None,
         html_to_text: &str::to_owned,
+        context: &(),
     };
     script.parse::<Script>().unwrap().run(&mail).actions
 }

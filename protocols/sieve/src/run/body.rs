@@ -3,16 +3,16 @@
 //! Each transform is computed once per run, so that a long list of rules stays within the work
 //! limit.
 
-use super::{BYTES_PER_STEP, Problem, Run};
+use super::{Problem, Run};
 use crate::script::{Text, Transform};
-use estafette_mime::{Kind, Part, PartRef, Structure, decode_text};
+use estafette_mime::{Kind, Part, PartRef, decode_text};
 use std::ops::Range;
 use std::rc::Rc;
 
 /// The size in bytes at which a decoded part is truncated.
 const PART_MAX_BYTES: usize = 1024 * 1024;
-/// The cost of parsing one MIME part, in steps.
-const PART_STEPS: usize = 100;
+/// The cost of converting an HTML part to text, in steps, in addition to that of decoding it.
+const HTML_STEPS: usize = 500;
 
 impl Run<'_> {
     /// Returns the strings that `transform` selects, or `None` if the message has no body. An empty
@@ -33,9 +33,7 @@ impl Run<'_> {
 
     fn transformed(&mut self, transform: &Transform<String>) -> Result<Option<Vec<String>>, Problem> {
         let message = self.mail.message;
-        self.spend(message.len() / BYTES_PER_STEP)?;
-        let structure = Structure::without_envelopes([message]);
-        self.spend(structure.parts().len() * PART_STEPS)?;
+        let structure = self.structure()?;
         let has_body = |root: &PartRef<'_>| without_empty_line(slice(message, root.header_range())).is_some();
         let Some(root) = structure.root().filter(has_body) else { return Ok(None) };
         let parts = (0..).map_while(|index| structure.at(index));
@@ -47,8 +45,7 @@ impl Run<'_> {
             }
             Transform::Text => {
                 for part in parts.filter(|part| is_of_type(part, "text") || is_html(part)) {
-                    let text = self.decoded(&part)?;
-                    strings.push(if is_html(&part) { (self.mail.html_to_text)(&text) } else { text });
+                    strings.push(self.visible(&part)?);
                 }
             }
             Transform::Content(types) => {
@@ -59,6 +56,16 @@ impl Run<'_> {
             }
         }
         Ok(Some(strings))
+    }
+
+    /// Returns the decoded text of a part, without HTML markup.
+    pub(super) fn visible(&mut self, part: &Part) -> Result<String, Problem> {
+        let text = self.decoded(part)?;
+        if !is_html(part) {
+            return Ok(text);
+        }
+        self.spend(HTML_STEPS)?;
+        Ok((self.mail.html_to_text)(&text))
     }
 
     fn decoded(&mut self, part: &Part) -> Result<String, Problem> {
@@ -91,7 +98,7 @@ impl Run<'_> {
 }
 
 /// Matches a part against `""`, `type` or `type/subtype`. Any other name matches nothing.
-fn is_of_type(part: &Part, name: &str) -> bool {
+pub(super) fn is_of_type(part: &Part, name: &str) -> bool {
     let is = |value: &[u8], name: &str| !name.is_empty() && value.eq_ignore_ascii_case(name.as_bytes());
     match name.split_once('/') {
         Some((main, sub)) => is(&part.media_type, main) && !sub.contains('/') && is(&part.subtype, sub),
@@ -99,7 +106,7 @@ fn is_of_type(part: &Part, name: &str) -> bool {
     }
 }
 
-fn is_html(part: &Part) -> bool {
+pub(super) fn is_html(part: &Part) -> bool {
     is_of_type(part, "text/html") || is_of_type(part, "application/xhtml+xml")
 }
 
@@ -109,7 +116,7 @@ fn without_empty_line(header: &[u8]) -> Option<&[u8]> {
     (fields.is_empty() || fields.ends_with(b"\n")).then_some(fields)
 }
 
-fn slice(message: &[u8], range: Range<u64>) -> &[u8] {
+pub(super) fn slice(message: &[u8], range: Range<u64>) -> &[u8] {
     let at = |offset: u64| usize::try_from(offset).unwrap_or(usize::MAX);
     message.get(at(range.start)..at(range.end)).unwrap_or_default()
 }

@@ -2,6 +2,7 @@
 //! limit.
 
 use super::{BYTES_PER_STEP, Problem, Run};
+use crate::regex::Regex;
 use crate::script::{Comparator, MatchType, Matcher, Relation};
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -17,31 +18,67 @@ enum Piece {
     Byte(u8),
 }
 
+/// A key that is ready for matching.
+pub(super) enum Key {
+    Text(String),
+    Regex(Box<Regex>),
+}
+
+impl Matcher {
+    /// Folds the case of a value or a key where that is not left to each comparison. Offsets in the
+    /// result are those in `text`.
+    fn folded(self, text: &str) -> Cow<'_, str> {
+        match (self.comparator, self.match_type) {
+            (Comparator::UnicodeCasemap, _) => text.chars().map(upper).collect(),
+            (Comparator::Octet, _) => text.into(),
+            (_, MatchType::Contains) => text.to_ascii_lowercase().into(),
+            _ => text.into(),
+        }
+    }
+}
+
+/// Maps a letter to upper case for `i;unicode-casemap` (RFC 5051), unless that changes its length.
+fn upper(letter: char) -> char {
+    let mut mapped = letter.to_uppercase();
+    mapped.next().filter(|upper| mapped.len() == 0 && upper.len_utf8() == letter.len_utf8()).unwrap_or(letter)
+}
+
 impl Run<'_> {
+    /// Prepares expanded keys for [`Run::compare`].
+    pub(super) fn keys(&mut self, matcher: Matcher, keys: Vec<String>) -> Result<Vec<Key>, Problem> {
+        let key = |key: String| match matcher.match_type {
+            MatchType::Regex => Regex::new(&key, matcher.comparator != Comparator::Octet, &mut self.work)
+                .map(|regex| Key::Regex(Box::new(regex))),
+            _ => Ok(Key::Text(matcher.folded(&key).into_owned())),
+        };
+        keys.into_iter().map(key).collect()
+    }
+
     /// Returns whether any value matches any key. `:count` compares the number of values instead.
-    /// If `captures` is set, a successful `:matches` sets the match variables.
+    /// If `captures` is set, a successful `:matches` or `:regex` sets the match variables.
     pub(super) fn compare(
         &mut self,
         matcher: Matcher,
         values: &[String],
-        mut keys: Vec<String>,
+        keys: &mut [Key],
         captures: bool,
     ) -> Result<bool, Problem> {
         if let MatchType::Count(relation) = matcher.match_type {
-            let count = values.len().to_string();
-            return Ok(keys.iter().any(|key| relation.holds(numeric(&count, key))));
+            let matcher =
+                Matcher { match_type: MatchType::Value(relation), comparator: Comparator::AsciiNumeric };
+            return self.compare(matcher, &[values.len().to_string()], keys, false);
         }
-        // A substring search folds the case of each value once, and not once per key.
-        let folds = matcher.match_type == MatchType::Contains && matcher.comparator != Comparator::Octet;
-        if folds {
-            keys.iter_mut().for_each(|key| key.make_ascii_lowercase());
-        }
+        let bytes_per_step =
+            if matcher.comparator == Comparator::UnicodeCasemap { 1 } else { BYTES_PER_STEP };
         for value in values {
-            self.spend(value.len() / BYTES_PER_STEP + 1)?;
-            let value = if folds { Cow::Owned(value.to_ascii_lowercase()) } else { Cow::from(value) };
-            for key in &keys {
-                self.spend(value.len() / BYTES_PER_STEP + key.len() + 1)?;
-                if self.fits(matcher, &value, key, captures)? {
+            self.spend(value.len() / bytes_per_step + 1)?;
+            let folded = matcher.folded(value);
+            for key in keys.iter_mut() {
+                let fits = match key {
+                    Key::Text(key) => self.fits(matcher, &folded, key, captures.then_some(value))?,
+                    Key::Regex(regex) => self.fits_regex(regex, value, captures)?,
+                };
+                if fits {
                     return Ok(true);
                 }
             }
@@ -49,22 +86,38 @@ impl Run<'_> {
         Ok(false)
     }
 
-    fn fits(&mut self, matcher: Matcher, value: &str, key: &str, captures: bool) -> Result<bool, Problem> {
+    fn fits_regex(&mut self, regex: &mut Regex, value: &str, captures: bool) -> Result<bool, Problem> {
+        let fits = regex.is_match(value, &mut self.work)?;
+        if fits && captures {
+            self.scope.captures = regex.captures(value, &mut self.work)?;
+        }
+        Ok(fits)
+    }
+
+    /// `captured` is the value before folding, if a match is to set the match variables.
+    fn fits(
+        &mut self,
+        matcher: Matcher,
+        value: &str,
+        key: &str,
+        captured: Option<&String>,
+    ) -> Result<bool, Problem> {
+        self.spend(value.len() / BYTES_PER_STEP + key.len() + 1)?;
         let Matcher { match_type, comparator } = matcher;
         match match_type {
             MatchType::Is => Ok(comparator.compare(value, key) == Ordering::Equal),
             MatchType::Value(relation) => Ok(relation.holds(comparator.compare(value, key))),
-            MatchType::Count(_) => Ok(false),
+            MatchType::Count(_) | MatchType::Regex => Ok(false),
             // This search takes linear time in the worst case.
             MatchType::Contains => Ok(memchr::memmem::find(value.as_bytes(), key.as_bytes()).is_some()),
             MatchType::Matches => {
                 let fold = comparator != Comparator::Octet;
                 let found = wildcards(&pieces(key), value, fold, &mut self.work)?;
                 let Some(found) = found else { return Ok(false) };
-                if captures {
+                if let Some(value) = captured {
                     self.spend(value.len())?;
                     let ranges = std::iter::once((0, value.len())).chain(found);
-                    self.captures =
+                    self.scope.captures =
                         ranges.map(|(from, to)| value.get(from..to).unwrap_or_default().to_owned()).collect();
                 }
                 Ok(true)
@@ -76,7 +129,7 @@ impl Run<'_> {
 impl Comparator {
     fn compare(self, one: &str, other: &str) -> Ordering {
         match self {
-            Comparator::Octet => one.cmp(other),
+            Comparator::Octet | Comparator::UnicodeCasemap => one.cmp(other),
             Comparator::AsciiCasemap => {
                 let upper = |byte: u8| byte.to_ascii_uppercase();
                 one.bytes().map(upper).cmp(other.bytes().map(upper))

@@ -4,106 +4,41 @@
 //! - A runtime error drops all actions and keeps the message (RFC 5228 §2.10.6).
 //! - Work is limited, so that one user's script cannot delay the mail of other users.
 
+mod account;
+mod actions;
 mod body;
+mod control;
 mod dates;
 mod matching;
+mod parts;
 mod values;
 
-use crate::mail::{Header, Mail};
+use crate::header::Header;
+use crate::mail::Mail;
+use crate::outcome::{Action, AutoReply, Outcome, Problem, TrackedId};
 use crate::script::{FlagChange, MatchType, Modifier, Script, Source, Step, Test, Text, Transform, Vacation};
 use crate::{REDIRECTS_MAX, VARIABLE_MAX_BYTES, VARIABLES_MAX};
-use std::collections::HashMap;
+use estafette_mime::Structure;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// The work limit of one run, in steps. A step is about one byte compared or copied. The limit
 /// corresponds to some tens of milliseconds.
 pub const WORK_MAX: usize = 10_000_000;
 /// The number of bytes that a linear, vectorized scan covers in one step.
 const BYTES_PER_STEP: usize = 16;
+/// The cost of executing a command or a test, or of making a string, in steps.
+const STRING_STEPS: usize = 10;
 /// The system flags that a script can set (RFC 5232 §2).
 const SYSTEM_FLAGS: [&str; 5] = ["\\Answered", "\\Deleted", "\\Draft", "\\Flagged", "\\Seen"];
 /// The maximum number of flags on one message.
 const FLAGS_MAX: usize = 100;
 /// The maximum number of mailboxes, other than `INBOX`, that one message can be filed into.
 pub const MAILBOXES_MAX: usize = 20;
-
-/// The result of running a script. An empty list of actions means that the message is discarded.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Outcome {
-    /// The actions in execution order, without duplicates.
-    pub actions: Vec<Action>,
-    /// The runtime error, if any. After an error, the only action is a keep without flags.
-    pub problem: Option<Problem>,
-}
-
-/// An action that the caller must carry out for the message.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
-    /// Store the message in `INBOX` (RFC 5228 §4.3).
-    Keep {
-        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`.
-        flags: Vec<String>,
-    },
-    /// Store the message in a mailbox, which is created if necessary (RFC 5228 §4.1).
-    FileInto {
-        /// The name of the mailbox.
-        mailbox: String,
-        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`.
-        flags: Vec<String>,
-    },
-    /// Forward the message (RFC 5228 §4.2).
-    Redirect {
-        /// The destination, without a display name. It may be invalid if it came from a variable.
-        address: String,
-    },
-    /// Send a vacation reply to the sender, if one is due.
-    AutoReply(Box<AutoReply>),
-}
-
-/// The auto-reply that a `vacation` action requests (RFC 5230). The caller decides whether to send
-/// it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AutoReply {
-    /// The minimum time in milliseconds between replies to one sender. `None` selects the default.
-    pub interval_ms: Option<u64>,
-    /// The subject of the reply. If `None`, it is derived from the original subject.
-    pub subject: Option<String>,
-    /// The `From` address of the reply. `None` selects the recipient's address.
-    pub from: Option<String>,
-    /// Additional addresses that belong to the recipient (`:addresses`).
-    pub addresses: Vec<String>,
-    /// Whether `text` is a MIME entity with its own headers (`:mime`).
-    pub is_mime: bool,
-    /// The key for response tracking. Replies with the same handle share one interval
-    /// (RFC 5230 §4.2).
-    pub handle: String,
-    /// The body of the reply.
-    pub text: String,
-}
-
-/// A runtime error that aborts a script for one message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Problem {
-    /// The run exceeded [`WORK_MAX`], or the smaller budget given to [`Script::run_within`].
-    #[error("the Sieve script exceeded its work limit")]
-    TooMuchWork,
-    /// The script exceeded [`REDIRECTS_MAX`].
-    #[error("the Sieve script redirects to more than {REDIRECTS_MAX} addresses")]
-    TooManyRedirects,
-    /// The script exceeded [`MAILBOXES_MAX`].
-    #[error("the Sieve script files into too many mailboxes")]
-    TooManyMailboxes,
-    /// The script exceeded [`VARIABLES_MAX`].
-    #[error("the Sieve script sets too many variables")]
-    TooManyVariables,
-}
-
-/// Whether execution continues after a block.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Flow {
-    On,
-    Stop,
-}
+/// The characters that `:encodeurl` escapes: all but the unreserved ones (RFC 5435 §6).
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 impl Script {
     /// Evaluates the script against a message and returns the resulting actions.
@@ -120,83 +55,110 @@ impl Script {
         let given = WORK_MAX.min(*work);
         let mut run = Run {
             mail,
-            header: Header::of(mail.header),
+            header: Rc::new(Header::of(mail.header)),
+            structure: None,
+            part_headers: HashMap::new(),
+            part: None,
             bodies: HashMap::new(),
-            variables: HashMap::new(),
-            captures: Vec::new(),
+            scope: Scope::of(self),
+            callers: Vec::new(),
+            included: vec![self],
+            depth: 0,
+            globals: HashMap::new(),
             flags: Vec::new(),
             work: given,
             keeps: true,
             actions: Vec::new(),
+            headers: BTreeMap::new(),
+            tracked: Vec::new(),
         };
         let ended = run.spend(mail.header.len()).and_then(|()| run.block(&self.steps));
         *work = work.saturating_sub(given.saturating_sub(run.work));
-        match ended {
-            Ok(_) => {
-                if run.keeps {
-                    let flags = run.flags.clone();
-                    run.keep(flags);
-                }
-                Outcome { actions: run.actions, problem: None }
-            }
-            Err(problem) => {
-                Outcome { actions: vec![Action::Keep { flags: Vec::new() }], problem: Some(problem) }
-            }
-        }
+        ended.and_then(|_| run.finish()).unwrap_or_else(Outcome::failed)
+    }
+}
+
+/// The state that is private to one execution of a script (RFC 6609 §3.4).
+struct Scope<'a> {
+    script: &'a Script,
+    variables: HashMap<String, String>,
+    /// The match variables of the last successful `:matches` or `:regex` (RFC 5229 §3.2). Index 0
+    /// holds the whole match.
+    captures: Vec<String>,
+}
+
+impl Scope<'_> {
+    fn of(script: &Script) -> Scope<'_> {
+        Scope { script, variables: HashMap::new(), captures: Vec::new() }
+    }
+
+    /// Returns the name of a variable among the global ones, or `None` if it is local.
+    fn global_name<'n>(&self, name: &'n str) -> Option<&'n str> {
+        name.strip_prefix("global.").or_else(|| self.script.globals.contains(name).then_some(name))
     }
 }
 
 struct Run<'a> {
     mail: &'a Mail<'a>,
-    header: Header<'a>,
+    /// The header of the message, with the edits so far.
+    header: Rc<Header>,
+    /// The MIME structure, parsed on first use.
+    structure: Option<Rc<Structure>>,
+    /// The headers of the parts that were examined so far, by index in the structure.
+    part_headers: HashMap<u32, Rc<Header>>,
+    /// The index of the part that the innermost loop is at.
+    part: Option<u32>,
     /// The results of the body transforms so far.
     bodies: HashMap<Transform<String>, Option<Rc<[String]>>>,
-    variables: HashMap<String, String>,
-    /// The match variables of the last successful `:matches` (RFC 5229 §3.2). Index 0 holds the
-    /// whole value.
-    captures: Vec<String>,
+    scope: Scope<'a>,
+    /// The scripts that wait for an included one to end.
+    callers: Vec<&'a Script>,
+    /// The scripts that have started, each once.
+    included: Vec<&'a Script>,
+    /// The number of blocks that are being executed.
+    depth: usize,
+    globals: HashMap<String, String>,
     flags: Vec<String>,
     /// The remaining work budget, in steps.
     work: usize,
     /// Whether the implicit keep still applies.
     keeps: bool,
     actions: Vec<Action>,
+    /// See [`Outcome::headers`].
+    headers: BTreeMap<usize, Arc<[u8]>>,
+    tracked: Vec<TrackedId>,
 }
 
 impl Run<'_> {
+    /// Adds the implicit keep, and checks that the actions are compatible (RFC 5429 §2.4).
+    fn finish(mut self) -> Result<Outcome, Problem> {
+        if self.keeps {
+            self.keep(self.flags.clone());
+        }
+        let rejects = self.actions.iter().any(|action| matches!(action, Action::Reject(_)));
+        if rejects && self.actions.iter().filter(|action| !matches!(action, Action::Notify(_))).count() > 1 {
+            return Err(Problem::Conflict);
+        }
+        Ok(Outcome { actions: self.actions, headers: self.headers, tracked: self.tracked, problem: None })
+    }
+
     /// Subtracts `steps` from the work budget, or fails if the budget is too small.
     fn spend(&mut self, steps: usize) -> Result<(), Problem> {
         self.work = self.work.checked_sub(steps).ok_or(Problem::TooMuchWork)?;
         Ok(())
     }
 
-    fn block(&mut self, steps: &[Step]) -> Result<Flow, Problem> {
-        for step in steps {
-            self.spend(1)?;
-            if self.step(step)? == Flow::Stop {
-                return Ok(Flow::Stop);
-            }
-        }
-        Ok(Flow::On)
-    }
-
-    fn step(&mut self, step: &Step) -> Result<Flow, Problem> {
+    /// Executes a command that does not affect the flow of control.
+    fn execute(&mut self, step: &Step) -> Result<(), Problem> {
         match step {
-            Step::If(branches) => {
-                for (test, block) in branches {
-                    if self.holds(test)? {
-                        return self.block(block);
-                    }
-                }
-            }
-            Step::Stop => return Ok(Flow::Stop),
             Step::Keep { flags } => {
                 let flags = self.flags_of(flags.as_deref())?;
                 self.keep(flags);
                 self.keeps = false;
             }
-            Step::FileInto { mailbox, copy, flags } => {
-                let (mailbox, flags) = (self.expand(mailbox)?, self.flags_of(flags.as_deref())?);
+            Step::FileInto { mailbox, special_use, copy, flags } => {
+                let mailbox = self.destination(mailbox, special_use.as_ref())?;
+                let flags = self.flags_of(flags.as_deref())?;
                 self.file_into(mailbox, flags)?;
                 self.keeps &= *copy;
             }
@@ -214,15 +176,40 @@ impl Run<'_> {
                 self.set(name, modified(value, modifiers))?;
             }
             Step::Vacation(vacation) => self.auto_reply(vacation)?,
+            Step::Reject { reason, is_extended } => self.reject(reason, *is_extended)?,
+            Step::Notify(notify) => self.notify(notify)?,
+            Step::AddHeader { name, value, is_last } => self.add_header(name, value, *is_last)?,
+            Step::DeleteHeader { name, index, matcher, patterns } => {
+                self.delete_header(name, *index, *matcher, patterns.as_deref())?
+            }
+            Step::ExtractText { name, modifiers, first } => {
+                let text = self.extract_text(*first)?;
+                self.set(name, modified(text, modifiers))?;
+            }
+            Step::Error(message) => return Err(Problem::Error(quoted(&self.expand(message)?))),
+            Step::If(_)
+            | Step::Stop
+            | Step::Return
+            | Step::Break(_)
+            | Step::Include(_)
+            | Step::ForEveryPart(_) => {}
         }
-        Ok(Flow::On)
+        Ok(())
+    }
+
+    /// Adds an action that stores or forwards the message as it is now (RFC 5293 §7).
+    fn deliver(&mut self, action: Action) {
+        if *self.header.block != *self.mail.header {
+            self.headers.insert(self.actions.len(), Arc::clone(&self.header.block));
+        }
+        self.actions.push(action);
     }
 
     /// If a script stores a message twice in one mailbox, the last flags win (RFC 5232 §3).
     fn keep(&mut self, flags: Vec<String>) {
         match self.actions.iter_mut().find(|action| matches!(action, Action::Keep { .. })) {
             Some(earlier) => *earlier = Action::Keep { flags },
-            None => self.actions.push(Action::Keep { flags }),
+            None => self.deliver(Action::Keep { flags }),
         }
     }
 
@@ -242,7 +229,7 @@ impl Run<'_> {
         {
             return Err(Problem::TooManyMailboxes);
         }
-        self.actions.push(Action::FileInto { mailbox, flags });
+        self.deliver(Action::FileInto { mailbox, flags });
         Ok(())
     }
 
@@ -256,7 +243,7 @@ impl Run<'_> {
         if self.actions.iter().filter(is_redirect).count() >= REDIRECTS_MAX {
             return Err(Problem::TooManyRedirects);
         }
-        self.actions.push(Action::Redirect { address });
+        self.deliver(Action::Redirect { address });
         Ok(())
     }
 
@@ -304,14 +291,19 @@ impl Run<'_> {
                 add_flags(&mut flags, &self.expand_all(named)?);
                 Ok(flags)
             }
-            None => Ok(self.flags.clone()),
+            None => self.current_flags(),
         }
+    }
+
+    fn current_flags(&mut self) -> Result<Vec<String>, Problem> {
+        self.spend(self.flags.iter().map(|flag| flag.len() + STRING_STEPS).sum())?;
+        Ok(self.flags.clone())
     }
 
     /// Returns the valid flags in a variable, without duplicates.
     fn flags_in_variable(&mut self, name: &str) -> Result<Vec<String>, Problem> {
-        let list = self.variables.get(name).cloned().unwrap_or_default();
-        self.spend(list.len() + 1)?;
+        let list = self.variable(name).cloned().unwrap_or_default();
+        self.spend(list.len() + name.len())?;
         let mut flags = Vec::new();
         add_flags(&mut flags, &[list]);
         Ok(flags)
@@ -326,7 +318,7 @@ impl Run<'_> {
         let given = self.expand_all(flags)?;
         let mut flags = match variable {
             Some(name) => self.flags_in_variable(name)?,
-            None => std::mem::take(&mut self.flags),
+            None => self.current_flags()?,
         };
         match change {
             FlagChange::Set => {
@@ -348,17 +340,37 @@ impl Run<'_> {
         }
     }
 
+    fn variable(&self, name: &str) -> Option<&String> {
+        match self.scope.global_name(name) {
+            Some(name) => self.globals.get(name),
+            None => self.scope.variables.get(name),
+        }
+    }
+
     fn set(&mut self, name: &str, mut value: String) -> Result<(), Problem> {
+        self.spend(name.len())?;
         value.truncate(value.floor_char_boundary(VARIABLE_MAX_BYTES));
-        if self.variables.len() >= VARIABLES_MAX && !self.variables.contains_key(name) {
+        let (variables, name) = match self.scope.global_name(name) {
+            Some(name) => (&mut self.globals, name),
+            None => (&mut self.scope.variables, name),
+        };
+        if variables.len() >= VARIABLES_MAX && !variables.contains_key(name) {
             return Err(Problem::TooManyVariables);
         }
-        self.variables.insert(name.to_owned(), value);
+        variables.insert(name.to_owned(), value);
         Ok(())
     }
 
+    /// The size of the message with its edited header (RFC 5293 §7).
+    fn size(&self) -> u64 {
+        self.mail
+            .size
+            .saturating_add(self.header.block.len() as u64)
+            .saturating_sub(self.mail.header.len() as u64)
+    }
+
     fn holds(&mut self, test: &Test) -> Result<bool, Problem> {
-        self.spend(1)?;
+        self.spend(STRING_STEPS)?;
         match test {
             Test::Always(holds) => Ok(*holds),
             Test::All(tests) => {
@@ -378,17 +390,19 @@ impl Run<'_> {
                 Ok(false)
             }
             Test::Not(test) => self.holds(test).map(|holds| !holds),
-            Test::Exists(names) => {
-                for name in self.expand_all(names)? {
-                    self.spend(self.header.bytes(&name))?;
-                    if self.header.fields(&name).is_empty() {
-                        return Ok(false);
-                    }
-                }
-                Ok(true)
+            Test::Exists { names, parts } => self.exists(names, *parts),
+            Test::MailboxExists(names) => self.all(names, |context, name| context.mailbox_exists(name)),
+            Test::SpecialUseExists { mailbox, attributes } => {
+                self.special_use_exists(mailbox.as_ref(), attributes)
             }
-            Test::Size { over: true, limit } => Ok(self.mail.size > *limit),
-            Test::Size { over: false, limit } => Ok(self.mail.size < *limit),
+            Test::AnnotationExists { mailbox, names } => {
+                let mailbox = self.maybe(mailbox.as_ref())?;
+                self.all(names, |context, name| Ok(context.annotation(mailbox.as_deref(), name)?.is_some()))
+            }
+            Test::ValidNotifyMethod(uris) => self.all(uris, |_, uri| Ok(crate::mailto::parse(uri).is_some())),
+            Test::Duplicate(duplicate) => self.is_duplicate(duplicate),
+            Test::Size { over: true, limit } => Ok(self.size() > *limit),
+            Test::Size { over: false, limit } => Ok(self.size() < *limit),
             Test::Compare { source, matcher, keys } => {
                 let is_counted = matches!(matcher.match_type, MatchType::Count(_));
                 let Some(values) = self.values(source, is_counted)? else { return Ok(false) };
@@ -398,7 +412,9 @@ impl Run<'_> {
                     keys = keys.iter().flat_map(|list| flags_in(list)).collect();
                 }
                 // A `body` test sets no match variables (RFC 5173 §6).
-                self.compare(*matcher, &values, keys, !matches!(source, Source::Body(_)))
+                let captures = self.scope.script.has_variables && !matches!(source, Source::Body(_));
+                let mut keys = self.keys(*matcher, keys)?;
+                self.compare(*matcher, &values, &mut keys, captures)
             }
         }
     }
@@ -443,19 +459,29 @@ fn modified(value: String, modifiers: &[Modifier]) -> String {
         Modifier::Upper => value.to_uppercase(),
         Modifier::LowerFirst => first(&value, |c| c.to_ascii_lowercase()),
         Modifier::UpperFirst => first(&value, |c| c.to_ascii_uppercase()),
-        Modifier::QuoteWildcard => {
-            let mut quoted = String::with_capacity(value.len());
-            for letter in value.chars() {
-                if matches!(letter, '*' | '?' | '\\') {
-                    quoted.push('\\');
-                }
-                quoted.push(letter);
-            }
-            quoted
-        }
+        Modifier::QuoteWildcard => escaped(&value, "*?\\"),
+        Modifier::QuoteRegex => escaped(&value, "*?\\.+^$|()[]{}"),
+        Modifier::EncodeUrl => utf8_percent_encode(&value, RESERVED).to_string(),
         Modifier::Length => value.chars().count().to_string(),
     })
 }
 
+/// Puts a backslash before each of the `special` characters.
+fn escaped(value: &str, special: &str) -> String {
+    value
+        .chars()
+        .flat_map(|letter| special.contains(letter).then_some('\\').into_iter().chain([letter]))
+        .collect()
+}
+
+/// Shortens text from a script to one line that an error can quote.
+fn quoted(text: &str) -> String {
+    /// The maximum number of characters that are quoted.
+    const QUOTED_MAX: usize = 200;
+    text.chars().filter(|letter| !letter.is_control()).take(QUOTED_MAX).collect()
+}
+
+#[cfg(test)]
+mod extension_tests;
 #[cfg(test)]
 mod tests;

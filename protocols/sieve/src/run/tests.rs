@@ -7,7 +7,7 @@ const HEADER: &str = "Received: from a by b; Fri, 15 Jan 2027 08:00:00 +0000\r\n
     From: \"Ann, of Sales\" <ann+news@lists.example>\r\nTo: bob+work@home.example, Team: c@x.example, d@y.example;\r\n\
     Subject: =?utf-8?q?[team]_Gr=C3=BC=C3=9Fe?= and more\r\nX-Empty:\r\nX-Hits: 12\r\n\r\n";
 
-const INVITATION: &str = "Content-Type: multipart/mixed; boundary=m\r\n\r\nBefore\r\n--m\r\n\
+pub(super) const INVITATION: &str = "Content-Type: multipart/mixed; boundary=m\r\n\r\nBefore\r\n--m\r\n\
     Content-Type: multipart/alternative; boundary=a\r\n\r\n--a\r\n\r\nplain only\r\n--a\r\n\
     Content-Type: text/html\r\n\r\n<b>rich</b>\r\n--a\r\n\
     Content-Type: text/calendar\r\nContent-Transfer-Encoding: base64\r\n\r\nTUVUSE9EOlJFUVVFU1Q=\r\n--a--\r\n\
@@ -18,7 +18,7 @@ fn without_tags(html: &str) -> String {
     html.replace("<b>", "").replace("</b>", "")
 }
 
-fn mail() -> Mail<'static> {
+pub(super) fn mail() -> Mail<'static> {
     Mail {
         header: HEADER.as_bytes(),
         message: b"Content-Type: text/html\r\n\r\n<b>Offer</b>",
@@ -28,6 +28,7 @@ fn mail() -> Mail<'static> {
         now_ms: 1_800_000_000_000,
         separator: Some('+'),
         html_to_text: &without_tags,
+        context: &(),
     }
 }
 
@@ -43,6 +44,10 @@ fn run(script: &str) -> Outcome {
 fn done(script: &str) -> Vec<String> {
     let outcome = run(script);
     assert_eq!(outcome.problem, None, "{script}");
+    abbreviated(&outcome)
+}
+
+pub(super) fn abbreviated(outcome: &Outcome) -> Vec<String> {
     let with = |name: &str, flags: &[String]| {
         std::iter::once(name.to_owned()).chain(flags.iter().cloned()).collect::<Vec<_>>().join(" ")
     };
@@ -51,6 +56,8 @@ fn done(script: &str) -> Vec<String> {
         Action::FileInto { mailbox, flags } => with(mailbox, flags),
         Action::Redirect { address } => format!(">{address}"),
         Action::AutoReply(auto_reply) => format!("answer {}", auto_reply.text),
+        Action::Reject(rejection) => format!("reject {}", rejection.reason),
+        Action::Notify(notification) => format!("notify {}", notification.to),
     };
     outcome.actions.iter().map(short).collect()
 }

@@ -1,0 +1,201 @@
+//! The versions of a message whose header Sieve scripts have edited (RFC 5293), and who gets which.
+//!
+//! Invariants:
+//! - An edit reaches only the script's own copies and the targets that only its redirects add.
+//! - A version is never signed on behalf of somebody who did not make all of its edits.
+//! - If a version cannot be made, its targets get the unedited message.
+
+use bytes::Bytes;
+use estafette_directory::Directory;
+use estafette_mailstore::{Error, NewRecipient, Spool};
+use estafette_mime::field_values;
+use estafette_queue::LocalAction;
+use estafette_raft::NewBlob;
+use estafette_storage::Store;
+use estafette_types::{AccountId, Address};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+/// The maximum number of edited versions of one message.
+pub(crate) const VERSIONS_MAX: u32 = 64;
+/// The maximum total size of the edited versions of one message. The first is always made.
+const VERSIONS_MAX_BYTES: u64 = 256 * 1024 * 1024;
+/// The number of bytes of a large message that are copied at a time.
+const COPY_BYTES: usize = 1024 * 1024;
+/// The fields that say who wrote or sent a message (RFC 5322 §3.6.2, §3.6.6).
+const ORIGINATOR_FIELDS: [&str; 4] = ["From", "Sender", "Resent-From", "Resent-Sender"];
+/// The fields that report an authentication, on which recipients rely.
+const RESULT_FIELDS: [&str; 2] = ["Authentication-Results", "X-Authenticated-Domain"];
+
+/// The number of an edited version, from 0. `None` is the unedited message.
+pub(crate) type Version = Option<u32>;
+
+#[derive(Debug)]
+struct Edited {
+    header: Arc<[u8]>,
+    /// Whether only the submitter of the message has edited it.
+    is_by_submitter: bool,
+    blob: Option<NewBlob>,
+}
+
+/// The edited versions of one message.
+#[derive(Debug, Default)]
+pub(crate) struct Edits {
+    versions: BTreeMap<u32, Edited>,
+    /// The version of each copy, by account and number, that a script has filed.
+    pub(crate) copies: HashMap<(AccountId, u32), Version>,
+    /// The version that a redirect has passed to a local account.
+    pub(crate) received: HashMap<AccountId, Version>,
+    /// The version that a redirect has passed to a remote address.
+    pub(crate) addresses: HashMap<Address, Version>,
+}
+
+impl Edits {
+    /// Registers `header` as an edit of the version `parent` of a message of `size` bytes. Returns
+    /// `parent` if there are too many versions.
+    pub(crate) fn add(
+        &mut self,
+        parent: Version,
+        header: &Arc<[u8]>,
+        by_submitter: bool,
+        size: u64,
+    ) -> Version {
+        let is_by_submitter = by_submitter && self.is_by_submitter(parent);
+        let is_same = |known: &Edited| known.header == *header && known.is_by_submitter == is_by_submitter;
+        if let Some((number, _)) = self.versions.iter().find(|(_, known)| is_same(known)) {
+            return Some(*number);
+        }
+        let number = u32::try_from(self.versions.len()).unwrap_or(u32::MAX);
+        if number >= VERSIONS_MAX
+            || (number > 0 && size.saturating_mul(u64::from(number) + 1) > VERSIONS_MAX_BYTES)
+        {
+            tracing::warn!("too many edited versions of one message; a Sieve header edit is ignored");
+            return parent;
+        }
+        self.versions.insert(number, Edited { header: Arc::clone(header), is_by_submitter, blob: None });
+        Some(number)
+    }
+
+    fn get(&self, version: Version) -> Option<&Edited> {
+        self.versions.get(&version?)
+    }
+
+    pub(crate) fn header(&self, version: Version) -> Option<Arc<[u8]>> {
+        self.get(version).map(|edited| Arc::clone(&edited.header))
+    }
+
+    pub(crate) fn blob(&self, version: Version) -> Option<&NewBlob> {
+        self.get(version)?.blob.as_ref()
+    }
+
+    /// Returns whether the submitter of the message answers for all of this version.
+    pub(crate) fn is_by_submitter(&self, version: Version) -> bool {
+        self.get(version).is_none_or(|edited| edited.is_by_submitter)
+    }
+
+    pub(crate) fn received_by(&self, account: AccountId) -> Version {
+        self.received.get(&account).copied().flatten()
+    }
+
+    pub(crate) fn of_copy(&self, account: AccountId, copy: u32) -> Version {
+        self.copies.get(&(account, copy)).copied().unwrap_or_else(|| self.received_by(account))
+    }
+
+    pub(crate) fn of_queued(&self, recipient: &NewRecipient) -> Version {
+        match (recipient.local, &recipient.local_action) {
+            (Some(account), Some(LocalAction::File(filing))) => self.of_copy(account, filing.copy),
+            (Some(account), _) => self.of_copy(account, 0),
+            (None, _) => self.addresses.get(&recipient.address).copied().flatten(),
+        }
+    }
+
+    /// Makes the blob of each version: its header, and `message` from the offset `body_start`.
+    pub(crate) async fn make_blobs(&mut self, store: &Store, message: &NewBlob, body_start: u64) {
+        for edited in self.versions.values_mut() {
+            let header = Bytes::copy_from_slice(&edited.header);
+            let made = if message.memory_bytes() as u64 >= message.len() {
+                let body = message.read(body_start..message.len()).map_err(Error::from);
+                Ok(body.map(|body| NewBlob::of([header].into_iter().chain(body).collect())))
+            } else {
+                let (store, message) = (store.clone(), message.clone());
+                tokio::task::spawn_blocking(move || spooled(&store, header, &message, body_start)).await
+            };
+            // A panic of the task has been logged.
+            edited.blob = made.ok().and_then(|made| {
+                made.inspect_err(
+                    |error| tracing::warn!(%error, "cannot store a Sieve header edit; it is ignored"),
+                )
+                .ok()
+            });
+        }
+    }
+}
+
+/// Blocks.
+fn spooled(store: &Store, header: Bytes, message: &NewBlob, body_start: u64) -> Result<NewBlob, Error> {
+    let mut spool = Spool::new(store)?;
+    spool.push(&[header])?;
+    for start in (body_start..message.len()).step_by(COPY_BYTES) {
+        spool.push(&message.read(start..start + COPY_BYTES as u64)?)?;
+    }
+    spool.finish()
+}
+
+/// Groups items by version, and keeps their order within each group.
+pub(crate) fn by_version<T>(items: Vec<T>, version: impl Fn(&T) -> Version) -> BTreeMap<Version, Vec<T>> {
+    let mut groups: BTreeMap<Version, Vec<T>> = BTreeMap::new();
+    for item in items {
+        groups.entry(version(&item)).or_default().push(item);
+    }
+    groups
+}
+
+/// Returns whether an account may pass on a message with the header `edited` in place of `received`.
+/// As in a submission, it may name only itself as an originator, and may add no authentication result.
+pub(crate) fn may_pass_on(directory: &Directory, account: AccountId, received: &[u8], edited: &[u8]) -> bool {
+    let added = |name: &'static str| {
+        let known: HashSet<&[u8]> = field_values(received, name).collect();
+        field_values(edited, name).filter(move |value| !known.contains(value))
+    };
+    let is_own = |address: &String| {
+        Address::parse(address).is_ok_and(|address| directory.may_send_as(account, &address))
+    };
+    let names_self =
+        |value: &[u8]| estafette_message::originators(value).is_some_and(|all| all.iter().all(is_own));
+    ORIGINATOR_FIELDS.into_iter().flat_map(added).all(names_self)
+        && RESULT_FIELDS.into_iter().flat_map(added).next().is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn header(number: u32) -> Arc<[u8]> {
+        format!("X-A: {number}\r\n\r\n").into_bytes().into()
+    }
+
+    #[test]
+    fn versions_are_shared_and_bounded() {
+        let mut edits = Edits::default();
+        let made: Vec<Version> =
+            (0..=VERSIONS_MAX).map(|number| edits.add(None, &header(number), false, 1000)).collect();
+        assert_eq!(
+            (made[1], made.last(), edits.add(None, &header(1), false, 1000)),
+            (Some(1), Some(&None), Some(1))
+        );
+        let mut large = Edits::default();
+        let made = [0, 1].map(|number| large.add(None, &header(number), false, 2 * VERSIONS_MAX_BYTES));
+        assert_eq!(made, [Some(0), None]);
+    }
+
+    #[test]
+    fn the_submitter_does_not_answer_for_the_edits_of_others() {
+        let mut edits = Edits::default();
+        let (own, other) = (edits.add(None, &header(1), true, 0), edits.add(None, &header(1), false, 0));
+        let both = edits.add(other, &header(2), true, 0);
+        assert_eq!(
+            [None, own, other, both].map(|version| edits.is_by_submitter(version)),
+            [true, true, false, false]
+        );
+    }
+}

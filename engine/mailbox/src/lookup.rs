@@ -1,0 +1,75 @@
+//! The questions that a Sieve script can ask about an account.
+
+use crate::{AccountRef, Error, MailboxName, SpecialUse, duplicates, read};
+use estafette_storage::Read;
+use serde::{Deserialize, Serialize};
+
+/// The length in bytes at which the value of an annotation is truncated.
+const VALUE_MAX_BYTES: usize = 8 * 1024;
+
+/// A question about an account. Its answer is a text, or `None` if nothing is found.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Lookup {
+    /// Whether this mailbox exists and can hold messages. The text is empty.
+    Mailbox(MailboxName),
+    /// The name of the mailbox with this attribute.
+    SpecialUse(SpecialUse),
+    /// The value of an annotation (RFC 5464) of a mailbox, or else of the server, by lowercase name.
+    Annotation(Option<MailboxName>, String),
+    /// Whether this [`crate::SeenId::hash`] is known. The text is empty.
+    Duplicate([u8; 16]),
+}
+
+impl Lookup {
+    /// Answers the question at the time `now_ms`, in ms since 1970.
+    ///
+    /// # Errors
+    /// [`Error`] if the store fails or a row is corrupt.
+    pub fn run<R: Read + ?Sized>(
+        &self,
+        rows: &R,
+        at: AccountRef,
+        now_ms: u64,
+    ) -> Result<Option<String>, Error> {
+        if read::account_row(rows, at)?.is_none() {
+            return Ok(self.in_new_account());
+        }
+        let id = |name: &MailboxName| read::name(rows, at, name).map(|row| row.and_then(|row| row.mailbox));
+        Ok(match self {
+            Lookup::Mailbox(name) => id(name)?.map(|_| String::new()),
+            Lookup::SpecialUse(wanted) => {
+                let found =
+                    read::names(rows, at)?.into_iter().find(|(_, row)| row.special_use == Some(*wanted));
+                found.map(|(name, _)| name.as_str().to_owned())
+            }
+            Lookup::Annotation(mailbox, wanted) => {
+                let mailbox = mailbox.as_ref().map(id).transpose()?;
+                if mailbox == Some(None) {
+                    return Ok(None);
+                }
+                let found = read::annotations(rows, at, mailbox.flatten())?
+                    .into_iter()
+                    .find(|(name, _)| name == wanted);
+                found.map(|(_, value)| {
+                    String::from_utf8_lossy(value.get(..VALUE_MAX_BYTES).unwrap_or(&value)).into()
+                })
+            }
+            Lookup::Duplicate(hash) => duplicates::is_known(rows, at, hash, now_ms)?.then(String::new),
+        })
+    }
+
+    /// The answer for an account whose first command has yet to create the default mailboxes.
+    fn in_new_account(&self) -> Option<String> {
+        match self {
+            Lookup::Mailbox(name) => {
+                let is_default =
+                    SpecialUse::DEFAULTS.iter().any(|default| default.default_name() == name.as_str());
+                (name.is_inbox() || is_default).then(String::new)
+            }
+            Lookup::SpecialUse(wanted) => {
+                SpecialUse::DEFAULTS.contains(wanted).then(|| wanted.default_name().to_owned())
+            }
+            Lookup::Annotation(..) | Lookup::Duplicate(_) => None,
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! Sends the queued notifications of Sieve scripts (RFC 5436).
+//!
+//! A notification is the account's own outgoing mail: it counts against the sending limits, and waits
+//! in the queue while the account is held. Its ID is derived from its queue entry, so a retry after a
+//! crash sends no duplicate.
+
+use super::auto_reply::{done, later};
+use super::job::Job;
+use estafette_delivery::user_rules::{name_of, notification};
+use estafette_delivery::{Incoming, Outcome};
+use estafette_mailbox::{Action, AutoReplyKey, Response};
+use estafette_queue::{Entry, LastReply, Notification, State};
+use estafette_raft::NewBlob;
+use estafette_types::{AccountId, Address, ForwardPath};
+
+impl Job<'_> {
+    /// Sends the notification of the recipient at `index`, and returns its new state. A suppressed one
+    /// counts as delivered, because it needs no DSN.
+    pub(super) async fn send_notification(
+        &self,
+        entry: &Entry,
+        index: u32,
+        account: AccountId,
+        wanted: &Notification,
+    ) -> (State, LastReply) {
+        let (acceptor, settings) = (&self.context.acceptor, &self.context.settings);
+        let Some(at) = acceptor.locator().of(account) else {
+            return self.dropped(wanted, "the account was deleted");
+        };
+        let id = self.key.id.derived("notification", &[index]);
+        let to = name_of(&[&wanted.to.to_string().to_lowercase()]);
+        let name = AutoReplyKey { by: name_of(&["notification"]), to, reply_id: id.0 };
+        match acceptor
+            .locator()
+            .mailbox(at, Action::AutoReply { name, limits: notification::LIMITS }, Vec::new())
+            .await
+        {
+            Ok((_, Response::Refused(_))) => {
+                return self.dropped(wanted, "the daily limit for the address is reached");
+            }
+            Ok(_) => {}
+            Err(error) => return self.deferred(&error),
+        }
+        let message_id = format!("{id}@{}", settings.hostname);
+        let (envelope, body) = notification::compose(wanted, &message_id, estafette_storage::now_ms());
+        let body = NewBlob::of(body);
+        if let Some(observer) = &settings.observer
+            && !observer.admit_generated(account, self.remote_targets(&wanted.to), body.clone()).await
+        {
+            return self.dropped(wanted, "a sending limit is reached");
+        }
+        let incoming = Incoming { submitter: Some(account), ..Incoming::own(envelope, body) };
+        let incoming = incoming.caused_by(entry.message, Some(account));
+        match acceptor.accept_generated(id, at.shard, incoming).await.into_iter().next() {
+            Some(Outcome::Failed(problem)) if problem.is_transient() => later("Notification deferred"),
+            Some(Outcome::Failed(_)) => self.dropped(wanted, "it is undeliverable"),
+            _ => {
+                tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %wanted.to, account = account.0, "notification sent");
+                done("Notification sent")
+            }
+        }
+    }
+
+    /// Returns the remote addresses that mail for `to` reaches, directly or through local forwarding.
+    fn remote_targets(&self, to: &Address) -> Vec<Address> {
+        match self.context.acceptor.resolve(&ForwardPath::Address(to.clone()), true).targets {
+            Ok(targets) if targets.is_empty() => vec![to.clone()],
+            Ok(targets) => targets.outside.into_iter().map(|target| target.address).collect(),
+            Err(_) => Vec::new(),
+        }
+    }
+
+    fn dropped(&self, wanted: &Notification, reason: &str) -> (State, LastReply) {
+        tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %wanted.to, reason, "notification suppressed");
+        done(&format!("Notification suppressed: {reason}"))
+    }
+}
