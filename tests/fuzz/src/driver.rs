@@ -210,7 +210,7 @@ pub fn play<M: Machine, E: Backend<M>>(
 pub fn play_with_events<M: Machine, E: Backend<M>>(mut driver: Driver<M, E>, data: &[u8], mut rng: Rng) {
     let mut latency = Latency::Late(rng.clone());
     'pieces: for (number, section) in sections(data).into_iter().enumerate() {
-        if number > 0 && driver.handshake {
+        if number > 0 && driver.handshake && !driver.closed {
             driver.secured(&mut latency);
         }
         for piece in rng.cut(section) {
