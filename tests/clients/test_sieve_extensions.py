@@ -10,6 +10,7 @@ import mail
 from api import local
 from nodes import Server
 from signatures import arrival
+from tenants import console
 from test_filter import CONFIG, ask, await_directory, send
 from test_message_log import search
 from test_relay import Relay, queued, settings
@@ -114,7 +115,7 @@ def test_a_rejection_by_one_of_two_smtp_recipients_is_a_notice(node, relay, acco
 def test_a_rejection_by_a_group_member_or_with_a_keep_is_no_refusal(node, account):
     refusing, confused, writer = account('reject "No.";'), account('keep; reject "No.";'), account()
     group = f"team@{node.domain}"
-    ask(node, "POST", "/aliases", {"address": group, "destinations": [refusing["address"], confused["address"]]})
+    console(node, "POST", "/aliases", {"address": group, "destinations": [refusing["address"], confused["address"]]})
     await_directory(node)
     write(node, writer, group, "to the team")
     drain(node)
@@ -135,7 +136,7 @@ def test_the_retry_of_a_deferred_message_is_no_duplicate(node, account):
     full = account("if duplicate { discard; }")
     message = text("large", "Message-ID: <large@other.test>\r\n", "A line of text.\r\n" * 10_000)
     for quota, code in ((100_000, 452), (10_000_000, 250), (10_000_000, 250)):
-        ask(node, "PATCH", f"/accounts/{full['username']}", {"quota_bytes": quota})
+        ask(node, "PATCH", f"/accounts/{full['username']}", {"quota": quota})
         await_directory(node)
         assert deliver(node, [full], message)[0][0] == code
     assert subjects(node, full) == ["large"]

@@ -73,3 +73,44 @@ impl Lookup {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Action, Command, Context};
+    use estafette_storage::{Settings, Store, Transaction};
+    use estafette_types::{AccountId, MailboxId, ShardId};
+
+    #[test]
+    fn lookups_find_mailboxes_and_annotations() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
+        let (mut tx, at) = (store.transaction(), AccountRef { shard: ShardId(1), account: AccountId(7) });
+        let name = |name| MailboxName::parse(name).unwrap();
+        let note = |mailbox| Lookup::Annotation(mailbox, "/private/a".to_owned());
+        let lookups = [
+            Lookup::Mailbox(name("Sent")),
+            Lookup::SpecialUse(SpecialUse::Junk),
+            Lookup::Mailbox(name("a")),
+            Lookup::Mailbox(name("a/b")),
+            note(None),
+            note(Some(name("INBOX"))),
+            note(Some(name("missing"))),
+        ];
+        let answers = |tx: &Transaction| {
+            lookups.each_ref().map(|lookup| lookup.run(tx, at, 0).unwrap().unwrap_or_else(|| "-".to_owned()))
+        };
+        assert_eq!(answers(&tx), ["", "Junk", "-", "-", "-", "-", "-"]);
+        let annotate = |mailbox, value: &str| Action::SetAnnotations {
+            mailbox,
+            entries: vec![("/private/A".to_owned(), Some(value.into()))],
+        };
+        let create = Action::Create { name: name("a/b"), special_use: None };
+        let orphan = Action::Delete { name: name("a") };
+        for action in [create, orphan, annotate(None, "server"), annotate(Some(MailboxId(1)), "inbox")] {
+            let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
+            crate::apply(&context, &Command::new(at.account, action), &mut tx, &mut Vec::new()).unwrap();
+        }
+        assert_eq!(answers(&tx), ["", "Junk", "-", "", "server", "inbox", "-"]);
+    }
+}
