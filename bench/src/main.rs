@@ -71,6 +71,8 @@ enum What {
     Backlog(relay::Backlog),
     /// Compare the time for lists and searches in a small and a large directory.
     Lists(lists::Lists),
+    /// Compare SEARCH, SORT and THREAD in one large mailbox with Dovecot.
+    Search(load::Search),
     /// Compare a three-node cluster with a single node.
     Cluster(cluster::Cluster),
     /// Measure the accuracy and speed of the spam filter on a corpus of real mail.
@@ -114,6 +116,7 @@ async fn run(what: What) -> Result<(), BenchError> {
         What::Relay(relay) => relay.run().await,
         What::Backlog(backlog) => backlog.run().await,
         What::Lists(lists) => lists.run(),
+        What::Search(search) => search.run().await,
         What::Cluster(cluster) => cluster.run().await,
         What::Filter(filter) => filter.run(),
         What::Micro(micro) => micro.run(),

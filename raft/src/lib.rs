@@ -79,4 +79,5 @@ pub use members::{MemberStatus, Reconfiguration, Status};
 pub use node::Node;
 pub use remote::RemoteGroup;
 pub use settings::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX, Settings};
+pub use snapshot::is_installing;
 pub use transport::{Call, Channel, NoTransport, Transport, TransportError};

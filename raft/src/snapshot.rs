@@ -392,6 +392,14 @@ fn apply(shared: &Shared, batch: Batch) -> Result<(), Error> {
     Ok(written?)
 }
 
+/// Whether a snapshot is being installed in `group`, so that `rows` hold only a part of its state.
+///
+/// # Errors
+/// Storage errors.
+pub fn is_installing(rows: &impl Read, group: GroupId) -> Result<bool, Error> {
+    Ok(rows.read(Family::RaftMeta, &keys::meta(group, Meta::Installing))?.is_some())
+}
+
 /// Returns the batch that completes an installation.
 pub(crate) fn installed(group: GroupId, applied: &Applied) -> Batch {
     let mut batch = Batch::new();
@@ -498,7 +506,7 @@ mod tests {
         store.apply_batch(batch).unwrap();
         let mut state = machine(&store, to.path()).unwrap();
         assert_eq!(checksum(&state.rows()).unwrap(), sum);
-        assert!(store.read(Family::RaftMeta, &keys::meta(GROUP, Meta::Installing)).unwrap().is_none());
+        assert!(!is_installing(&store, GROUP).unwrap());
     }
 
     #[tokio::test]

@@ -250,6 +250,8 @@ TABLE = [
     ("GET /queue/{=1-1}", "operator"),
     ("POST /queue/{=1-1}/retry", "operator"),
     ("DELETE /queue/{=1-1}", "operator"),
+    ("GET /search-index", "operator"),
+    ("POST /search-index/rebuild", "operator"),
     ("GET /cluster", "operator"),
     ("PATCH /cluster", "operator", {}),
     ("GET /cluster/activity", "operator"),

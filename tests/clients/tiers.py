@@ -145,6 +145,8 @@ TESTS = {
     "test_roles.py": "default three_nodes any_driver",
     "test_roles_table.py": "default any_driver",
     "test_schemathesis.py": "full any_driver",
+    "test_search_index.py": "default three_nodes any_driver",
+    "test_search_index.py::test_results_are_exact_under_changes_and_crashes": "full any_driver",
     "test_sender_authentication.py": "default any_driver",
     "test_sessions.py": "default three_nodes five_nodes",
     "test_sessions.py::test_a_client_that_stops_reading_a_download_is_disconnected": "full serial five_nodes",

@@ -44,12 +44,13 @@ const EDGES: &[(&str, &str)] = &[
     ("api-types", ""),
     // Layer 2.
     ("queue", "mailbox raft smtp storage types"),
+    ("search", "mailbox mime storage types"),
     ("peers", "directory mesh raft storage types"),
     ("web", "directory types"),
     ("dnscheck", "api-types net"),
     ("lists", "directory types"),
     // Layer 3.
-    ("mailstore", "directory mailbox mesh mime peers queue msglog raft storage tickets types"),
+    ("mailstore", "directory mailbox mesh mime peers queue msglog raft search storage tickets types"),
     ("acme", "api-types directory net peers raft reactor types"),
     // Layer 4.
     ("auth", "directory mailbox mailstore peers raft reactor storage types"),

@@ -149,7 +149,7 @@ async fn commands(imap: &mut Connection, command: &str) -> Result<f64, BenchErro
     Ok(median(times))
 }
 
-fn median(mut times: Vec<Duration>) -> f64 {
+pub(super) fn median(mut times: Vec<Duration>) -> f64 {
     times.sort_unstable();
     times.get(times.len() / 2).map_or(0.0, |time| time.as_secs_f64() * 1000.0)
 }

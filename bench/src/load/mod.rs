@@ -12,6 +12,8 @@ mod ingest;
 mod pop3;
 mod readers;
 mod run;
+mod search;
+mod search_mail;
 mod storm;
 mod target;
 
@@ -25,6 +27,7 @@ pub(crate) use ingest::{Ingest, Mail, Protocol};
 pub(crate) use pop3::Pop3;
 pub(crate) use readers::{Clients, Readers};
 pub(crate) use run::Span;
+pub(crate) use search::Search;
 pub(crate) use storm::{Shape, Storm};
 pub(crate) use target::Target;
 

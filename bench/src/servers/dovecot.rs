@@ -1,5 +1,5 @@
-//! Runs Debian's Dovecot with Maildir and its default of syncing a delivery before acknowledging
-//! it.
+//! Runs Debian's Dovecot with its default of syncing a delivery before acknowledging it. Mail is
+//! stored in Maildir, unless the flavour says otherwise.
 
 use super::certificate::Certificate;
 use super::{Server, Services, answers, free_port, pid_in, wait_for};
@@ -17,6 +17,10 @@ pub(super) enum Flavour {
     Synced,
     /// Idle sessions leave their processes after [`HIBERNATE_SECONDS`].
     Hibernating,
+    /// Mail is stored in mdbox, which is searched faster than Maildir.
+    Mdbox,
+    /// mdbox with the full-text index of `dovecot-fts-xapian`, which the first search builds.
+    Xapian,
 }
 
 /// The delay after which a session in IDLE is hibernated.
@@ -139,6 +143,15 @@ fn settings(
              group = $default_internal_group\n }}\n}}\n"
         )
         .map_err(std::io::Error::other)?;
+    }
+    if matches!(flavour, Flavour::Mdbox | Flavour::Xapian) {
+        text.push_str("mail_location = mdbox:~/mdbox\ndefault_vsz_limit = 8G\n");
+    }
+    if flavour == Flavour::Xapian {
+        text.push_str(
+            "mail_plugins = fts fts_xapian\n\
+             plugin {\n fts = xapian\n fts_xapian = partial=3 full=20\n fts_enforced = yes\n}\n",
+        );
     }
     Ok(text)
 }

@@ -27,6 +27,8 @@ pub(crate) enum Kind {
     Estafette,
     /// Estafette with epoll.
     EstafetteEpoll,
+    /// Estafette without its search index.
+    EstafetteUnindexed,
     /// Another build of Estafette, which `--baseline` names.
     #[value(skip)]
     Baseline,
@@ -36,6 +38,10 @@ pub(crate) enum Kind {
     DovecotSynced,
     /// Dovecot with `imap_hibernate_timeout`.
     DovecotHibernate,
+    /// Dovecot with mdbox.
+    DovecotMdbox,
+    /// Dovecot with mdbox and `dovecot-fts-xapian`.
+    DovecotXapian,
     /// Postfix in front of Dovecot.
     Postfix,
 }
@@ -46,10 +52,13 @@ impl Kind {
         match self {
             Kind::Estafette => "estafette",
             Kind::EstafetteEpoll => "estafette-epoll",
+            Kind::EstafetteUnindexed => "estafette-unindexed",
             Kind::Baseline => "baseline",
             Kind::Dovecot => "dovecot",
             Kind::DovecotSynced => "dovecot-synced",
             Kind::DovecotHibernate => "dovecot-hibernate",
+            Kind::DovecotMdbox => "dovecot-mdbox",
+            Kind::DovecotXapian => "dovecot-xapian",
             Kind::Postfix => "postfix+dovecot",
         }
     }
@@ -57,7 +66,7 @@ impl Kind {
     /// Whether the server uses one process per session, so that fewer sessions suffice for a
     /// measurement.
     pub(crate) fn has_process_for_session(self) -> bool {
-        !matches!(self, Kind::Estafette | Kind::EstafetteEpoll | Kind::Baseline)
+        !matches!(self, Kind::Estafette | Kind::EstafetteEpoll | Kind::EstafetteUnindexed | Kind::Baseline)
     }
 
     /// How long an idle session has to be left alone until it takes its least memory.
@@ -77,9 +86,15 @@ impl Kind {
                 Box::new(Estafette::start(program, folder, accounts, "auto", "")?)
             }
             Kind::EstafetteEpoll => Box::new(Estafette::start(program, folder, accounts, "epoll", "")?),
+            Kind::EstafetteUnindexed => {
+                let settings = "[storage]\nsearch_index = false\n";
+                Box::new(Estafette::start(program, folder, accounts, "auto", settings)?)
+            }
             Kind::Dovecot => Box::new(Dovecot::start(folder, accounts, Flavour::AsShipped)?),
             Kind::DovecotSynced => Box::new(Dovecot::start(folder, accounts, Flavour::Synced)?),
             Kind::DovecotHibernate => Box::new(Dovecot::start(folder, accounts, Flavour::Hibernating)?),
+            Kind::DovecotMdbox => Box::new(Dovecot::start(folder, accounts, Flavour::Mdbox)?),
+            Kind::DovecotXapian => Box::new(Dovecot::start(folder, accounts, Flavour::Xapian)?),
             Kind::Postfix => Box::new(Postfix::start(folder, accounts)?),
         })
     }

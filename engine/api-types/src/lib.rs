@@ -47,6 +47,7 @@ mod report;
 mod routing;
 mod rules;
 mod search;
+mod search_index;
 mod send_as;
 mod sending;
 mod session;
@@ -136,6 +137,7 @@ pub use rules::{
 pub use search::{
     AccountListState, AccountQuery, DomainOverview, DomainQuery, DomainUsage, SearchQuery, SearchResults,
 };
+pub use search_index::{SearchIndex, SearchIndexQuery, SearchIndexRebuild};
 pub use send_as::SendAsGrant;
 pub use sending::{
     DomainSending, DomainSendingUpdate, LimitValue, NamedLimit, NewHold, Sender, SenderQuery,

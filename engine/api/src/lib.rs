@@ -67,6 +67,7 @@ mod quarantine;
 mod queue;
 mod release;
 mod reports;
+mod search_index;
 mod send_as;
 mod sending;
 mod services;
@@ -348,6 +349,7 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(queue::routes())
         .merge(queue::summary::routes())
         .merge(activity::routes())
+        .merge(search_index::routes())
         .merge(sessions::routes())
         .merge(shaping::routes())
         .merge(sign_in::session_routes())

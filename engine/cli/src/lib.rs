@@ -46,6 +46,7 @@ mod plan;
 mod queue;
 mod report;
 mod routing;
+mod search_index;
 mod send_as;
 mod sending;
 mod session;
@@ -116,6 +117,9 @@ pub enum Command {
     /// Inspect and empty the mailboxes of an account
     #[command(subcommand)]
     Mailbox(mailbox::MailboxCommand),
+    /// Show and rebuild this node's index for searches in mailboxes
+    #[command(subcommand)]
+    SearchIndex(search_index::SearchIndexCommand),
     /// Manage the delivery queue
     #[command(subcommand)]
     Queue(queue::QueueCommand),
@@ -179,6 +183,7 @@ impl Command {
                 Command::Operator(command) => command.run(context).await,
                 Command::Certificate(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,
+                Command::SearchIndex(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,
                 Command::Report(command) => command.run(context).await,

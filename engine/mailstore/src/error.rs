@@ -57,6 +57,16 @@ pub enum Error {
     Unexpected,
 }
 
+impl From<estafette_search::Error> for Error {
+    fn from(error: estafette_search::Error) -> Error {
+        match error {
+            estafette_search::Error::Storage(error) => Error::Storage(error),
+            estafette_search::Error::Mailbox(error) => Error::Mailbox(error),
+            estafette_search::Error::TooManyTerms => Refusal::TooMuch.into(),
+        }
+    }
+}
+
 impl Error {
     /// Whether a retry cannot help and an operator is needed.
     pub fn is_fatal(&self) -> bool {

@@ -4,6 +4,7 @@
 //! [`AccountSession`] adds what a logged-in client needs: folders, append, fetch, flags, copy,
 //! expunge, search and change notifications. [`MaildropSession`] is the POP3 view of an INBOX.
 //! [`MailStore::read_account`], [`MailStore::edit`] and [`MailStore::watch_account`] serve JMAP.
+//! [`MailStore::run_indexer`] maintains the search index.
 //! [`Spool`] streams a large message to disk, and [`QueueClient`] adds to the outbound queue.
 //! [`Recorder`] and [`MailStore::search_log`] write and read the message log.
 //!
@@ -28,6 +29,7 @@
 mod account;
 mod blob_fetch;
 mod error;
+mod indexer;
 mod line_endings;
 mod locator;
 mod maildrop;
@@ -36,6 +38,7 @@ mod proxy;
 mod quarantine;
 mod queue_client;
 mod remote_query;
+mod search;
 mod session;
 mod settings;
 mod shard;
@@ -47,6 +50,10 @@ pub mod verify;
 pub use account::AccountWatch;
 pub use blob_fetch::HEDGE_DELAY;
 pub use error::Error;
+pub use estafette_search::{
+    EmailFilter, EmailSearch, Filter, Snippet, SortAddress, SortFields, SortKeys, TextField,
+};
+pub use indexer::IndexStatus;
 pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;

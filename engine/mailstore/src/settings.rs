@@ -35,6 +35,9 @@ pub struct Settings {
     /// The amount of stored mail per second that is read in the background and verified against its
     /// hashes. Damaged blobs are repaired from another node. 0 disables scrubbing.
     pub scrub_rate: Size,
+    /// Whether this node keeps a search index. Searches give the same results without it, but scan
+    /// all messages. Disabling it deletes the index.
+    pub search_index: bool,
 }
 
 impl Default for Settings {
@@ -49,6 +52,7 @@ impl Default for Settings {
             spool_threshold: Size::mib(1),
             max_spool_size: Size::gib(16),
             scrub_rate: Size::mib(1),
+            search_index: true,
         }
     }
 }

@@ -24,6 +24,7 @@ pub struct MailStore {
     pub(crate) maildrops: Maildrops,
     pub(crate) structures: Structures,
     pub(crate) quarantines: Arc<crate::quarantine::Index>,
+    pub(crate) indexer: Arc<crate::indexer::Indexer>,
     locator: AccountLocator,
     wakeup: Arc<Wakeup>,
     feedback: OnceLock<Weak<dyn FeedbackObserver>>,
@@ -86,6 +87,7 @@ impl MailStore {
             maildrops: Maildrops::new(settings.maildrop_cache_size.bytes()),
             structures: Structures::new(settings.structure_cache_size.bytes()),
             quarantines: Arc::default(),
+            indexer: crate::indexer::Indexer::new(settings.search_index),
             wakeup: Arc::default(),
             feedback: OnceLock::new(),
         });
@@ -280,5 +282,6 @@ impl MailStore {
             metrics::gauge!("estafette_cache_bytes", "cache" => kind).set(bytes as f64);
         }
         metrics::gauge!("estafette_mailbox_watches").set(self.watch_count() as f64);
+        metrics::gauge!("estafette_search_pending_accounts").set(self.indexer.pending() as f64);
     }
 }

@@ -27,6 +27,7 @@ pub mod date;
 mod envelope;
 mod fields;
 mod file_name;
+mod fold;
 mod gather;
 mod line_endings;
 mod part;
@@ -40,6 +41,7 @@ pub use codec::DecodeError;
 pub use envelope::{Envelope, EnvelopeAddress};
 pub use fields::{Field, Fields, Select, field_values, fields, select_fields, unfolded};
 pub use file_name::parameter_values;
+pub use fold::{FOLD_TABLES, Folded, fold};
 pub use line_endings::{CrlfConverter, to_crlf};
 pub use part::{
     Disposition, Global, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Part, PartRef, Structure,

@@ -43,6 +43,7 @@ fn the_message_targets_pass_the_difficult_mail() {
     let target = |wanted: &str| TARGETS.iter().find(|(name, _)| *name == wanted).unwrap().1;
     let mail = package().join("../data/mail");
     replay(target("filter_message"), b"", &mail);
+    replay(target("search_index"), &[5, 0], &mail);
     for segmentation in 0..8 {
         replay(target("mime_structure"), &[0, segmentation], &mail);
     }

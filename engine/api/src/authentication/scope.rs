@@ -38,7 +38,10 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
     (TokenArea::Mail, &["mailboxes", "messages", "files", "storage"]),
     (TokenArea::Queue, &["queue", "senders", "sending"]),
-    (TokenArea::Cluster, &["cluster", "status", "limits", "certificates", "certificate-requests"]),
+    (
+        TokenArea::Cluster,
+        &["cluster", "status", "limits", "certificates", "certificate-requests", "search-index"],
+    ),
     (TokenArea::Tickets, &["tickets", "support"]),
     (TokenArea::Metrics, &["metrics"]),
 ];

@@ -197,6 +197,14 @@ const SESSIONS: &[Metric] = &[
     ),
     gauge("estafette_proxy_sessions_active", &[LISTENER], "Sessions that this node proxies to another node."),
     gauge("estafette_mailbox_watches", &[], "Subscriptions of sessions to mailbox changes."),
+    counter("estafette_search_indexed_messages_total", &[], "Messages that were added to the search index."),
+    counter("estafette_search_scanned_messages_total", &[], "Messages whose content an IMAP search read."),
+    counter(
+        "estafette_search_index_corruptions_total",
+        &[],
+        "Parts of the search index that were damaged or outdated, and were dropped for a rebuild.",
+    ),
+    gauge("estafette_search_pending_accounts", &[], "Accounts that wait for the indexer."),
     gauge(
         "estafette_cache_bytes",
         &[("cache", &["structures", "uid_maps", "maildrops"])],

@@ -1,8 +1,8 @@
 //! [`AccountSession`]: what a logged-in client does with its mailboxes, whatever its protocol.
 //!
 //! `mailboxes` manages folders, `selected` watches one of them, `append` adds messages, `fetch` reads
-//! them, `write` changes them, `copy` copies and moves them, `search` finds them and `recent` assigns
-//! `\Recent`.
+//! them, `write` changes them, `copy` copies and moves them, `search` finds them, `sort` reads
+//! their sort keys and `recent` assigns `\Recent`.
 //!
 //! Invariants:
 //! - Each read is served from one snapshot, or from rows that never change.
@@ -18,6 +18,7 @@ mod recent;
 mod search;
 mod selected;
 mod snapshot;
+mod sort;
 mod write;
 
 pub use append::{AppendBatch, Replaced};

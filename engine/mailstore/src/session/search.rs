@@ -1,14 +1,15 @@
-//! Searches a mailbox by scanning it.
+//! Searches a mailbox.
 //!
-//! A [`Query`] first narrows the candidates with UID sets, and is then evaluated on each remaining
-//! message. The scan runs in slices on a blocking thread, all on one snapshot. Between slices other
-//! searches get their turn, and a search whose session has ended stops. A search of a few rows or
-//! cached headers runs on the calling thread.
+//! UID sets and the search index narrow the candidates, and the [`Query`] is then evaluated on each
+//! remaining message. The scan runs in slices on a blocking thread, all on one snapshot. Between
+//! slices other searches get their turn, and a search whose session has ended stops. A search of a
+//! few rows or cached headers runs on the calling thread, without the index.
 
 use super::{AccountSession, Candidate, Snapshot, blocking};
 use crate::{Error, MailStore};
 use estafette_mailbox::read::{self, Message};
-use estafette_mailbox::{KeywordTable, MailboxRef};
+use estafette_mailbox::{AccountView, KeywordTable, MailboxRef};
+use estafette_search::{Candidates, Filter};
 use estafette_storage::View;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 use std::sync::Arc;
@@ -29,8 +30,12 @@ const INLINE_BYTES_MAX: u64 = 512 << 10;
 const INLINE_LOOKUPS_MAX: usize = 4;
 /// Rows are scanned, not fetched one by one, if that skips at most this many others for each.
 const SCAN_WASTE: u32 = 4;
+/// The index is used unless the account has more than this many messages for each one searched.
+const INDEX_WASTE: u64 = 128;
+/// Reading the row of one email costs as much as scanning this many message rows.
+const EMAIL_LOOKUP_COST: u32 = 8;
 
-static PERMITS: Semaphore = Semaphore::const_new(SEARCHES_MAX);
+pub(super) static PERMITS: Semaphore = Semaphore::const_new(SEARCHES_MAX);
 
 /// How much of each message a query reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,6 +65,9 @@ pub trait Query: Clone + Send + 'static {
         at: MailboxRef,
         candidates: UidSet,
     ) -> Result<(UidSet, Self), Error>;
+
+    /// The words that every match has, for the search index.
+    fn filter(&self) -> Filter;
 
     /// Whether one message matches.
     ///
@@ -107,7 +115,7 @@ impl AccountSession {
             // Start again, so that no snapshot is held while waiting for a permit.
         }
         let _permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
-        let mut search = blocking(begin).await?;
+        let mut search = blocking(move || begin()?.consult_index()).await?;
         while !search.rest.is_empty() {
             search = blocking(move || search.slice(Thread::Blocking)).await?;
         }
@@ -132,6 +140,8 @@ struct Search<Q> {
     query: Q,
     /// The candidates that have not been evaluated.
     rest: UidSet,
+    /// The emails that the index proposes, if they were too many to look up their UIDs.
+    proposed: Option<Candidates>,
     matches: Matches,
 }
 
@@ -154,7 +164,28 @@ impl<Q: Query> Search<Q> {
         let matches =
             Matches { uids, first_modseq: None, last_modseq: None, highest_modseq: None, mailbox_modseq };
         let view = snapshot.view;
-        Ok(Search { mail, view, at, keywords, query, rest, matches })
+        Ok(Search { mail, view, at, keywords, query, rest, proposed: None, matches })
+    }
+
+    /// Removes the candidates that the search index rules out.
+    fn consult_index(mut self) -> Result<Search<Q>, Error> {
+        let (filter, owner) = (self.query.filter(), self.at.owner());
+        let account = if filter.is_selective() { AccountView::new(self.view.clone(), owner)? } else { None };
+        let messages_max = u64::from(self.rest.len()) * INDEX_WASTE;
+        let Some(account) = account.filter(|account| account.row().messages <= messages_max) else {
+            return Ok(self);
+        };
+        let proposed = self.mail.read_index(&account, |index| index.candidates(&filter));
+        let Some(emails) = proposed.list((self.rest.len() / EMAIL_LOOKUP_COST) as usize) else {
+            return Ok(Search { proposed: Some(proposed), ..self });
+        };
+        let mut uids = Vec::new();
+        for email in emails {
+            let copies = read::email(&self.view, owner, email)?.into_iter().flat_map(|row| row.copies);
+            uids.extend(copies.filter(|copy| copy.mailbox == self.at.mailbox).map(|copy| copy.uid));
+        }
+        self.rest = self.rest.intersection(&uids.into_iter().collect());
+        Ok(self)
     }
 
     /// Evaluates the next candidates.
@@ -164,11 +195,14 @@ impl<Q: Query> Search<Q> {
         let snapshot = Snapshot { view: self.view.clone(), mail: &mail };
         let bytes_max = if thread == Thread::Calling { INLINE_BYTES_MAX } else { SLICE_BYTES };
         let needs_cache = thread == Thread::Calling && matches!(self.query.depth(), Depth::Header(_));
-        let mut bytes = 0;
+        let (mut bytes, mut read) = (0, 0);
         for message in rows(&snapshot, self.at, &slice)? {
             let message = message?;
+            if self.proposed.as_ref().is_some_and(|proposed| !proposed.contains(message.row.email)) {
+                continue;
+            }
             let mut candidate = Candidate::new(&snapshot, &self.keywords, message);
-            if needs_cache && !candidate.is_header_cached() {
+            if needs_cache && !candidate.content.is_header_cached() {
                 // The caller starts again on a blocking thread.
                 self.rest = slice.clone();
                 break;
@@ -176,12 +210,14 @@ impl<Q: Query> Search<Q> {
             if self.query.matches(&mut candidate)? {
                 self.matches.add(message);
             }
-            bytes += candidate.bytes_read();
+            bytes += candidate.content.bytes_read();
+            read += u64::from(candidate.content.bytes_read() > 0);
             if bytes > bytes_max {
                 self.rest = slice.after(message.uid).union(&self.rest);
                 break;
             }
         }
+        metrics::counter!("estafette_search_scanned_messages_total").increment(read);
         Ok(self)
     }
 }
@@ -197,7 +233,7 @@ impl Matches {
 }
 
 /// The rows of a set of messages: scanned if they are dense, otherwise fetched one by one.
-fn rows<'a>(
+pub(super) fn rows<'a>(
     snapshot: &'a Snapshot<'_>,
     at: MailboxRef,
     uids: &'a UidSet,

@@ -26,7 +26,7 @@ mod testing;
 mod tests;
 
 pub use config::Config;
-pub use criteria::{Criterion, Folded, SearchDepth, SearchSubject};
+pub use criteria::{AddressField, Criterion, Folded, SearchDepth, SearchSubject};
 pub use flags::{Flags, SystemFlags};
 pub use request::{Request, Response};
 

@@ -43,6 +43,7 @@ mod proxy_header;
 mod report_file;
 mod report_record;
 mod sasl_exchange;
+mod search_index;
 mod shard_apply;
 mod sieve_script;
 mod smtp_arguments;
@@ -99,6 +100,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("report_file", report_file::run),
     ("report_record", report_record::run),
     ("sasl_exchange", sasl_exchange::run),
+    ("search_index", search_index::run),
     ("shard_apply", shard_apply::run),
     ("sieve_script", sieve_script::run),
     ("smtp_arguments", smtp_arguments::run),

@@ -6,7 +6,7 @@ use super::convert;
 use estafette_imap::codec::date::DateTime;
 use estafette_imap::session::{Criterion, Flags, SearchDepth, SearchSubject, SystemFlags};
 use estafette_mailbox::MailboxRef;
-use estafette_mailstore::{Candidate, Depth, Error, Query, Snapshot};
+use estafette_mailstore::{Candidate, Depth, Error, Filter, Query, Snapshot};
 use estafette_mime::Envelope;
 use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
 
@@ -32,9 +32,26 @@ impl Query for ImapQuery {
         narrow(snapshot, at, among, self.0).map(|(candidates, rest)| (candidates, ImapQuery(rest)))
     }
 
+    fn filter(&self) -> Filter {
+        filter(&self.0)
+    }
+
     fn matches(&mut self, candidate: &mut Candidate<'_>) -> Result<bool, Error> {
         let flags = convert::message_flags(candidate.keywords(), candidate.message());
         self.0.matches(&mut ImapCandidate { candidate, flags })
+    }
+}
+
+/// The words that a message must have to match. The parser's nesting limit bounds the recursion.
+fn filter(criterion: &Criterion) -> Filter {
+    match criterion {
+        Criterion::And(all) => Filter::all_of(all.iter().map(filter)),
+        Criterion::Or(some) => Filter::any_of(some.iter().map(filter)),
+        Criterion::Header { name, text } => Filter::header(name, text),
+        Criterion::Address(field, text) => Filter::header(field.name(), text),
+        Criterion::Body(text) => Filter::body(text),
+        Criterion::Text(text) => Filter::text(text),
+        _ => Filter::default(),
     }
 }
 

@@ -127,6 +127,7 @@ error-invalid-batch = The batch of messages is malformed. Send it again.
 error-value-required = A value is required. Fill it in.
 error-selection-required = Say first what this applies to.
 error-no-other-shard = No other shard is left for the accounts. Keep or add one.
+error-account-on-other-nodes = This node does not store the account’s mail. Ask a node that does.
 error-not-slowed-down = This destination is no longer slowed down. Reload the list.
 error-not-held = Stop the account’s outgoing mail before you delete it.
 error-limit-zero = Enter a number above zero, or choose no limit.

@@ -127,6 +127,7 @@ error-invalid-batch = Le lot de messages est mal formé. Envoyez-le de nouveau.
 error-value-required = Une valeur est obligatoire. Saisissez-la.
 error-selection-required = Indiquez d’abord à quoi cette action s’applique.
 error-no-other-shard = Il ne reste aucune autre partition pour les comptes. Conservez-en ou ajoutez-en une.
+error-account-on-other-nodes = Ce nœud ne stocke pas le courrier du compte. Interrogez un nœud qui le stocke.
 error-not-slowed-down = Cette destination n’est plus ralentie. Actualisez la liste.
 error-not-held = Bloquez le courrier sortant du compte avant de le supprimer.
 error-limit-zero = Saisissez un nombre supérieur à zéro, ou choisissez de ne pas limiter.

@@ -240,6 +240,7 @@ audit-area-settings = Settings
 audit-area-log = Message log
 audit-area-sessions = Sessions
 audit-area-login-blocks = Sign-in blocks
+audit-area-search-index = Search index
 audit-area-queue = Queue
 audit-area-senders = Outgoing mail
 

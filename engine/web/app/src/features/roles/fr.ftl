@@ -240,6 +240,7 @@ audit-area-settings = Réglages
 audit-area-log = Journal des messages
 audit-area-sessions = Sessions
 audit-area-login-blocks = Blocages de connexion
+audit-area-search-index = Index de recherche
 audit-area-queue = File d’attente
 audit-area-senders = Courrier sortant
 

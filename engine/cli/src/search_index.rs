@@ -1,0 +1,50 @@
+//! `estafette search-index`: shows and rebuilds the search index of one node.
+
+use crate::client::with_query;
+use crate::output::{Column, bytes, yes_no};
+use crate::{CliError, Context};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+use hyper::Method;
+
+#[derive(Debug, Subcommand)]
+pub enum SearchIndexCommand {
+    /// Show how much mail is indexed
+    Status(Selection),
+    /// Build the index again from the messages, in the background
+    Rebuild(Selection),
+}
+
+#[derive(Args, Debug)]
+pub struct Selection {
+    /// Only this account (a username or an address)
+    #[arg(long)]
+    account: Option<String>,
+}
+
+const FIELDS: [Column<wire::SearchIndex>; 6] = [
+    ("enabled", |v| yes_no(v.enabled)),
+    ("pending accounts", |v| v.pending_accounts.to_string()),
+    ("indexed messages", |v| v.indexed_messages.to_string()),
+    ("unindexed messages", |v| v.unindexed_messages.to_string()),
+    ("stale messages", |v| v.stale_messages.to_string()),
+    ("uncompressed size", |v| bytes(v.bytes)),
+];
+
+impl SearchIndexCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client().await?;
+        let url = |path, Selection { account }| with_query(path, &wire::SearchIndexQuery { account });
+        match self {
+            SearchIndexCommand::Status(selection) => {
+                let index: wire::SearchIndex = api.get(&url("/search-index", selection)?).await?;
+                context.output.fields(&index, &FIELDS)
+            }
+            SearchIndexCommand::Rebuild(selection) => {
+                let url = url("/search-index/rebuild", selection)?;
+                let rebuild: wire::SearchIndexRebuild = api.call(Method::POST, &url).await?;
+                context.output.done(&rebuild, &format!("accounts queued for a rebuild: {}", rebuild.accounts))
+            }
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! The searchable texts of a message. The matchers and the index read them only through [`Content`],
+//! so that they cannot disagree. A change to these texts needs a new version of the index format.
+//!
+//! Headers come from the cached structure. The blob is read only for body text, for the headers of
+//! parts, and for a header that is too large to cache.
+
+use crate::Error;
+use crate::html::visible_text;
+use bytes::Bytes;
+use estafette_mailbox::Structures;
+use estafette_mime::{Field, HeaderBlock, Kind, Part, PartRef, Structure, decode_text, decode_words, fields};
+use estafette_storage::{Blob, BlobHash, Store};
+use std::borrow::Cow;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Bytes of a field's value that are searched.
+const VALUE_MAX_BYTES: usize = 64 * 1024;
+/// Bytes of a header that are searched.
+const HEADER_MAX_BYTES: u64 = 1 << 20;
+/// Bytes of the text of a part that are searched.
+const TEXT_MAX_BYTES: usize = 8 << 20;
+/// Bytes of a file name that are searched.
+const FILE_NAME_MAX_BYTES: usize = 1024;
+/// Bytes of a body that are held at once.
+const READ_BYTES: u64 = 1 << 20;
+
+/// Where messages are read from.
+#[derive(Clone, Copy)]
+pub struct Source<'a> {
+    /// The blobs.
+    pub store: &'a Store,
+    /// The cache of their MIME structures.
+    pub structures: &'a Structures,
+}
+
+/// The content of one message. Each part is read when it is first needed.
+///
+/// The methods that take `found` pass texts to it until it returns true, and return whether it did.
+/// All methods fail with [`Error`] if the blob is missing or damaged.
+pub struct Content<'a> {
+    source: Source<'a>,
+    hash: BlobHash,
+    structure: Option<Arc<Structure>>,
+    blob: Option<Blob>,
+    /// The whole message, if it was preloaded.
+    whole: Option<Bytes>,
+    bytes_read: u64,
+}
+
+#[allow(clippy::missing_errors_doc, reason = "the type documents the errors of all methods")]
+impl<'a> Content<'a> {
+    /// Refers to a message without reading it.
+    pub fn new(source: Source<'a>, hash: BlobHash) -> Content<'a> {
+        Content { source, hash, structure: None, blob: None, whole: None, bytes_read: 0 }
+    }
+
+    /// The bytes that were read for it.
+    pub fn bytes_read(&self) -> u64 {
+        self.bytes_read
+    }
+
+    /// Whether its header is in memory.
+    pub fn is_header_cached(&mut self) -> bool {
+        self.structure = self.source.structures.cached(&self.hash);
+        self.structure.as_ref().is_some_and(|structure| matches!(structure.header(), HeaderBlock::Kept(_)))
+    }
+
+    /// Reads and parses a small message at once. That is cheaper if all of it is needed, and keeps
+    /// the indexer from evicting the structures that clients use.
+    pub(crate) fn preload(&mut self) -> Result<(), Error> {
+        let blob = self.open()?;
+        if blob.len() <= READ_BYTES {
+            let whole = joined(blob.all()?);
+            self.structure = Some(Arc::new(Structure::of([&whole])));
+            self.whole = Some(whole);
+        }
+        Ok(())
+    }
+
+    /// Its MIME structure and envelope.
+    pub fn structure(&mut self) -> Result<Arc<Structure>, Error> {
+        if let Some(structure) = &self.structure {
+            return Ok(Arc::clone(structure));
+        }
+        let structure = self.source.structures.read(self.source.store, &self.hash)?;
+        let structure = structure.ok_or(estafette_storage::Error::Missing { hash: self.hash })?;
+        Ok(Arc::clone(self.structure.insert(structure)))
+    }
+
+    /// Offers each decoded value of the header `name`.
+    pub fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        let block = self.header_block()?;
+        let mut values = fields(&block).filter(|field| field.is(name));
+        Ok(values.any(|field| found(&value_of(&field))))
+    }
+
+    /// Offers each header of the message and its parts as `Name: value`, and each decoded file name.
+    pub fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        Ok(give_fields(&self.header_block()?, found)
+            || self.part_headers(found)?
+            || self.file_names(found)?)
+    }
+
+    /// Offers each decoded text part, and each header of attached messages.
+    pub fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        self.texts(&mut |text, _| found(text))
+    }
+
+    /// Like [`Content::body`], but without HTML markup.
+    pub(crate) fn visible_body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        self.texts(&mut |text, is_html| if is_html { found(&visible_text(text)) } else { found(text) })
+    }
+
+    /// Like [`Content::body`], and also says whether each text is HTML.
+    pub(crate) fn texts(&mut self, found: &mut dyn FnMut(&str, bool) -> bool) -> Result<bool, Error> {
+        let structure = self.structure()?;
+        for part in structure.part_refs() {
+            if is_text(part) && found(&self.text(&part)?, part.subtype.eq_ignore_ascii_case(b"html")) {
+                return Ok(true);
+            }
+            if part.index() > 0
+                && part.envelope.is_some()
+                && give_fields(&self.part_header(&part)?, &mut |field| found(field, false))
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Offers each header of the parts below the message itself.
+    pub(crate) fn part_headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        for part in self.structure()?.parts().iter().skip(1) {
+            if give_fields(&self.part_header(part)?, found) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Offers the decoded names of the attachments (RFC 2231).
+    pub(crate) fn file_names(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        let structure = self.structure()?;
+        let mut names = structure.parts().iter().flat_map(|part| part.file_names(FILE_NAME_MAX_BYTES));
+        Ok(names.any(|name| found(&name)))
+    }
+
+    /// The header of the message itself.
+    pub(crate) fn header_block(&mut self) -> Result<Bytes, Error> {
+        let structure = self.structure()?;
+        match (structure.header(), structure.parts().first()) {
+            (HeaderBlock::Kept(block), _) => Ok(self.counted(block.clone())),
+            (HeaderBlock::InMessage, Some(root)) => self.part_header(root),
+            (HeaderBlock::InMessage, None) => Ok(Bytes::new()),
+        }
+    }
+
+    fn open(&mut self) -> Result<Blob, Error> {
+        if let Some(blob) = &self.blob {
+            return Ok(blob.clone());
+        }
+        let blob = self.source.store.blob(&self.hash)?;
+        Ok(self.blob.insert(blob.ok_or(estafette_storage::Error::Missing { hash: self.hash })?).clone())
+    }
+
+    fn counted(&mut self, bytes: Bytes) -> Bytes {
+        self.bytes_read = self.bytes_read.saturating_add(bytes.len() as u64);
+        bytes
+    }
+
+    fn bytes(&mut self, range: Range<u64>) -> Result<Bytes, Error> {
+        let bytes = match &self.whole {
+            Some(whole) => {
+                let offset = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(whole.len());
+                whole.slice(offset(range.start.min(range.end))..offset(range.end))
+            }
+            None => joined(self.open()?.read(range)?),
+        };
+        Ok(self.counted(bytes))
+    }
+
+    fn part_header(&mut self, part: &Part) -> Result<Bytes, Error> {
+        let Range { start, end } = part.header_range();
+        self.bytes(start..end.min(start.saturating_add(HEADER_MAX_BYTES)))
+    }
+
+    /// The decoded text of a part, read piece by piece.
+    fn text(&mut self, part: &Part) -> Result<String, Error> {
+        let Range { start: mut at, end } = part.body_range();
+        let mut failed = None;
+        let pieces = std::iter::from_fn(|| {
+            let from = at;
+            at = end.min(from.saturating_add(READ_BYTES));
+            if from < at { self.bytes(from..at).map_err(|error| failed = Some(error)).ok() } else { None }
+        });
+        let text = decode_text(part, pieces, TEXT_MAX_BYTES).text;
+        failed.map_or(Ok(text), Err)
+    }
+}
+
+fn joined(pieces: Vec<Bytes>) -> Bytes {
+    match <[Bytes; 1]>::try_from(pieces) {
+        Ok([one]) => one,
+        Err(pieces) => pieces.concat().into(),
+    }
+}
+
+/// The decoded value of a header field, as far as it is searched.
+pub(crate) fn value_of<'a>(field: &Field<'a>) -> Cow<'a, str> {
+    decode_words(field.value(), VALUE_MAX_BYTES)
+}
+
+/// Gives the fields of a block as text to `found`, until that says true.
+fn give_fields(block: &[u8], found: &mut dyn FnMut(&str) -> bool) -> bool {
+    fields(block).any(|field| {
+        let name = String::from_utf8_lossy(field.name());
+        found(&format!("{name}: {}", value_of(&field)))
+    })
+}
+
+/// Whether the body of a part is searched as text. That includes reports such as
+/// `message/delivery-status`, and attached messages whose transfer encoding hides their parts.
+fn is_text(part: PartRef<'_>) -> bool {
+    let is_any =
+        |value: &[u8], names: [&str; 2]| names.iter().any(|name| value.eq_ignore_ascii_case(name.as_bytes()));
+    match part.kind {
+        Kind::Single => is_any(&part.media_type, ["text", "message"]),
+        Kind::Multipart => part.is_undivided(),
+        Kind::Message => {
+            part.encoding.as_deref().is_some_and(|name| is_any(name, ["base64", "quoted-printable"]))
+        }
+    }
+}

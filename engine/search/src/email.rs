@@ -1,0 +1,312 @@
+//! Filters the emails of an account as `Email/query` does (RFC 8621 §4.4.1).
+//!
+//! A search text consists of words and quoted phrases. Each must occur as a substring, folded as in
+//! IMAP. Unlike there, HTML markup is ignored, and any white space matches a space.
+
+use crate::content::{Content, Source};
+use crate::error::Error;
+use crate::filter::Filter;
+use crate::reader::{Candidates, Reader};
+use crate::snippet::{self, Snippet};
+use crate::words::Field;
+use estafette_mailbox::Email;
+use estafette_mime::fold;
+use estafette_types::EmailId;
+
+/// The maximum number of words and phrases in a filter.
+pub const TERMS_MAX: usize = 256;
+
+/// Where a text is searched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TextField {
+    /// All of the others, and the names of attachments.
+    Text,
+    /// The From header.
+    From,
+    /// The To header.
+    To,
+    /// The Cc header.
+    Cc,
+    /// The Bcc header.
+    Bcc,
+    /// The Subject header.
+    Subject,
+    /// The text parts.
+    Body,
+}
+
+/// A condition on an email. `C` holds the caller's conditions that need no text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum EmailFilter<C> {
+    /// All of the filters match.
+    And(Vec<EmailFilter<C>>),
+    /// At least one of the filters matches.
+    Or(Vec<EmailFilter<C>>),
+    /// The filter does not match.
+    Not(Box<EmailFilter<C>>),
+    /// Each word and quoted phrase of the text occurs in the field.
+    Text(TextField, String),
+    /// A header of this name exists, and the text, if any, occurs in such headers.
+    Header(String, Option<String>),
+    /// A condition that the caller evaluates.
+    Other(C),
+}
+
+/// A filter with its texts split and folded.
+enum Node<C> {
+    And(Vec<Node<C>>),
+    Or(Vec<Node<C>>),
+    Not(Box<Node<C>>),
+    Terms(Place, Vec<String>),
+    Other(C),
+}
+
+enum Place {
+    Header(String),
+    Body,
+    Anywhere,
+}
+
+/// A filter, with the candidates that the index proposes for it in one snapshot.
+pub struct EmailSearch<'a, C> {
+    source: Source<'a>,
+    root: Node<C>,
+    candidates: Candidates,
+}
+
+impl<'a, C: Clone> EmailSearch<'a, C> {
+    /// Prepares a search. It applies only to the emails in the snapshot of `index`. The caller bounds
+    /// the depth of the filter.
+    ///
+    /// # Errors
+    /// [`Error::TooManyTerms`].
+    pub fn new(
+        source: Source<'a>,
+        index: &mut Reader<'_>,
+        filter: &EmailFilter<C>,
+    ) -> Result<EmailSearch<'a, C>, Error> {
+        let root = Node::new(filter, &mut 0)?;
+        let candidates = index.candidates(&root.words());
+        Ok(EmailSearch { source, root, candidates })
+    }
+}
+
+impl<C> EmailSearch<'_, C> {
+    /// Lists the IDs that may match, ascending; `None` if there are more than `max`. Some of them may
+    /// not exist or be hidden.
+    pub fn candidates(&self, max: usize) -> Option<Vec<EmailId>> {
+        self.candidates.list(max)
+    }
+
+    /// False if the index rules the email out. This reads nothing.
+    pub fn may_match(&self, email: EmailId) -> bool {
+        self.candidates.contains(email)
+    }
+
+    /// Whether an email matches. `other` evaluates the caller's conditions, before any text is read.
+    ///
+    /// # Errors
+    /// Those of `other`, and [`Error`] if the message cannot be read.
+    pub fn matches<E: From<Error>>(
+        &self,
+        email: &Email,
+        other: &mut dyn FnMut(&C, &Email) -> Result<bool, E>,
+    ) -> Result<bool, E> {
+        let content = &mut Content::new(self.source, email.blob);
+        Ok(self.may_match(email.id)
+            && self.root.matches(content, &mut |condition| other(condition, email))?)
+    }
+
+    /// Marks the words and phrases of the filter in the subject and the body (RFC 8621 §5).
+    ///
+    /// # Errors
+    /// [`Error`] if the message cannot be read.
+    pub fn snippet(&self, email: &Email) -> Result<Snippet, Error> {
+        let (mut subject, mut body) = (Vec::new(), Vec::new());
+        self.root.collect_terms(false, &mut subject, &mut body);
+        snippet::snippet(&mut Content::new(self.source, email.blob), &subject, &body)
+    }
+}
+
+impl<C: Clone> Node<C> {
+    fn new(filter: &EmailFilter<C>, count: &mut usize) -> Result<Node<C>, Error> {
+        let list = |filters: &[EmailFilter<C>], count: &mut usize| -> Result<Vec<Node<C>>, Error> {
+            let mut nodes = filters.iter().map(|one| Node::new(one, count)).collect::<Result<Vec<_>, _>>()?;
+            nodes.sort_by_cached_key(Node::cost);
+            Ok(nodes)
+        };
+        let header = |name: &str| Place::Header(name.to_owned());
+        let (place, text) = match filter {
+            EmailFilter::And(all) => return Ok(Node::And(list(all, count)?)),
+            EmailFilter::Or(some) => return Ok(Node::Or(list(some, count)?)),
+            EmailFilter::Not(one) => return Ok(Node::Not(Box::new(Node::new(one, count)?))),
+            EmailFilter::Other(condition) => return Ok(Node::Other(condition.clone())),
+            EmailFilter::Header(name, text) => (header(name), text.as_deref().unwrap_or_default()),
+            EmailFilter::Text(TextField::Text, text) => (Place::Anywhere, text.as_str()),
+            EmailFilter::Text(TextField::Body, text) => (Place::Body, text.as_str()),
+            EmailFilter::Text(TextField::From, text) => (header("From"), text.as_str()),
+            EmailFilter::Text(TextField::To, text) => (header("To"), text.as_str()),
+            EmailFilter::Text(TextField::Cc, text) => (header("Cc"), text.as_str()),
+            EmailFilter::Text(TextField::Bcc, text) => (header("Bcc"), text.as_str()),
+            EmailFilter::Text(TextField::Subject, text) => (header("Subject"), text.as_str()),
+        };
+        let mut terms: Vec<String> = terms(text).take(TERMS_MAX + 1).collect();
+        if terms.is_empty() && matches!(filter, EmailFilter::Header(..)) {
+            // Every value contains the empty text, so this tests whether the header exists.
+            terms.push(String::new());
+        }
+        *count += terms.len();
+        if *count > TERMS_MAX { Err(Error::TooManyTerms) } else { Ok(Node::Terms(place, terms)) }
+    }
+}
+
+impl<C> Node<C> {
+    /// Ranks how much of a message it reads.
+    fn cost(&self) -> u8 {
+        match self {
+            Node::And(nodes) | Node::Or(nodes) => nodes.iter().map(Node::cost).max().unwrap_or(0),
+            Node::Not(one) => one.cost(),
+            Node::Other(_) => 0,
+            Node::Terms(Place::Header(_), _) => 1,
+            Node::Terms(..) => 2,
+        }
+    }
+
+    fn words(&self) -> Filter {
+        match self {
+            Node::And(all) => Filter::all_of(all.iter().map(Node::words)),
+            Node::Or(some) => Filter::any_of(some.iter().map(Node::words)),
+            Node::Not(_) | Node::Other(_) => Filter::default(),
+            Node::Terms(place, terms) => {
+                let fields = match place {
+                    Place::Header(name) => vec![Field::of_header(name.as_bytes())],
+                    Place::Body => vec![Field::Body],
+                    Place::Anywhere => vec![Field::Subject, Field::From, Field::Recipients, Field::Body],
+                };
+                Filter::all_of(terms.iter().map(|term| Filter::words(&fields, term)))
+            }
+        }
+    }
+
+    fn matches<E: From<Error>>(
+        &self,
+        content: &mut Content<'_>,
+        other: &mut dyn FnMut(&C) -> Result<bool, E>,
+    ) -> Result<bool, E> {
+        match self {
+            Node::And(nodes) | Node::Or(nodes) => {
+                let decisive = matches!(self, Node::Or(_));
+                for node in nodes {
+                    if node.matches(content, other)? == decisive {
+                        return Ok(decisive);
+                    }
+                }
+                Ok(!decisive)
+            }
+            Node::Not(one) => Ok(!one.matches(content, other)?),
+            Node::Terms(place, terms) => Ok(terms.is_empty() || has_terms(content, place, terms)?),
+            Node::Other(condition) => other(condition),
+        }
+    }
+
+    /// Collects the terms that a match may have in its subject and in its body.
+    fn collect_terms<'a>(&'a self, is_negated: bool, subject: &mut Vec<&'a str>, body: &mut Vec<&'a str>) {
+        match self {
+            Node::And(nodes) | Node::Or(nodes) => {
+                nodes.iter().for_each(|node| node.collect_terms(is_negated, subject, body));
+            }
+            Node::Not(one) => one.collect_terms(!is_negated, subject, body),
+            Node::Terms(place, terms) if !is_negated => {
+                let terms = || terms.iter().map(String::as_str).filter(|term| !term.is_empty());
+                match place {
+                    Place::Header(name) if name.eq_ignore_ascii_case("Subject") => subject.extend(terms()),
+                    Place::Header(_) => {}
+                    Place::Body => body.extend(terms()),
+                    Place::Anywhere => {
+                        subject.extend(terms());
+                        body.extend(terms());
+                    }
+                }
+            }
+            Node::Terms(..) | Node::Other(_) => {}
+        }
+    }
+}
+
+fn has_terms(content: &mut Content<'_>, place: &Place, terms: &[String]) -> Result<bool, Error> {
+    let mut missing: Vec<&str> = terms.iter().map(String::as_str).collect();
+    let found = &mut |text: &str| {
+        let text = fold(text);
+        // Only a phrase is affected by the amount of white space.
+        let text = if missing.iter().any(|term| term.contains(' ')) { collapsed(&text).into() } else { text };
+        missing.retain(|term| !text.contains(term));
+        missing.is_empty()
+    };
+    match place {
+        Place::Header(name) => content.header(name, found),
+        Place::Body => content.visible_body(found),
+        Place::Anywhere => {
+            for name in ["Subject", "From", "To", "Cc", "Bcc"] {
+                if content.header(name, found)? {
+                    return Ok(true);
+                }
+            }
+            Ok(content.file_names(found)? || content.visible_body(found)?)
+        }
+    }
+}
+
+/// The text with single spaces between its words.
+fn collapsed(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for word in text.split_ascii_whitespace() {
+        out.push_str(if out.is_empty() { "" } else { " " });
+        out.push_str(word);
+    }
+    out
+}
+
+/// The folded words and phrases of a search text. A quote opens a phrase only at the start of a word,
+/// so that an apostrophe is an ordinary character.
+fn terms(mut text: &str) -> impl Iterator<Item = String> {
+    let raw = std::iter::from_fn(move || {
+        text = text.trim_start();
+        let first = text.chars().next()?;
+        let quoted = text.strip_prefix(['"', '\'']).and_then(|rest| phrase(rest, first));
+        let (term, rest) = quoted.unwrap_or_else(|| {
+            let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+            (word.to_owned(), rest)
+        });
+        text = rest;
+        Some(term)
+    });
+    raw.map(|term| collapsed(&fold(&term))).filter(|term| !term.is_empty())
+}
+
+/// Reads a phrase up to its closing quote, and returns it with the rest; `None` if it is not closed.
+fn phrase(text: &str, quote: char) -> Option<(String, &str)> {
+    let (mut phrase, mut chars) = (String::new(), text.chars());
+    loop {
+        match chars.next()? {
+            '\\' if chars.as_str().starts_with(['"', '\'', '\\']) => phrase.push(chars.next()?),
+            c if c == quote => return Some((phrase, chars.as_str())),
+            c => phrase.push(c),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn texts_are_split_into_words_and_phrases() {
+        let split = |text| terms(text).collect::<Vec<_>>();
+        assert_eq!(
+            split(" One \"two  THREE\"l'été 'a b'"),
+            ["one", "two three", "l'e\u{301}te\u{301}", "a b"]
+        );
+        assert_eq!(split(r#""say \"hi\" \\ \n" "" "open end"#), [r#"say "hi" \ \n"#, "\"open", "end"]);
+        assert_eq!(split("東京\u{3000}大阪"), ["東京", "大阪"]);
+    }
+}

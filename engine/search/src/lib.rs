@@ -1,0 +1,42 @@
+//! The search index and the sort keys, which each node derives from its own mailbox rows.
+//!
+//! The index of an account is a manifest and a list of segments. A segment covers a range of email
+//! IDs, and holds the folded words of those emails with their postings, and their sort keys. A
+//! [`Reader`] turns a [`Filter`] into [`Candidates`], and the caller confirms each of them on its
+//! [`Content`]. The [`Writer`] follows the account's change log. Every call here may block.
+//!
+//! Invariants:
+//! - The candidates include every match. An email that no intact segment covers is a candidate.
+//! - A segment never misses an email in its range, because email IDs only grow and the content of
+//!   an email never changes.
+//! - The index is read from the same snapshot as the rows. Each write is one atomic batch.
+//! - Every row has a checksum over its key and value. A row that fails it counts as absent.
+//! - The rows are outside the Raft log, the Raft snapshots and the replica checksums.
+#![forbid(unsafe_code)]
+
+mod builder;
+mod content;
+mod email;
+mod error;
+mod filter;
+mod html;
+mod manifest;
+mod reader;
+mod rows;
+mod snippet;
+mod sort;
+mod words;
+mod writer;
+
+#[cfg(test)]
+mod tests;
+
+pub use content::{Content, Source};
+pub use email::{EmailFilter, EmailSearch, TERMS_MAX, TextField};
+pub use error::Error;
+pub use filter::Filter;
+pub use reader::{Candidates, Need, Reader, Status};
+pub use rows::{next_indexed, remove, seal};
+pub use snippet::Snippet;
+pub use sort::{SortAddress, SortFields, SortKeys};
+pub use writer::{Limits, Review, Writer};

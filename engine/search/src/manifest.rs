@@ -1,0 +1,123 @@
+//! The manifest of an account: its segments, and how far the change log has been read.
+//!
+//! The ranges of the segments ascend and do not overlap. Emails between and after them are not
+//! indexed.
+
+use crate::error::Damaged;
+use crate::rows::{self, Cursor, Part};
+use bytes::Bytes;
+use estafette_mailbox::AccountView;
+use estafette_mime::FOLD_TABLES;
+use estafette_storage::{Batch, Family};
+use estafette_types::EmailId;
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Manifest {
+    /// Words that were folded with other Unicode tables may differ from those of a search.
+    fold_tables: [(u8, u8, u8); 2],
+    /// The creation time of the account, which tells it from another with the same ID.
+    created_ms: u64,
+    /// The number of the latest change that the segments reflect.
+    pub(crate) position: u64,
+    /// The highest segment number so far.
+    pub(crate) last_number: u64,
+    pub(crate) segments: Vec<Segment>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Segment {
+    /// Its part of the row keys. The rows under a number never change.
+    pub(crate) number: u64,
+    /// The email IDs that it covers.
+    pub(crate) range: Range<u64>,
+    /// The number of its emails.
+    pub(crate) emails: u16,
+    /// The size of its rows before compression, in bytes.
+    pub(crate) bytes: u32,
+    /// The memory that building it took, in bytes.
+    pub(crate) memory: u32,
+    /// How many of its emails have left the account.
+    pub(crate) dropped: u16,
+    /// When the first of those left, in ms since 1970.
+    pub(crate) dropped_ms: u64,
+    /// One of its emails that could not be read, if there was any.
+    pub(crate) unreadable: Option<EmailId>,
+    /// Whether it is to be built again from the messages. It is used until then.
+    pub(crate) is_stale: bool,
+}
+
+impl Manifest {
+    /// The manifest of an account without an index.
+    pub(crate) fn empty(view: &AccountView) -> Manifest {
+        let (created_ms, position) = (view.row().created_ms, view.row().log.last);
+        Manifest { fold_tables: FOLD_TABLES, created_ms, position, last_number: 0, segments: Vec::new() }
+    }
+
+    /// Reads the manifest. One that is ahead of the rows counts as damaged: its segments lack the
+    /// emails that were dropped later.
+    pub(crate) fn read(view: &AccountView) -> Result<Manifest, Damaged> {
+        let Some(row) = rows::read(view.rows(), &rows::manifest_key(view.at()))? else {
+            return Ok(Manifest::empty(view));
+        };
+        let manifest: Manifest = postcard::from_bytes(&row).map_err(|_| Damaged)?;
+        let account = view.row();
+        let bounds = manifest.segments.iter().flat_map(|segment| [segment.range.start, segment.range.end]);
+        let is_valid = manifest.fold_tables == FOLD_TABLES
+            && manifest.created_ms == account.created_ms
+            && manifest.position <= account.log.last
+            && [1].into_iter().chain(bounds).chain([account.next_email.0]).is_sorted();
+        if is_valid { Ok(manifest) } else { Err(Damaged) }
+    }
+
+    pub(crate) fn write(&self, view: &AccountView, batch: &mut Batch) {
+        let key = rows::manifest_key(view.at());
+        // Serializing to memory cannot fail, and the decoder would reject empty output.
+        let payload = postcard::to_allocvec(self).unwrap_or_default();
+        batch.put(Family::Search, &key, rows::seal(&key, &payload));
+    }
+
+    /// The position of the segment that covers an email.
+    pub(crate) fn position_of(&self, email: EmailId) -> Option<usize> {
+        let at = self.segments.partition_point(|segment| segment.range.end <= email.0);
+        self.segments.get(at).filter(|segment| segment.range.contains(&email.0)).map(|_| at)
+    }
+
+    /// The ranges of email IDs that no segment covers, ascending.
+    pub(crate) fn gaps(&self, view: &AccountView) -> impl Iterator<Item = Range<u64>> + use<'_> {
+        let starts = [1].into_iter().chain(self.segments.iter().map(|segment| segment.range.end));
+        let ends = self.segments.iter().map(|segment| segment.range.start).chain([view.row().next_email.0]);
+        starts.zip(ends).map(|(start, end)| start..end).filter(|gap| !gap.is_empty())
+    }
+}
+
+/// A segment in a snapshot.
+#[derive(Clone, Copy)]
+pub(crate) struct SegmentRows<'a> {
+    pub(crate) view: &'a AccountView,
+    pub(crate) segment: &'a Segment,
+}
+
+impl SegmentRows<'_> {
+    /// The number of its emails.
+    pub(crate) fn len(self) -> usize {
+        self.segment.emails.into()
+    }
+
+    pub(crate) fn read(self, part: Part) -> Result<Bytes, Damaged> {
+        rows::read(self.view.rows(), &part.key(self.view.at(), self.segment.number))?.ok_or(Damaged)
+    }
+
+    /// Its emails, by ordinal. The row holds the differences between their IDs.
+    pub(crate) fn emails(self) -> Result<Vec<EmailId>, Damaged> {
+        let row = self.read(Part::Emails)?;
+        let (mut rest, mut emails, mut id) = (Cursor(&row), Vec::with_capacity(self.len()), 0_u64);
+        for _ in 0..self.len() {
+            let next = id.checked_add(rest.number()?);
+            id = next.filter(|next| *next > id && self.segment.range.contains(next)).ok_or(Damaged)?;
+            emails.push(EmailId(id));
+        }
+        Ok(emails)
+    }
+}

@@ -1,0 +1,225 @@
+//! Tests over a real store. The reference is always a scan of all emails.
+
+mod examples;
+mod property;
+
+use crate::manifest::Manifest;
+use crate::*;
+use bytes::Bytes;
+use estafette_mailbox::{
+    AccountRef, AccountView, Action, Command, Context, Edit, Flags, MailboxName, NewMessage, Outcome,
+    Response, Structures, apply, read,
+};
+use estafette_mime::Folded;
+use estafette_storage::{Batch, BlobHash, Direction, Family, NewBlob, Read, Row, Settings, Store};
+use estafette_types::{AccountId, EmailId, ShardId};
+use std::path::Path;
+use tempfile::TempDir;
+
+const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
+const NOW_MS: u64 = 1_790_000_000_000;
+const SMALL: Limits = Limits { batch_emails: 2, step_emails: 3, segment_emails: 16 };
+const ALL_KEYS: SortFields = SortFields { date: true, subject: true, addresses: true, references: true };
+
+/// A search, as IMAP evaluates it.
+#[derive(Clone, Debug)]
+enum Search {
+    Header(&'static str, String),
+    Address(&'static str, String),
+    Body(String),
+    Text(String),
+    And(Vec<Search>),
+    Or(Vec<Search>),
+    Not(Box<Search>),
+}
+
+impl Search {
+    fn filter(&self) -> Filter {
+        match self {
+            Search::Header(name, text) | Search::Address(name, text) => {
+                Filter::header(name, &Folded::new(text))
+            }
+            Search::Body(text) => Filter::body(&Folded::new(text)),
+            Search::Text(text) => Filter::text(&Folded::new(text)),
+            Search::And(all) => Filter::all_of(all.iter().map(Search::filter)),
+            Search::Or(some) => Filter::any_of(some.iter().map(Search::filter)),
+            Search::Not(_) => Filter::default(),
+        }
+    }
+
+    fn matches(&self, content: &mut Content<'_>) -> bool {
+        match self {
+            Search::Header(name, text) => {
+                content.header(name, &mut |value| Folded::new(text).is_in_header(value)).unwrap()
+            }
+            Search::Address(name, text) => {
+                let structure = content.structure().unwrap();
+                let envelope = structure.envelope().unwrap();
+                let list = if *name == "From" { &envelope.from } else { &envelope.to };
+                list.iter().any(|address| Folded::new(text).is_in_address(address))
+            }
+            Search::Body(text) => content.body(&mut |part| Folded::new(text).is_in(part)).unwrap(),
+            Search::Text(text) => {
+                content.headers(&mut |field| Folded::new(text).is_in_header(field)).unwrap()
+                    || Search::Body(text.clone()).matches(content)
+            }
+            Search::And(all) => all.iter().all(|one| one.matches(content)),
+            Search::Or(some) => some.iter().any(|one| one.matches(content)),
+            Search::Not(one) => !one.matches(content),
+        }
+    }
+}
+
+fn body(text: &str) -> Search {
+    Search::Body(text.to_owned())
+}
+
+/// A store with one account.
+struct Fixture {
+    store: Store,
+    structures: Structures,
+    folder: TempDir,
+}
+
+impl Fixture {
+    fn new() -> Fixture {
+        let fixture = Fixture::open(tempfile::tempdir().unwrap());
+        fixture.apply(Action::Ensure, NOW_MS);
+        fixture
+    }
+
+    fn open(folder: TempDir) -> Fixture {
+        let store =
+            Store::open(folder.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
+        Fixture { store, structures: Structures::default(), folder }
+    }
+
+    /// Opens a copy of the files, as they are if the process is killed now.
+    fn crashed(&self) -> Fixture {
+        fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
+            std::fs::create_dir_all(to)?;
+            for entry in std::fs::read_dir(from)? {
+                let path = entry?.path();
+                let target = to.join(path.file_name().unwrap());
+                if path.is_dir() { copy(&path, &target)? } else { std::fs::copy(&path, &target).map(drop)? }
+            }
+            Ok(())
+        }
+        let folder = tempfile::tempdir().unwrap();
+        copy(self.folder.path(), folder.path()).unwrap();
+        Fixture::open(folder)
+    }
+
+    fn source(&self) -> Source<'_> {
+        Source { store: &self.store, structures: &self.structures }
+    }
+
+    fn view(&self) -> AccountView {
+        AccountView::new(self.store.view(), AT).unwrap().unwrap()
+    }
+
+    fn apply(&self, action: Action, time_ms: u64) -> Response {
+        let (context, mut tx) = (Context { shard: AT.shard, time_ms }, self.store.transaction());
+        let response = apply(&context, &Command::new(AT.account, action), &mut tx, &mut Vec::new()).unwrap();
+        self.store.apply(tx).unwrap();
+        response
+    }
+
+    fn edit(&self, edits: Vec<Edit>, time_ms: u64) {
+        let response = self.apply(Action::Edit { if_state: None, edits, quota: None }, time_ms);
+        let Response::Edited(edited) = response else { panic!("{response:?}") };
+        assert!(!edited.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Refused(_))));
+    }
+
+    fn store_blobs(&self, messages: &[String]) {
+        let mut batch = Batch::new();
+        messages.iter().for_each(|message| batch.add_blob(NewBlob::of(vec![Bytes::from(message.clone())])));
+        let (done, wait) = std::sync::mpsc::channel();
+        self.store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());
+        wait.recv().unwrap().unwrap();
+    }
+
+    fn add_rows(&self, messages: &[String], time_ms: u64) {
+        let inbox = read::mailbox_by_name(&self.store, AT, &MailboxName::inbox()).unwrap().unwrap().0.mailbox;
+        let create = |message: &String| {
+            let blob = NewBlob::of(vec![Bytes::from(message.clone())]);
+            let message = NewMessage::of(&blob, Flags::default(), None).unwrap();
+            Edit::CreateEmail { message, mailboxes: vec![inbox] }
+        };
+        self.edit(messages.iter().map(create).collect(), time_ms);
+    }
+
+    fn add(&self, messages: &[String]) {
+        self.store_blobs(messages);
+        self.add_rows(messages, NOW_MS);
+    }
+
+    fn destroy(&self, id: u64) {
+        self.edit(vec![Edit::DestroyEmail { id: EmailId(id) }], NOW_MS);
+    }
+
+    fn step(&self, limits: Limits, now_ms: u64) -> bool {
+        Writer::open(self.source(), &self.view()).unwrap().step(limits, now_ms).unwrap()
+    }
+
+    fn settle(&self, limits: Limits, now_ms: u64) {
+        assert!((0..1000).any(|_| !self.step(limits, now_ms)), "the writer does not come to an end");
+    }
+
+    fn review(&self, review: Review) {
+        Writer::open(self.source(), &self.view()).unwrap().review(review).unwrap();
+    }
+
+    fn index_rows(&self) -> Vec<Row> {
+        let rows = self.store.scan(Family::Search, Vec::new()..Vec::new(), Direction::Forward).unwrap();
+        rows.map(Result::unwrap).collect()
+    }
+
+    /// Replaces or deletes a row of the index.
+    fn put(&self, key: &[u8], value: Option<&[u8]>) {
+        let mut batch = Batch::new();
+        match value {
+            Some(value) => batch.put(Family::Search, key, value),
+            None => batch.delete(Family::Search, key),
+        }
+        self.store.apply_batch(batch).unwrap();
+    }
+
+    /// The number of emails in each segment.
+    fn segments(&self) -> Vec<u16> {
+        Manifest::read(&self.view()).unwrap().segments.iter().map(|segment| segment.emails).collect()
+    }
+
+    fn candidates(&self, search: &Search) -> Vec<u64> {
+        let candidates = Reader::open(&self.view()).candidates(&search.filter());
+        candidates.list(usize::MAX).unwrap().into_iter().map(|id| id.0).collect()
+    }
+
+    /// Compares searches and sort keys with a scan of the same snapshot, and returns the number of
+    /// emails that the index ruled out.
+    fn compare(&self, searches: &[Search]) -> usize {
+        let (view, mut ruled_out) = (self.view(), 0);
+        let (emails, mut index) = (emails(&view), Reader::open(&view));
+        for search in searches {
+            let candidates = index.candidates(&search.filter());
+            let listed = candidates.list(usize::MAX).unwrap();
+            for (id, blob) in &emails {
+                assert_eq!(listed.contains(id), candidates.contains(*id));
+                if !candidates.contains(*id) {
+                    ruled_out += 1;
+                    assert!(!search.matches(&mut Content::new(self.source(), *blob)), "{id} has {search:?}");
+                }
+            }
+        }
+        let mut keys = |email: fn(&(EmailId, BlobHash)) -> (EmailId, BlobHash)| {
+            index.sort_keys(self.source(), &emails, email, ALL_KEYS, |_, keys| format!("{keys:?}")).unwrap()
+        };
+        // No segment covers the ID 0, so these keys come from the messages.
+        assert_eq!(keys(|email| *email), keys(|email| (EmailId(0), email.1)));
+        ruled_out
+    }
+}
+
+fn emails(view: &AccountView) -> Vec<(EmailId, BlobHash)> {
+    view.emails_after(EmailId(0)).unwrap().map(Result::unwrap).map(|(id, row)| (id, row.blob)).collect()
+}

@@ -1,0 +1,156 @@
+//! Indexed and scanned results are equal while mail changes, the writer runs, rows are damaged and
+//! the process crashes.
+
+use super::*;
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::{Index, select};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+/// Pieces that fold in unusual ways, join into longer words, or change under parsing.
+const PIECES: [&str; 36] = [
+    "a", "ab", "Ba", "c", "7", " ", " ", "  ", "\t", "\r\n ", ".", "-", "@", "<", ">", "\"", "\\", "(c)",
+    ":", "é", "E\u{301}", "\u{301}", "\u{323}", "ß", "SS", "İ", "\u{307}", "ς", "ﬁ", "東", "京", "。",
+    "\u{a0}", "½", "<b>", "&amp;",
+];
+
+fn text(pieces: std::ops::Range<usize>) -> impl Strategy<Value = String> {
+    vec(select(&PIECES[..]), pieces).prop_map(|pieces| pieces.concat())
+}
+
+fn message() -> impl Strategy<Value = String> {
+    (vec(text(0..8), 7), select(&["text/plain", "text/html", "message/rfc822"][..]), 1..28).prop_map(
+        |(t, media_type, day)| {
+            format!(
+                "From: {} <{}@a>\r\nTo: {}\r\nSubject: {}\r\nDate: {day} Jan 2020 00:00 +0000\r\n\
+                 References: <{day}@a>\r\nX-Ab: {}\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\
+                 Content-Type: {media_type}; charset=utf-8; name=\"{}\"\r\n\r\nCc: {}\r\n\r\n{}\r\n--b--\r\n",
+                t[0], t[1], t[2], t[3], t[4], t[5], t[6], t[2],
+            )
+        },
+    )
+}
+
+fn search() -> impl Strategy<Value = Search> {
+    let leaf = prop_oneof![
+        (select(&["Subject", "from", "To", "X-Ab"][..]), text(0..4)).prop_map(|(n, t)| Search::Header(n, t)),
+        (select(&["From", "To"][..]), text(1..4)).prop_map(|(name, text)| Search::Address(name, text)),
+        text(1..4).prop_map(Search::Body),
+        text(1..4).prop_map(Search::Text),
+    ];
+    leaf.prop_recursive(2, 6, 3, |inner| {
+        prop_oneof![
+            vec(inner.clone(), 0..3).prop_map(Search::And),
+            vec(inner.clone(), 0..3).prop_map(Search::Or),
+            inner.prop_map(|one| Search::Not(Box::new(one))),
+        ]
+    })
+}
+
+/// Searches for pieces of a message, because random texts seldom match.
+fn excerpts(message: &str, at: Index) -> Vec<Search> {
+    let chars: Vec<char> = message.chars().collect();
+    let excerpt = |start: usize| chars.iter().skip(start).take(2 + start % 7).collect::<String>();
+    (at.index(5)..chars.len()).step_by(5).map(|start| Search::Text(excerpt(start))).collect()
+}
+
+#[derive(Clone, Debug)]
+enum Event {
+    Add(Vec<String>),
+    Destroy(Index),
+    Review(Review),
+    /// Flips a bit of a row, deletes the row, or puts the value of another row in its place.
+    Damage(Index, u8, Index),
+}
+
+fn event() -> impl Strategy<Value = Event> {
+    prop_oneof![
+        5 => vec(message(), 1..5).prop_map(Event::Add),
+        3 => any::<Index>().prop_map(Event::Destroy),
+        1 => select(&[Review::Routine, Review::Verify, Review::Rebuild][..]).prop_map(Event::Review),
+        1 => (any::<Index>(), 0..3_u8, any::<Index>()).prop_map(|(row, how, at)| Event::Damage(row, how, at)),
+    ]
+}
+
+fn damage(fixture: &Fixture, row: Index, how: u8, at: Index) {
+    let rows = fixture.index_rows();
+    if rows.is_empty() {
+        return;
+    }
+    let Row { key, value } = row.get(&rows);
+    let mut flipped = value.to_vec();
+    *at.get_mut(&mut flipped) ^= 4;
+    fixture.put(key, [Some(&flipped[..]), None, Some(&at.get(&rows).value[..])][usize::from(how)]);
+}
+
+/// Plays the events while another thread runs the writer, and compares after each. Returns the number
+/// of emails that the index ruled out. The writer is stopped wherever it is.
+fn play(fixture: &Fixture, events: &[Event], searches: &[Search]) -> usize {
+    /// Stops the writer even if a comparison fails.
+    struct Stop<'a>(&'a AtomicBool);
+    impl Drop for Stop<'_> {
+        fn drop(&mut self) {
+            self.0.store(true, Ordering::Relaxed);
+        }
+    }
+    let (stopped, (reviews, requested)) = (AtomicBool::new(false), std::sync::mpsc::channel());
+    std::thread::scope(|scope| {
+        let (stopped, _stop) = (&stopped, Stop(&stopped));
+        scope.spawn(move || {
+            while !stopped.load(Ordering::Relaxed) {
+                if let Ok(review) = requested.try_recv() {
+                    fixture.review(review);
+                } else if !fixture.step(SMALL, NOW_MS) {
+                    std::thread::sleep(std::time::Duration::from_millis(1));
+                }
+            }
+        });
+        let mut ruled_out = 0;
+        for event in events {
+            let existing = emails(&fixture.view());
+            match event {
+                Event::Add(messages) => fixture.add(messages),
+                Event::Destroy(_) if existing.is_empty() => {}
+                Event::Destroy(which) => fixture.destroy(which.get(&existing).0.0),
+                Event::Review(review) => reviews.send(*review).unwrap(),
+                Event::Damage(row, how, at) => damage(fixture, *row, *how, *at),
+            }
+            ruled_out += fixture.compare(searches);
+        }
+        ruled_out
+    })
+}
+
+#[test]
+fn the_index_never_rules_out_a_match() {
+    let ruled_out = AtomicUsize::new(0);
+    let cases = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(8);
+    let config =
+        ProptestConfig { cases, max_shrink_iters: 50, failure_persistence: None, ..Default::default() };
+    let input = (vec(vec(event(), 4..12), 2), vec(search(), 12), any::<Index>());
+    let test = |(lives, mut searches): (Vec<Vec<Event>>, Vec<Search>), at: Index| {
+        let mut fixture = Fixture::new();
+        for events in &lives {
+            ruled_out.fetch_add(play(&fixture, events, &searches), Ordering::Relaxed);
+            fixture = fixture.crashed();
+            fixture.compare(&searches);
+        }
+        fixture.review(Review::Verify);
+        fixture.settle(Limits { batch_emails: 1, ..SMALL }, NOW_MS);
+        assert_eq!(Reader::open(&fixture.view()).status().unindexed, 0);
+        assert_eq!(fixture.candidates(&body("absent")), [0; 0]);
+        let added = lives.iter().flatten().filter_map(|event| match event {
+            Event::Add(messages) => messages.first(),
+            _ => None,
+        });
+        searches.extend(added.take(2).flat_map(|message| excerpts(message, at)));
+        ruled_out.fetch_add(fixture.compare(&searches), Ordering::Relaxed);
+    };
+    let mut runner = proptest::test_runner::TestRunner::new(config);
+    let result = runner.run(&input, |(lives, searches, at)| {
+        test((lives, searches), at);
+        Ok(())
+    });
+    result.unwrap();
+    assert!(ruled_out.into_inner() > 1000);
+}

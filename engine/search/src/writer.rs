@@ -1,0 +1,281 @@
+//! Keeps the index of an account up to date, in small steps.
+//!
+//! A step reads the change log to count the emails that have left each segment. It then merges
+//! segments, indexes the first gap, or turns a stale segment into a gap. The manifest is the only
+//! state, so a crash loses at most the latest steps, and those are repeated.
+
+use crate::builder::Builder;
+use crate::content::{Content, Source};
+use crate::error::{Damaged, Error};
+use crate::manifest::{Manifest, Segment, SegmentRows};
+use crate::rows::{self, Part};
+use estafette_mailbox::{AccountView, Change, EmailRow, read};
+use estafette_storage::{Batch, Family};
+use estafette_types::EmailId;
+use std::ops::Range;
+
+/// The memory at which a segment is complete, in bytes.
+const MEMORY_MAX_BYTES: usize = 48 << 20;
+/// The text that one step splits into words, in bytes.
+const STEP_TEXT_BYTES: usize = 16 << 20;
+/// The changes that one step reads.
+const STEP_CHANGES: usize = 32_768;
+/// The changes that may stay unread while there is nothing else to do.
+const UNREAD_CHANGES_MAX: u64 = 1024;
+/// A segment is merged with its successors once they have this many times its emails.
+const MERGE_RATIO: usize = 3;
+/// A segment is rewritten once one in so many of its emails has left the account.
+const DROPPED_SHARE: usize = 4;
+/// The words of an email leave the index at the latest so long after the email has left, in ms.
+pub(crate) const DROPPED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
+
+/// The sizes of segments, in emails.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// New mail is indexed once there is this much. Scanning fewer emails is cheap.
+    pub batch_emails: u64,
+    /// The most that one step indexes.
+    pub step_emails: u16,
+    /// The most that a merge combines.
+    pub segment_emails: u16,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits { batch_emails: 64, step_emails: 1024, segment_emails: 4096 }
+    }
+}
+
+/// An examination of all segments. Each includes the previous ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Review {
+    /// Reads the change log, and schedules a rebuild where unreadable emails have become readable.
+    Routine,
+    /// Also verifies all checksums, and drops the damaged segments.
+    Verify,
+    /// Also schedules a rebuild of all segments.
+    Rebuild,
+}
+
+/// One change to the index of an account. A node may have only one writer at a time, and each needs
+/// a new snapshot, with all rows of the account.
+pub struct Writer<'a> {
+    source: Source<'a>,
+    view: &'a AccountView,
+    manifest: Manifest,
+    batch: Batch,
+}
+
+enum Work {
+    /// Replaces the segments at these positions with one.
+    Merge(Range<usize>),
+    /// Indexes the first emails in this range of IDs.
+    Build(Range<u64>),
+    /// Drops the segment at this position.
+    Drop(usize),
+}
+
+impl<'a> Writer<'a> {
+    /// Reads the manifest. If that is damaged, it removes the whole index.
+    ///
+    /// # Errors
+    /// [`Error::Storage`].
+    pub fn open(source: Source<'a>, view: &'a AccountView) -> Result<Writer<'a>, Error> {
+        let manifest = match Manifest::read(view) {
+            Ok(manifest) => manifest,
+            Err(Damaged) => {
+                count_damage();
+                rows::remove(source.store, view.at())?;
+                Manifest::empty(view)
+            }
+        };
+        Ok(Writer { source, view, manifest, batch: Batch::new() })
+    }
+
+    /// Does the next piece of work. Returns false if there was none.
+    ///
+    /// # Errors
+    /// [`Error`] if the store fails or the mailbox rows cannot be read. The index is then unchanged.
+    pub fn step(mut self, limits: Limits, now_ms: u64) -> Result<bool, Error> {
+        let unread = self.view.row().log.last - self.manifest.position;
+        if unread <= UNREAD_CHANGES_MAX && self.plan(limits, now_ms).is_none() {
+            return Ok(false);
+        }
+        if self.manifest.last_number == 0 {
+            // Segments outlive a manifest that was lost.
+            rows::remove(self.source.store, self.view.at())?;
+        }
+        // A new segment must not be ahead of the position in the log.
+        if self.read_log()? {
+            match self.plan(limits, now_ms) {
+                Some(Work::Merge(positions)) => self.merge(positions)?,
+                Some(Work::Build(gap)) => self.build(gap, limits)?,
+                Some(Work::Drop(position)) => self.drop_segments(position..position + 1),
+                None => {}
+            }
+        }
+        self.commit().map(|()| true)
+    }
+
+    /// Examines the segments. The following steps do the work that this finds.
+    ///
+    /// # Errors
+    /// As [`Writer::step`].
+    pub fn review(mut self, review: Review) -> Result<(), Error> {
+        let before = self.manifest.clone();
+        self.read_log()?;
+        for (position, segment) in before.segments.iter().enumerate().rev() {
+            let rows = SegmentRows { view: self.view, segment };
+            if review >= Review::Verify && Part::all().any(|part| rows.read(part).is_err()) {
+                count_damage();
+                self.drop_segments(position..position + 1);
+            } else if (review == Review::Rebuild || self.has_recovered(segment)?)
+                && let Some(segment) = self.manifest.segments.get_mut(position)
+            {
+                segment.is_stale = true;
+            }
+        }
+        if self.manifest == before { Ok(()) } else { self.commit() }
+    }
+
+    /// Whether the unreadable email of a segment is readable now, or gone.
+    fn has_recovered(&self, segment: &Segment) -> Result<bool, Error> {
+        let Some(email) = segment.unreadable else { return Ok(false) };
+        let Some(row) = read::email(self.view.rows(), self.view.at(), email)? else { return Ok(true) };
+        Ok(self.source.store.blob(&row.blob).ok().flatten().is_some_and(|blob| blob.verify().is_ok()))
+    }
+
+    fn commit(mut self) -> Result<(), Error> {
+        self.manifest.write(self.view, &mut self.batch);
+        Ok(self.source.store.apply_batch(self.batch)?)
+    }
+
+    /// Counts the dropped emails in the next changes. Returns whether the end of the log is reached.
+    fn read_log(&mut self) -> Result<bool, Error> {
+        let (manifest, last) = (&mut self.manifest, self.view.row().log.last);
+        if manifest.position == last {
+            return Ok(true);
+        }
+        let Some(changes) = self.view.log(manifest.position, STEP_CHANGES)?.filter(|log| !log.is_empty())
+        else {
+            // The changes were trimmed, so any segment may have lost emails long ago.
+            for segment in &mut manifest.segments {
+                (segment.dropped, segment.dropped_ms) = (segment.dropped.max(1), 0);
+            }
+            manifest.position = last;
+            return Ok(true);
+        };
+        for logged in changes {
+            if let Change::Dropped { email, .. } = logged.change
+                && let Some(segment) =
+                    manifest.position_of(email).and_then(|at| manifest.segments.get_mut(at))
+            {
+                if segment.dropped == 0 {
+                    segment.dropped_ms = logged.time_ms;
+                }
+                segment.dropped = segment.dropped.saturating_add(1);
+            }
+            manifest.position = logged.number;
+        }
+        Ok(manifest.position >= last)
+    }
+
+    fn plan(&self, limits: Limits, now_ms: u64) -> Option<Work> {
+        let (segments, end) = (&self.manifest.segments, self.view.row().next_email.0);
+        let is_due = |gap: &Range<u64>| gap.end < end || gap.end - gap.start >= limits.batch_emails;
+        let merge = |at: usize| Some(at..at + merge_length(segments.get(at..)?, limits, now_ms)?);
+        (0..segments.len())
+            .find_map(merge)
+            .map(Work::Merge)
+            .or_else(|| self.manifest.gaps(self.view).find(is_due).map(Work::Build))
+            .or_else(|| segments.iter().position(|segment| segment.is_stale).map(Work::Drop))
+    }
+
+    fn emails(
+        &self,
+        range: &Range<u64>,
+    ) -> Result<impl Iterator<Item = Result<(EmailId, EmailRow), estafette_mailbox::Error>> + use<'a>, Error>
+    {
+        let (emails, end) = (self.view.emails_after(EmailId(range.start.saturating_sub(1)))?, range.end);
+        Ok(emails.take_while(move |email| !matches!(email, Ok((id, _)) if id.0 >= end)))
+    }
+
+    fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
+        let mut builder = Builder::default();
+        for email in self.emails(&range)? {
+            let (id, row) = email?;
+            builder.add(id, Content::new(self.source, row.blob));
+            if builder.len() >= limits.step_emails.into()
+                || builder.memory >= MEMORY_MAX_BYTES
+                || builder.text_bytes >= STEP_TEXT_BYTES
+            {
+                range.end = id.0 + 1;
+                break;
+            }
+        }
+        metrics::counter!("estafette_search_indexed_messages_total").increment(builder.len() as u64);
+        self.insert(builder, range);
+        Ok(())
+    }
+
+    fn merge(&mut self, positions: Range<usize>) -> Result<(), Error> {
+        let segments = self.manifest.segments.get(positions.clone()).unwrap_or_default().to_vec();
+        let (Some(first), Some(last)) = (segments.first(), segments.last()) else { return Ok(()) };
+        let range = first.range.start..last.range.end;
+        let existing: Vec<EmailId> =
+            self.emails(&range)?.map(|email| email.map(|(id, _)| id)).collect::<Result<_, _>>()?;
+        let mut builder = Builder::default();
+        for (position, segment) in positions.clone().zip(&segments) {
+            let rows = SegmentRows { view: self.view, segment };
+            if builder.absorb(rows, |email| existing.binary_search(&email).is_ok()).is_err() {
+                count_damage();
+                self.drop_segments(position..position + 1);
+                return Ok(());
+            }
+        }
+        self.drop_segments(positions);
+        self.insert(builder, range);
+        Ok(())
+    }
+
+    fn insert(&mut self, builder: Builder, range: Range<u64>) {
+        let manifest = &mut self.manifest;
+        let position = manifest.segments.partition_point(|segment| segment.range.end <= range.start);
+        manifest.last_number = manifest.last_number.saturating_add(1);
+        let segment = builder.finish(self.view.at(), manifest.last_number, range, &mut self.batch);
+        manifest.segments.insert(position, segment);
+    }
+
+    fn drop_segments(&mut self, positions: Range<usize>) {
+        for segment in self.manifest.segments.drain(positions) {
+            Part::all()
+                .for_each(|part| self.batch.delete(Family::Search, part.key(self.view.at(), segment.number)));
+        }
+    }
+}
+
+fn count_damage() {
+    metrics::counter!("estafette_search_index_corruptions_total").increment(1);
+}
+
+/// How many of the first `segments` are to be replaced by one, if any. A segment grows at least
+/// fourfold in a merge, so an email is rewritten only a few times.
+fn merge_length(segments: &[Segment], limits: Limits, now_ms: u64) -> Option<usize> {
+    let first = segments.first().filter(|first| !first.is_stale)?;
+    let live = |segment: &Segment| usize::from(segment.emails.saturating_sub(segment.dropped));
+    let (mut later, mut memory, mut end) = (0, first.memory as usize, first.range.end);
+    for (length, next) in (2..).zip(segments.iter().skip(1)) {
+        (later, memory) = (later + live(next), memory + next.memory as usize);
+        let fits = live(first) + later <= limits.segment_emails.into() && memory <= MEMORY_MAX_BYTES;
+        if next.is_stale || next.range.start != end || !fits {
+            break;
+        }
+        if later >= MERGE_RATIO * live(first) {
+            return Some(length);
+        }
+        end = next.range.end;
+    }
+    let is_wasteful = usize::from(first.dropped) * DROPPED_SHARE >= first.emails.into();
+    let is_overdue = now_ms.saturating_sub(first.dropped_ms) >= DROPPED_MAX_MS;
+    (first.dropped > 0 && (is_wasteful || is_overdue)).then_some(1)
+}
