@@ -28,6 +28,7 @@ const EDGES: &[(&str, &str)] = &[
     ("pop3", "machine mime sasl types"),
     ("managesieve", "machine sasl"),
     ("sieve", "mime"),
+    ("jmap", "message mime smtp types"),
     ("mailfile", "imap mime types"),
     // Storage and consensus, which know nothing of mail.
     ("storage", ""),
@@ -85,9 +86,11 @@ const EDGES: &[(&str, &str)] = &[
         "access",
         "auth directory imap machine mailbox mailstore managesieve mesh mime peers pop3 raft reactor sieve storage types",
     ),
+    // Layers 7 and 8.
+    ("jmap-server", "directory inbound jmap mailbox mailstore mesh mime peers raft reactor storage types"),
     (
         "api",
-        "acme proxy reactor web \
+        "acme jmap-server proxy reactor web \
         antispam api-types auth cluster delivery directory dnscheck filter limits lists mailbox \
         mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage tickets types",
     ),
@@ -96,7 +99,7 @@ const EDGES: &[(&str, &str)] = &[
     ("filter-cli", "api api-types cli filter"),
     (
         "server",
-        "acme web \
+        "acme jmap-server web \
         access antispam api api-types auth cli cluster delivery directory \
         filter-cli inbound limits mailstore net notify outbound peers msglog raft reactor reports signing storage types",
     ),

@@ -45,6 +45,7 @@ mod extract;
 mod filter;
 mod health;
 mod import;
+mod jmap;
 mod listen;
 mod lists;
 mod login_blocks;
@@ -108,6 +109,7 @@ use estafette_auth::Authenticator;
 use estafette_cluster::{ClusterController, Membership};
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_directory::Directory;
+use estafette_jmap_server::Jmap;
 use estafette_limits::Limiter;
 use estafette_mailstore::MailStore;
 use estafette_peers::Peers;
@@ -223,7 +225,7 @@ impl Shared {
 
 /// Builds the router of all endpoints. A request from the network must carry the client's address
 /// as [`axum::extract::ConnectInfo`], which the listeners add.
-pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
+pub(crate) fn router(services: Arc<Services>, access: Access, jmap: Option<&Arc<Jmap>>) -> Router {
     let documents = estafette_web::router(&services.public).merge(services.certificates.challenge_router());
     let api = Api(Arc::new(Shared {
         services,
@@ -251,6 +253,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         .route_layer(middleware::from_fn(error::locate_field))
         .route_layer(middleware::map_response(forbid_caching));
     root.nest(wire::BASE_PATH, versioned)
+        .merge(jmap.map(jmap::routes).unwrap_or_default())
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))

@@ -11,6 +11,7 @@ use crate::caller::Caller;
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::response::Response;
+use estafette_jmap_server::Jmap;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::header::EXPECT;
@@ -46,7 +47,7 @@ pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()>) -> io::Result<()> {
     let listener = socket::listen(data)?;
     tasks.spawn(crate::own_account::expire_disposables(Arc::clone(&services.peers)));
-    let router = router(Arc::clone(services), Access::LocalSocket);
+    let router = router(Arc::clone(services), Access::LocalSocket, None);
     tasks.spawn(async move {
         serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;
     });
@@ -54,8 +55,13 @@ pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()
 }
 
 /// Serves a TCP listener, on which requests must authenticate.
-pub fn serve_network(services: &Arc<Services>, listener: TcpListener, tasks: &mut JoinSet<()>) {
-    let router = router(Arc::clone(services), Access::Network);
+pub fn serve_network(
+    services: &Arc<Services>,
+    jmap: &Arc<Jmap>,
+    listener: TcpListener,
+    tasks: &mut JoinSet<()>,
+) {
+    let router = router(Arc::clone(services), Access::Network, Some(jmap));
     tasks.spawn(async move {
         let accept = || async {
             let (stream, address) = listener.accept().await?;

@@ -57,7 +57,7 @@ struct ProxyAcceptor {
 pub fn serve_proxied(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
     crate::sessions::serve(services, tasks);
     crate::activity::serve(services, tasks);
-    let router = crate::router(Arc::clone(services), Access::OtherNode);
+    let router = crate::router(Arc::clone(services), Access::OtherNode, None);
     let acceptor = Arc::new(ProxyAcceptor { mail: Arc::clone(&services.mail), router });
     services.peers.network().handlers().register_stream(StreamService::Http, &acceptor);
     // The registry holds its handlers weakly.

@@ -10,6 +10,7 @@ use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use estafette_api_types::BASE_PATH;
+use estafette_jmap_server::Jmap;
 use estafette_proxy::{Parsed, parse};
 use estafette_reactor::tls::{ACME_PROTOCOL, Certificates};
 use estafette_reactor::{ConnectionLimiter, ConnectionLimits, ConnectionPermit, Sessions};
@@ -42,7 +43,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(20);
 const HEADER_MAX_BYTES: usize = 16 * 1024;
 /// The timeout for the body and the handling of a request that needs no login.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The same timeout for the API, whose handlers read a body only after the login.
+/// The same timeout for the API and JMAP, whose handlers read a body only after the login.
 const API_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Serves connections from the internet.
@@ -62,6 +63,7 @@ impl PublicServer {
     /// `proxy_from` must begin with a PROXY protocol header.
     pub fn new(
         services: &Arc<Services>,
+        jmap: &Arc<Jmap>,
         certificates: &Certificates,
         sessions: &Sessions,
         proxy_from: Arc<Networks>,
@@ -72,7 +74,7 @@ impl PublicServer {
         let limits =
             ConnectionLimits { sessions: total, sessions_per_address: total.div_ceil(ADDRESS_SHARE) };
         PublicServer {
-            secure: router(Arc::clone(services), Access::Internet),
+            secure: router(Arc::clone(services), Access::Internet, Some(jmap)),
             plain: estafette_web::plain_router(&services.public)
                 .merge(services.certificates.challenge_router()),
             acceptor: certificates.https_acceptor(),
@@ -187,7 +189,9 @@ async fn respond(
     client: SocketAddr,
     router: Router,
 ) -> Result<Response, Infallible> {
-    let limit = if request.uri().path().starts_with(BASE_PATH) { API_TIMEOUT } else { PAGE_TIMEOUT };
+    let path = request.uri().path();
+    let limit =
+        if path.starts_with(BASE_PATH) || crate::jmap::owns(path) { API_TIMEOUT } else { PAGE_TIMEOUT };
     let mut response = match timeout(limit, handle(request, Peer::Client(client), router)).await {
         Ok(response) => response?,
         Err(_) => (StatusCode::REQUEST_TIMEOUT, [(header::CONNECTION, "close")]).into_response(),

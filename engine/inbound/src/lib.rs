@@ -4,7 +4,7 @@
 //! `pipeline`: receive, resolve, scan, decide, add headers, take reports, deliver, record, reply.
 //! `large` spools a message to disk while it arrives, before it enters that pipeline.
 //! `submission` checks the addresses that an authenticated user sends as. `log` describes mail
-//! to the message log.
+//! to the message log. `stored` submits a message from the store, for JMAP.
 //!
 //! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
 //!
@@ -28,12 +28,14 @@ mod replies;
 mod reports;
 mod session;
 mod settings;
+mod stored;
 mod submission;
 #[cfg(test)]
 mod tests;
 
 pub use estafette_smtp::server::Kind;
 pub use settings::Settings;
+pub use stored::{Rejected, StoredMessage};
 
 use estafette_antispam::Antispam;
 use estafette_auth::Authenticator;

@@ -12,13 +12,14 @@ use estafette_directory::Targets;
 use estafette_machine::SpoolHandle;
 use estafette_mailbox::AccountRef;
 use estafette_msglog::QueueId;
-use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service};
+use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service, SessionId};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
     Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig,
     Session,
 };
 use estafette_types::{Envelope, ForwardPath, Recipient, ReversePath};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 use tracing::Instrument;
@@ -135,6 +136,28 @@ impl Service<Session> for SmtpService {
 }
 
 impl SmtpService {
+    /// Creates a submission session for a client that has authenticated elsewhere.
+    pub(crate) fn without_connection(
+        inbound: &Arc<Inbound>,
+        name: &'static str,
+        client: IpAddr,
+    ) -> SmtpService {
+        let address = SocketAddr::new(client, 0);
+        SmtpService {
+            name,
+            kind: Kind::Submission,
+            inbound: Arc::clone(inbound),
+            peer: Peer { session: SessionId(0), remote: address, local: address, implicit_tls: false },
+            login: inbound.auth.new_session(Purpose::Other),
+            transaction: Transaction::default(),
+        }
+    }
+
+    /// Chooses the queue ID of the current transaction.
+    pub(crate) fn set_queue_id(&mut self, id: QueueId) {
+        self.transaction.id = Some(id);
+    }
+
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
         match self.inbound.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await {
             Login::Accepted(account) => {

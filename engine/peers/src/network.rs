@@ -47,6 +47,8 @@ pub enum StreamService {
     MailSession = 1,
     /// One proxied HTTP request.
     Http = 2,
+    /// One proxied JMAP request, whose bodies are streamed.
+    Jmap = 3,
 }
 
 /// How a node reaches the others.

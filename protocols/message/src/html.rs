@@ -196,6 +196,11 @@ pub(crate) fn read(html: &str, links: &mut Vec<Link>) -> Rendered {
     reader.page
 }
 
+/// Returns the text that a reader of an HTML document sees.
+pub fn visible_text(html: &str) -> String {
+    read(html, &mut Vec::new()).visible
+}
+
 /// Collapses each run of white space to at most one space and one line break.
 fn squeeze(text: &mut String) {
     let mut last = ' ';

@@ -26,7 +26,7 @@ mod originator;
 mod part;
 
 pub use domain::registrable_domain;
-pub use html::HtmlStats;
+pub use html::{HtmlStats, visible_text};
 pub use link::{Link, LinkKind};
 pub use message::Message;
 pub use originator::originators;

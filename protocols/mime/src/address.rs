@@ -10,7 +10,7 @@ use crate::text::{display_text, sanitized};
 use bytes::Bytes;
 
 /// Parses at most `limit` addresses from an unfolded header value.
-pub(crate) fn address_list(value: &[u8], limit: usize) -> Vec<EnvelopeAddress> {
+pub fn address_list(value: &[u8], limit: usize) -> Vec<EnvelopeAddress> {
     let mut list = List { cursor: Cursor::new(value), found: Vec::new() };
     if list.cursor.skip_cfws() == After::More {
         list.read(limit);

@@ -35,7 +35,7 @@ mod scan;
 mod text;
 mod words;
 
-pub use address::addresses;
+pub use address::{address_list, addresses};
 pub use body::{BodyDecoder, Decoded, decode_body, decode_page, decode_text, is_guessed};
 pub use codec::DecodeError;
 pub use envelope::{Envelope, EnvelopeAddress};

@@ -73,6 +73,12 @@ pub(crate) struct VerifiedLogin {
 }
 
 impl VerifiedLogin {
+    /// Whether the credential is a token that allows no changes.
+    pub(crate) fn is_read_only(&self) -> bool {
+        let Proof::Token(presented) = &self.proof else { return false };
+        presented.scope(&self.api.directory()).is_none_or(|scope| scope.read_only)
+    }
+
     pub(crate) fn confirm(&self) -> Result<(), ApiError> {
         let directory = self.api.directory();
         match &self.proof {

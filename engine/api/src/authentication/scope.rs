@@ -36,7 +36,7 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Domains, &["domains", "plans", "srs"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
-    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage"]),
+    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "jmap"]),
     (TokenArea::Queue, &["queue", "senders", "sending"]),
     (
         TokenArea::Cluster,
@@ -62,6 +62,10 @@ const DOMAIN_TERMS: [&str; 7] = [
     "/senders/{account}/hold",
     "/cluster/migrations/{account}",
 ];
+
+/// Stands for all paths of JMAP. They count as reads here, because JMAP sends reads by POST too, and
+/// itself refuses the changes of a read-only token.
+const JMAP: &str = "/jmap";
 
 /// The route of a request.
 pub(crate) struct Route {
@@ -89,6 +93,9 @@ fn template_of<'a>(templates: &'a [String], path: &str) -> Option<&'a str> {
 
 impl Route {
     pub(crate) async fn of(parts: &mut Parts) -> Route {
+        if crate::jmap::owns(parts.uri.path()) {
+            return Route { is_read: true, template: JMAP.to_owned(), names: HashMap::new() };
+        }
         // A nested router has removed the base path from the URI.
         let template = template_of(&crate::ROUTES.templates, parts.uri.path()).unwrap_or_default().to_owned();
         let names = Path::from_request_parts(parts, &()).await.map(|Path(names)| names).unwrap_or_default();
@@ -151,7 +158,9 @@ impl Route {
         account: AccountId,
     ) -> Result<(), ApiError> {
         let own = self.below(directory, account).is_some() && !self.manages_credentials();
-        let allowed = self.is_identity() || (own && (self.is_read || self.area() == Some(TokenArea::Mail)));
+        let allowed = self.is_identity()
+            || self.template == JMAP
+            || (own && (self.is_read || self.area() == Some(TokenArea::Mail)));
         if allowed { Ok(()) } else { Err(out_of_scope()) }
     }
 

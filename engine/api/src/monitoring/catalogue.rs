@@ -196,6 +196,16 @@ const SESSIONS: &[Metric] = &[
         "Attempts to proxy a session to a node that has a replica of the account's shard.",
     ),
     gauge("estafette_proxy_sessions_active", &[LISTENER], "Sessions that this node proxies to another node."),
+    counter(
+        "estafette_jmap_calls_total",
+        &[("method", &[]), ("result", &["success", "rejected", "failure"])],
+        "JMAP method calls. A failure is one of the server.",
+    ),
+    histogram(
+        "estafette_jmap_call_duration_seconds",
+        &[("method", &[])],
+        "The duration of JMAP method calls.",
+    ),
     gauge("estafette_mailbox_watches", &[], "Subscriptions of sessions to mailbox changes."),
     counter("estafette_search_indexed_messages_total", &[], "Messages that were added to the search index."),
     counter("estafette_search_scanned_messages_total", &[], "Messages whose content an IMAP search read."),

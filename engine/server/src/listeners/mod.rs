@@ -188,8 +188,11 @@ pub(crate) fn start(
     let managesieve = |listener| Access::serve_managesieve(access, listener, sessions);
     opener.open("managesieve", &listen.managesieve, false, managesieve)?;
     opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
-    opener.open_http("http", &listen.http, |socket| estafette_api::serve_network(services, socket, tasks))?;
-    let public = PublicServer::new(services, certificates, sessions, Arc::clone(&opener.proxy_from));
+    let jmap = estafette_jmap_server::Jmap::start(inbound, tasks);
+    opener.open_http("http", &listen.http, |socket| {
+        estafette_api::serve_network(services, &jmap, socket, tasks)
+    })?;
+    let public = PublicServer::new(services, &jmap, certificates, sessions, Arc::clone(&opener.proxy_from));
     opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, tasks))?;
     match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, tasks)) {
         // A web server on the same host must not keep mail from being served.

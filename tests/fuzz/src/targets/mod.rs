@@ -20,6 +20,8 @@ mod imap_pattern;
 mod imap_session;
 mod imap_utf7;
 mod import_batch;
+mod jmap_email;
+mod jmap_request;
 mod join_token;
 mod list_cursor;
 mod mailbox_apply;
@@ -76,6 +78,8 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("imap_session", imap_session::run),
     ("imap_utf7", imap_utf7::run),
     ("import_batch", import_batch::run),
+    ("jmap_email", jmap_email::run),
+    ("jmap_request", jmap_request::run),
     ("join_token", join_token::run),
     ("list_cursor", list_cursor::run),
     ("mailbox_apply", mailbox_apply::run),

@@ -1,0 +1,162 @@
+//! Finds the content that a blob ID names, and reads it in chunks (RFC 8620 §6).
+
+use crate::context::Context;
+use crate::error::OrFail;
+use bytes::Bytes;
+use estafette_jmap::email::{Source, chunks};
+use estafette_jmap::{BlobId, BlobRoot, Error};
+use estafette_mailbox::{AccountView, ObjectKind};
+use estafette_mailstore::AccountSession;
+use estafette_mime::{BodyDecoder, Kind, Scanner, Structure};
+use estafette_storage::{Blob, BlobHash, CHUNK_BYTES};
+use estafette_types::EmailId;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The largest attached message that is parsed although it has a transfer encoding, in bytes. Such a
+/// message must be decoded in memory.
+const ENCODED_MESSAGE_MAX_BYTES: u64 = 16 << 20;
+
+#[derive(Clone)]
+enum Origin {
+    Stored(Blob),
+    Memory(Bytes),
+}
+
+/// A range of a stored blob, or of a decoded copy. As a [`Source`], it yields the range undecoded.
+#[derive(Clone)]
+pub(crate) struct Content {
+    origin: Origin,
+    range: Range<u64>,
+    /// The transfer encoding, if it changes the bytes.
+    encoding: Option<Bytes>,
+}
+
+impl Source for Content {
+    fn read(&self, range: Range<u64>) -> Result<Bytes, Error> {
+        let absolute = |offset: u64| self.range.start.saturating_add(offset).min(self.range.end);
+        let range = absolute(range.start)..absolute(range.end);
+        match &self.origin {
+            _ if range.is_empty() => Ok(Bytes::new()),
+            Origin::Memory(bytes) => bytes.read(range),
+            Origin::Stored(blob) => Ok(match blob.read(range).or_fail()?.as_slice() {
+                [piece] => piece.clone(),
+                pieces => pieces.concat().into(),
+            }),
+        }
+    }
+}
+
+impl Content {
+    pub(crate) fn stored(blob: Blob) -> Content {
+        Content { range: 0..blob.len(), origin: Origin::Stored(blob), encoding: None }
+    }
+
+    fn memory(bytes: Bytes) -> Content {
+        Content { range: 0..bytes.len() as u64, origin: Origin::Memory(bytes), encoding: None }
+    }
+
+    fn raw_size(&self) -> u64 {
+        self.range.end.saturating_sub(self.range.start)
+    }
+
+    /// The size in bytes, if it is known without decoding.
+    pub(crate) fn size(&self) -> Option<u64> {
+        self.encoding.is_none().then(|| self.raw_size())
+    }
+
+    /// Iterates over the decoded bytes. Each step blocks.
+    pub(crate) fn decoded(self) -> impl Iterator<Item = Result<Bytes, Error>> + Send + 'static {
+        let mut decoder = self.encoding.as_deref().map(|name| BodyDecoder::new(Some(name)));
+        let mut offset = 0;
+        std::iter::from_fn(move || {
+            let mut out = Vec::new();
+            if offset >= self.raw_size() {
+                decoder.take()?.end(&mut out);
+                return Some(Ok(out.into()));
+            }
+            let chunk = self.read(offset..offset + CHUNK_BYTES as u64);
+            offset += CHUNK_BYTES as u64;
+            Some(chunk.map(|chunk| match &mut decoder {
+                Some(decoder) => {
+                    decoder.push(&chunk, &mut out);
+                    out.into()
+                }
+                None => chunk,
+            }))
+        })
+    }
+}
+
+impl Context {
+    /// Opens a stored blob. A node that lacks it first fetches it from another.
+    pub(crate) fn blob(&self, hash: &BlobHash) -> Result<Blob, Error> {
+        let at = self.at;
+        self.mail().blob(hash).or_else(|error| {
+            self.wait(|mail| async move { AccountSession::new(mail, at).recover(error).await })?.or_fail()?;
+            self.mail().blob(hash).or_fail()
+        })
+    }
+
+    /// Reads content as a message.
+    pub(crate) fn message(&self, mut content: Content) -> Result<(Content, Arc<Structure>), Error> {
+        if content.encoding.is_some() {
+            if content.raw_size() > ENCODED_MESSAGE_MAX_BYTES {
+                return Err(Error::new(
+                    "tooLarge",
+                    "the encoded message is too large; upload it to parse it",
+                ));
+            }
+            content = Content::memory(content.decoded().collect::<Result<Vec<_>, _>>()?.concat().into());
+        }
+        if let Origin::Stored(blob) = &content.origin
+            && content.raw_size() == blob.len()
+        {
+            let structure = self.mail().structure(&blob.hash()).or_fail()?;
+            return Ok((content, structure));
+        }
+        let mut scanner = Scanner::new();
+        for chunk in chunks(&content, 0..content.raw_size()) {
+            self.check_time()?;
+            scanner.feed(&chunk?);
+        }
+        Ok((content, Arc::new(scanner.finish())))
+    }
+
+    /// Finds a blob of the account; `None` if there is none with this ID.
+    pub(crate) fn content(&self, view: &AccountView, id: &BlobId) -> Result<Option<Content>, Error> {
+        let hash = match id.root {
+            BlobRoot::Email(number) => view.email(EmailId(number)).or_fail()?.map(|email| Some(email.blob)),
+            BlobRoot::Upload(number) => view
+                .object(ObjectKind::Upload, number)
+                .or_fail()?
+                .map(|upload| upload.blob.map(|held| held.hash)),
+        };
+        let mut content = match hash {
+            Some(Some(hash)) => Content::stored(self.blob(&hash)?),
+            // An empty upload has no blob.
+            Some(None) => Content::memory(Bytes::new()),
+            None => return Ok(None),
+        };
+        for index in &id.parts {
+            let (message, structure) = self.message(content)?;
+            let part =
+                structure.at(*index).filter(|part| part.kind != Kind::Multipart || part.is_undivided());
+            let Some(part) = part else { return Ok(None) };
+            let is_encoding = |name: &Bytes| {
+                name.eq_ignore_ascii_case(b"base64") || name.eq_ignore_ascii_case(b"quoted-printable")
+            };
+            content = Content {
+                range: message.range.start + part.body_start..message.range.start + part.body_end,
+                origin: message.origin,
+                encoding: part.encoding.clone().filter(is_encoding),
+            };
+        }
+        Ok(Some(content))
+    }
+
+    /// Like [`Context::content`], for an ID as the client wrote it.
+    pub(crate) fn content_named(&self, view: &AccountView, id: &str) -> Result<Option<Content>, Error> {
+        BlobId::parse(id).map_or(Ok(None), |id| self.content(view, &id))
+    }
+}

@@ -1,0 +1,187 @@
+//! [`Context`]: what the method calls of one request share. It lives on a blocking thread, and waits
+//! there for the runtime to commit its edits.
+
+use crate::error::{OrFail, refused, unavailable};
+use crate::{Jmap, User};
+use estafette_jmap::{Budget, Capability, CreatedIds, Error, Object, Set, SetResponse};
+use estafette_mailbox::{AccountRef, AccountView, DataType, Edit, Outcome};
+use estafette_mailstore::MailStore;
+use estafette_raft::NewBlob;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+
+/// The time after which a request starts no further work.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
+/// The first byte of a stored object.
+const RECORD_VERSION: u8 = 1;
+
+/// The edits of the current method call.
+#[derive(Clone, Copy)]
+pub(crate) struct Writes {
+    of: DataType,
+    /// The state that the first edit requires.
+    guard: Option<u64>,
+    pub(crate) old: u64,
+    /// The latest state that only this call's edits lead to. If another change falls between two of
+    /// them, it stays before that change, so that the client's next `/changes` finds it.
+    pub(crate) new: u64,
+    /// Whether an edit has, or may have, taken effect.
+    pub(crate) has_begun: bool,
+}
+
+impl Writes {
+    pub(crate) fn none() -> Writes {
+        Writes { of: DataType::Email, guard: None, old: 0, new: 0, has_begun: false }
+    }
+
+    /// Whether the next edit is subject to the client's `ifInState`.
+    pub(crate) fn is_guarded(&self) -> bool {
+        self.guard.is_some()
+    }
+}
+
+pub(crate) struct Context {
+    pub(crate) jmap: Arc<Jmap>,
+    pub(crate) user: User,
+    pub(crate) at: AccountRef,
+    pub(crate) using: Vec<Capability>,
+    pub(crate) created: CreatedIds,
+    pub(crate) budget: Budget,
+    pub(crate) writes: Writes,
+    /// The arguments of the `Email/set` that follows an `EmailSubmission/set`.
+    pub(crate) implicit: Option<Object>,
+    deadline: Instant,
+    runtime: Handle,
+}
+
+impl Jmap {
+    /// Runs `work` on a blocking thread, once one is free. It is not cancelled with the caller.
+    pub(crate) async fn work<T: Send + 'static>(
+        self: &Arc<Self>,
+        user: User,
+        at: AccountRef,
+        work: impl FnOnce(&mut Context) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let permit = tokio::time::timeout(REQUEST_TIMEOUT, Arc::clone(&self.workers).acquire_owned()).await;
+        let permit = permit.ok().and_then(Result::ok).ok_or_else(|| unavailable("the server is busy"))?;
+        let mut context = Context {
+            jmap: Arc::clone(self),
+            user,
+            at,
+            using: Vec::new(),
+            created: CreatedIds::default(),
+            budget: Budget::default(),
+            writes: Writes::none(),
+            implicit: None,
+            deadline: Instant::now() + REQUEST_TIMEOUT,
+            runtime: Handle::current(),
+        };
+        let run = move || {
+            let _permit = permit;
+            work(&mut context)
+        };
+        tokio::task::spawn_blocking(run).await.map_err(|_| Error::new("serverFail", "internal error"))
+    }
+}
+
+impl Context {
+    pub(crate) fn mail(&self) -> &MailStore {
+        &self.jmap.mail
+    }
+
+    /// Runs a future as a task and waits for it. A task, unlike a future that this thread polls, is
+    /// cancelled cleanly when the runtime stops.
+    pub(crate) fn wait<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &self,
+        make: impl FnOnce(Arc<MailStore>) -> F,
+    ) -> Result<T, Error> {
+        let task = self.runtime.spawn(make(Arc::clone(&self.jmap.mail)));
+        self.runtime.block_on(task).map_err(|_| unavailable("the server is stopping"))
+    }
+
+    pub(crate) fn check_time(&self) -> Result<(), Error> {
+        if Instant::now() < self.deadline {
+            Ok(())
+        } else {
+            Err(unavailable("the request has taken too long"))
+        }
+    }
+
+    /// A snapshot with all changes from before the request, and with the request's own.
+    pub(crate) fn view(&self) -> Result<AccountView, Error> {
+        self.check_time()?;
+        self.mail().account_view(self.at).or_fail()
+    }
+
+    /// Brings the local directory up to date.
+    pub(crate) fn directory_barrier(&self) -> Result<(), Error> {
+        self.wait(|mail| async move { mail.peers().directory_barrier().await })?.or_fail()
+    }
+
+    /// Starts the edits of a type in `view`. If `is_guarded`, the first requires its present state.
+    pub(crate) fn begin(&mut self, view: &AccountView, of: DataType, is_guarded: bool) {
+        let state = view.states().of(of);
+        self.writes =
+            Writes { of, guard: is_guarded.then_some(state), old: state, new: state, has_begun: false };
+    }
+
+    /// Starts a `/set` of a type whose state is that of the change log.
+    pub(crate) fn begin_set(&mut self, of: DataType, set: &Set) -> Result<(), Error> {
+        let view = self.view()?;
+        set.require_state(&view.states().of(of).to_string())?;
+        self.begin(&view, of, set.if_in_state.is_some());
+        Ok(())
+    }
+
+    pub(crate) fn finish_set(&self, response: SetResponse) -> Object {
+        response.finish(&self.writes.old.to_string(), &self.writes.new.to_string())
+    }
+
+    /// Commits edits, if the type is in `state` or none is given.
+    pub(crate) fn edit(
+        &mut self,
+        state: Option<u64>,
+        edits: Vec<Edit>,
+        blobs: Vec<NewBlob>,
+    ) -> Result<Vec<Outcome>, Error> {
+        if edits.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (at, of) = (self.at, self.writes.of);
+        let if_state = self.writes.guard.or(state).map(|state| (of, state));
+        let edited = self.wait(|mail| async move { mail.edit(at, if_state, edits, blobs).await })?;
+        let writes = &mut self.writes;
+        writes.has_begun |= edited.as_ref().is_err_and(estafette_mailstore::Error::is_uncertain);
+        let edited = edited.or_fail()?;
+        if !writes.has_begun {
+            (writes.old, writes.new) = (edited.before.of(of), edited.after.of(of));
+        } else if edited.before.of(of) == writes.new {
+            writes.new = edited.after.of(of);
+        }
+        (writes.guard, writes.has_begun) = (None, true);
+        Ok(edited.outcomes)
+    }
+
+    /// Commits one edit. A refusal is an error.
+    pub(crate) fn edit_one(&mut self, state: Option<u64>, edit: Edit) -> Result<Outcome, Error> {
+        match self.edit(state, vec![edit], Vec::new())?.pop() {
+            Some(Outcome::Refused(refusal)) => Err(refused(refusal, "parentId")),
+            Some(outcome) => Ok(outcome),
+            None => Err(estafette_mailstore::Error::Unexpected).or_fail(),
+        }
+    }
+}
+
+/// Encodes the value of a stored object: a version byte, and JSON.
+pub(crate) fn encode_record(record: &impl Serialize) -> Vec<u8> {
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
+    [vec![RECORD_VERSION], serde_json::to_vec(record).unwrap_or_default()].concat()
+}
+
+pub(crate) fn decode_record<T: DeserializeOwned>(value: &[u8]) -> Result<T, Error> {
+    let record = value.strip_prefix(&[RECORD_VERSION]).and_then(|json| serde_json::from_slice(json).ok());
+    record.ok_or_else(|| estafette_mailbox::Error::Version(value.first().copied().unwrap_or(0))).or_fail()
+}

@@ -1,0 +1,73 @@
+//! Converts the errors of the mail store into those of JMAP.
+
+use estafette_jmap::{Error, Problem};
+use estafette_mailbox::Refusal;
+use estafette_mailstore::Error as StoreError;
+
+pub(crate) fn unavailable(reason: impl std::fmt::Display) -> Error {
+    Error::new("serverUnavailable", format!("{reason}; try again later"))
+}
+
+/// The error for a rejected edit. `mailbox_property` is the property that refers to mailboxes.
+pub(crate) fn refused(refusal: Refusal, mailbox_property: &str) -> Error {
+    let kind = match refusal {
+        Refusal::NoMailbox | Refusal::NoMailboxes => return Error::property(mailbox_property, refusal),
+        Refusal::Exists | Refusal::BadName => return Error::property("name", refusal),
+        Refusal::UseTaken => return Error::property("role", refusal),
+        Refusal::OverQuota | Refusal::TooManyMailboxes | Refusal::TooManyObjects | Refusal::MailboxFull => {
+            "overQuota"
+        }
+        Refusal::NotFound => "notFound",
+        Refusal::StateMismatch => "stateMismatch",
+        Refusal::NoAccount => "accountNotFound",
+        Refusal::HasChildren => "mailboxHasChild",
+        Refusal::HasEmails => "mailboxHasEmail",
+        Refusal::TooManyKeywords => "tooManyKeywords",
+        Refusal::TooManyCopies => "tooManyMailboxes",
+        Refusal::ValueTooLarge | Refusal::TooMuch => "tooLarge",
+        Refusal::Inbox => "forbidden",
+        _ => return unavailable(refusal),
+    };
+    Error::new(kind, refusal)
+}
+
+/// Logs a failure, and hides its details from the client.
+pub(crate) fn failure(error: StoreError) -> Error {
+    match error {
+        StoreError::Refused(refusal) => refused(refusal, "mailboxIds"),
+        error if error.is_transient() => {
+            tracing::warn!(%error, "JMAP request failed temporarily");
+            unavailable(if error.is_disk_full() {
+                "the disk is full"
+            } else {
+                "the mailboxes are unavailable"
+            })
+        }
+        error => {
+            tracing::error!(%error, "JMAP request failed");
+            Error::new("serverFail", "internal error; the server's log has the details")
+        }
+    }
+}
+
+/// The HTTP form of an error, outside the API endpoint.
+pub(crate) fn problem(error: Error) -> Problem {
+    let status = match error.kind {
+        "notFound" | "blobNotFound" | "accountNotFound" => 404,
+        "tooLarge" | "overQuota" => 413,
+        "serverUnavailable" => 503,
+        _ => 500,
+    };
+    Problem::http(status, error.description)
+}
+
+/// Converts the result of a call to the store.
+pub(crate) trait OrFail<T> {
+    fn or_fail(self) -> Result<T, Error>;
+}
+
+impl<T, E: Into<StoreError>> OrFail<T> for Result<T, E> {
+    fn or_fail(self) -> Result<T, Error> {
+        self.map_err(|error| failure(error.into()))
+    }
+}

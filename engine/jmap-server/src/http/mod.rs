@@ -1,0 +1,297 @@
+//! The HTTP resources of JMAP: the session, the API endpoint, upload, download and the event source.
+
+mod proxy;
+mod push;
+mod session;
+mod transfer;
+
+use crate::error::{OrFail, problem};
+use crate::{Jmap, Login, User};
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use estafette_jmap::limits::{CONCURRENT_REQUESTS_MAX, CONCURRENT_UPLOADS_MAX, REQUEST_MAX_BYTES};
+use estafette_jmap::{Id, Problem};
+use estafette_mailbox::AccountRef;
+use estafette_mailstore::Location;
+use estafette_types::AccountId;
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
+use http_body_util::BodyExt;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::{Instant, timeout_at};
+
+/// The path of the session resource (RFC 8620 §2.2).
+pub const SESSION_PATH: &str = "/.well-known/jmap";
+/// The beginning of the paths of all other resources.
+pub const PATH_PREFIX: &str = "/jmap/";
+
+/// The timeout for the next piece of a request body.
+const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout for the whole body of an API request.
+const BODY_TIMEOUT: Duration = Duration::from_secs(120);
+/// The most event streams, and the most downloads, of one account on a node.
+const STREAMS_MAX: usize = 32;
+/// The interval at which the login of an event stream is checked.
+const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// From this size on, a response counts as a request in progress until the client has read it.
+const HELD_RESPONSE_BYTES: usize = 1 << 20;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Resource {
+    Api,
+    Upload,
+    Download,
+    Events,
+}
+
+impl Resource {
+    /// Finds the resource of a request, and checks the account in its path.
+    fn of(request: &Request, user: User) -> Result<Resource, Problem> {
+        let mut segments = request.uri().path().strip_prefix(PATH_PREFIX).unwrap_or_default().split('/');
+        let name = segments.next();
+        let is_own = segments.next() == Some(Id::Account.of(user.account.0).as_str());
+        let (resource, method) = match name {
+            Some("api") => (Resource::Api, Method::POST),
+            Some("upload") if is_own => (Resource::Upload, Method::POST),
+            Some("download") if is_own => (Resource::Download, Method::GET),
+            Some("events") => (Resource::Events, Method::GET),
+            _ => return Err(Problem::http(404, format!("no such resource; {SESSION_PATH} lists the URLs"))),
+        };
+        if request.method() != method {
+            return Err(Problem::http(405, format!("use {method}")));
+        }
+        Ok(resource)
+    }
+}
+
+/// The numbers of requests in progress on this node, by account and resource.
+#[derive(Default)]
+pub(crate) struct Slots(Mutex<HashMap<(AccountId, Resource), usize>>);
+
+/// Counts a request until it is dropped.
+struct Slot {
+    slots: Arc<Slots>,
+    key: (AccountId, Resource),
+}
+
+impl Slots {
+    fn acquire(self: &Arc<Self>, account: AccountId, resource: Resource) -> Result<Slot, Problem> {
+        let (max, limit) = match resource {
+            Resource::Api => (CONCURRENT_REQUESTS_MAX, Some("maxConcurrentRequests")),
+            Resource::Upload => (CONCURRENT_UPLOADS_MAX, Some("maxConcurrentUpload")),
+            Resource::Download | Resource::Events => (STREAMS_MAX, None),
+        };
+        let mut counts = self.0.lock();
+        let count = counts.entry((account, resource)).or_default();
+        if *count >= max {
+            let detail = format!("the account already has {max} such requests in progress");
+            return Err(limit
+                .map_or_else(|| Problem::http(429, &detail), |limit| Problem::limit(429, limit, &detail)));
+        }
+        *count += 1;
+        Ok(Slot { slots: Arc::clone(self), key: (account, resource) })
+    }
+}
+
+impl Drop for Slot {
+    fn drop(&mut self) {
+        let mut counts = self.slots.0.lock();
+        if let Some(count) = counts.remove(&self.key).filter(|count| *count > 1) {
+            counts.insert(self.key, count - 1);
+        }
+    }
+}
+
+/// Keeps a request counted until its response body is sent or dropped.
+fn holding(response: Response, slot: Slot) -> Response {
+    response.map(|body| {
+        Body::new(body.map_frame(move |frame| {
+            let _ = &slot;
+            frame
+        }))
+    })
+}
+
+fn json(status: StatusCode, media_type: &'static str, body: impl Into<Body>) -> Response {
+    (status, [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "no-store")], body.into())
+        .into_response()
+}
+
+fn respond(result: Result<Response, Problem>) -> Response {
+    result.unwrap_or_else(|problem| {
+        let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        let mut response = json(status, "application/problem+json", problem.to_json().to_string());
+        if status == StatusCode::UNAUTHORIZED {
+            response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
+        response
+    })
+}
+
+fn declared_size(headers: &HeaderMap) -> Option<u64> {
+    headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+}
+
+/// Receives the next piece of a body; `None` at its end.
+async fn next_piece(body: &mut Body, deadline: Instant) -> Result<Option<Bytes>, Problem> {
+    match timeout_at(deadline.min(Instant::now() + FRAME_TIMEOUT), body.frame()).await {
+        Ok(None) => Ok(None),
+        Ok(Some(Ok(frame))) => Ok(Some(frame.into_data().unwrap_or_default())),
+        Ok(Some(Err(_))) => Err(Problem::http(400, "the body is incomplete")),
+        Err(_) => Err(Problem::http(408, "the body arrives too slowly")),
+    }
+}
+
+impl Jmap {
+    /// Answers an authenticated request for [`SESSION_PATH`], or for a path below [`PATH_PREFIX`].
+    pub fn serve(self: Arc<Self>, login: Login, request: Request) -> BoxFuture<'static, Response> {
+        Box::pin(async move {
+            if request.uri().path() == SESSION_PATH {
+                return respond(self.session(&login, &request));
+            }
+            respond(self.route(login.user, Some(login), request).await)
+        })
+    }
+
+    /// The account's shard according to the directory, if the account has the mailbox service.
+    fn account(&self, user: User) -> Result<AccountRef, Problem> {
+        let is_served =
+            self.mail.directory().read().account(user.account).is_some_and(|own| own.services.mailbox);
+        let at = self.mail.account_ref(user.account).filter(|_| is_served);
+        at.ok_or_else(|| Problem::http(403, "the account has no mailbox"))
+    }
+
+    /// Serves a resource, or proxies the request. `login` is `None` if another node has proxied it.
+    async fn route(
+        self: &Arc<Self>,
+        user: User,
+        login: Option<Login>,
+        request: Request,
+    ) -> Result<Response, Problem> {
+        let resource = Resource::of(&request, user)?;
+        let slot = self.slots.acquire(user.account, resource)?;
+        let (head, mut body) = request.into_parts();
+        let mut received = None;
+        if resource == Resource::Api {
+            received = Some(self.receive(&head.headers, &mut body).await?);
+        } else if resource == Resource::Upload {
+            self.check_upload(user, &head.headers)?;
+        }
+        if login.as_ref().is_some_and(|login| !(login.is_valid)()) {
+            return Err(Problem::http(401, "the login has been revoked"));
+        }
+        let response =
+            match (self.mail.open_account(self.account(user)?).await.or_fail().map_err(problem)?, received) {
+                (Location::Local(at), Some((bytes, memory))) => {
+                    return self.api(user, at, bytes, (slot, memory)).await;
+                }
+                (Location::Local(at), None) if resource == Resource::Upload => {
+                    self.upload(user, at, &head, body).await?
+                }
+                (Location::Local(at), None) if resource == Resource::Download => {
+                    self.download(user, at, &head).await?
+                }
+                (Location::Local(at), None) => self.events(user, at, &head)?,
+                (Location::Remote(at), received) if login.is_some() => {
+                    let (bytes, _memory) = received.unzip();
+                    self.forward(user, at, Request::from_parts(head, bytes.map_or(body, Body::from))).await?
+                }
+                (Location::Remote(_), _) => {
+                    return Err(Problem::http(503, "the account is moving; try again"));
+                }
+                (Location::Deleted, _) => return Err(Problem::http(403, "the account is being deleted")),
+            };
+        let Some(login) = login.filter(|_| resource == Resource::Events && response.status().is_success())
+        else {
+            return Ok(holding(response, slot));
+        };
+        let jmap = Arc::clone(self);
+        let revoked = async move {
+            while (login.is_valid)() && jmap.account(user).is_ok() {
+                tokio::time::sleep(LOGIN_CHECK_INTERVAL).await;
+            }
+        };
+        Ok(holding(response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked))), slot))
+    }
+
+    /// Receives the body of an API request, and returns it with its share of the node's memory.
+    async fn receive(
+        &self,
+        headers: &HeaderMap,
+        body: &mut Body,
+    ) -> Result<(Bytes, OwnedSemaphorePermit), Problem> {
+        let media_type =
+            headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()?.split(';').next());
+        if !media_type.is_some_and(|name| name.trim().eq_ignore_ascii_case("application/json")) {
+            return Err(Problem::request("notJSON", "the content type must be application/json"));
+        }
+        let too_large = || {
+            Problem::limit(400, "maxSizeRequest", format!("a request has at most {REQUEST_MAX_BYTES} bytes"))
+        };
+        if declared_size(headers).is_some_and(|size| size > REQUEST_MAX_BYTES as u64) {
+            return Err(too_large());
+        }
+        let reserve = |bytes: usize| {
+            let permit =
+                Arc::clone(&self.bodies).try_acquire_many_owned(u32::try_from(bytes).unwrap_or(u32::MAX));
+            permit.map_err(|_| Problem::http(503, "the server is busy; try again later"))
+        };
+        let (mut bytes, mut memory, deadline) = (Vec::new(), reserve(0)?, Instant::now() + BODY_TIMEOUT);
+        while let Some(piece) = next_piece(body, deadline).await? {
+            if bytes.len() + piece.len() > REQUEST_MAX_BYTES {
+                return Err(too_large());
+            }
+            memory.merge(reserve(piece.len())?);
+            bytes.extend_from_slice(&piece);
+        }
+        Ok((bytes.into(), memory))
+    }
+
+    /// Runs an API request. `held` is released when the work ends, even if the client has left.
+    async fn api(
+        self: &Arc<Self>,
+        user: User,
+        at: AccountRef,
+        body: Bytes,
+        held: (Slot, OwnedSemaphorePermit),
+    ) -> Result<Response, Problem> {
+        let session_state = self.session_state(user);
+        let work = move |context: &mut crate::context::Context| {
+            let (slot, memory) = held;
+            let request = estafette_jmap::Request::parse(&body)?;
+            drop((body, memory));
+            let mut response = crate::methods::process(context, request);
+            response.insert("sessionState".to_owned(), session_state.into());
+            Ok::<_, Problem>((serde_json::Value::from(response).to_string(), slot))
+        };
+        let (text, slot) = self.work(user, at, work).await.map_err(problem)??;
+        let is_large = text.len() >= HELD_RESPONSE_BYTES;
+        let body = Bytes::from_owner(Counted { text, _slot: is_large.then_some(slot) });
+        Ok(json(StatusCode::OK, "application/json", body))
+    }
+}
+
+/// A response that counts as a request in progress while it is in memory.
+struct Counted {
+    text: String,
+    _slot: Option<Slot>,
+}
+
+impl AsRef<[u8]> for Counted {
+    fn as_ref(&self) -> &[u8] {
+        self.text.as_bytes()
+    }
+}
+
+/// The decoded value of a parameter in the query of a URL. A plus sign stays, as in media types.
+fn parameter(uri: &axum::http::Uri, name: &str) -> Option<String> {
+    let value = uri.query()?.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
+    Some(percent_encoding::percent_decode_str(value).decode_utf8_lossy().into_owned())
+}

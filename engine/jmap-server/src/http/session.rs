@@ -1,0 +1,109 @@
+//! The session resource (RFC 8620 §2).
+
+use super::{PATH_PREFIX, json};
+use crate::{Jmap, Login, User};
+use axum::extract::Request;
+use axum::http::uri::Authority;
+use axum::http::{Method, StatusCode, header};
+use axum::response::Response;
+use estafette_jmap::email::SORT_PROPERTIES;
+use estafette_jmap::{COLLATION, Capability, Id, Object, Problem, limits};
+use estafette_mailbox::{EMAIL_COPIES_MAX, LEVEL_MAX_BYTES, LEVELS_MAX};
+use serde_json::{Value, json};
+
+/// The percentage of the size limit of a message that is left for attachments before base64.
+const ATTACHMENT_PERCENT: u64 = 70;
+
+impl Jmap {
+    /// The name of the account: its primary address, or else its username.
+    fn username(&self, user: User) -> String {
+        let directory = self.mail.directory().read();
+        let name = directory.account(user.account).map(|account| {
+            directory
+                .primary_address(account)
+                .map_or_else(|| account.username.to_string(), |own| own.to_string())
+        });
+        name.unwrap_or_default()
+    }
+
+    /// A digest of what can change in the session object.
+    pub(super) fn session_state(&self, user: User) -> String {
+        let facts =
+            (self.username(user), user.is_read_only, self.message_max_bytes(), env!("CARGO_PKG_VERSION"));
+        format!("{:x}", crate::digest(&format!("{facts:?}")))
+    }
+
+    /// The properties of a capability for the server, and for the account.
+    fn capability(&self, capability: Capability, user: User) -> (Value, Value) {
+        let of_account = match capability {
+            Capability::Core => {
+                let of_server = json!({
+                    "maxSizeUpload": self.message_max_bytes(),
+                    "maxConcurrentUpload": limits::CONCURRENT_UPLOADS_MAX,
+                    "maxSizeRequest": limits::REQUEST_MAX_BYTES,
+                    "maxConcurrentRequests": limits::CONCURRENT_REQUESTS_MAX,
+                    "maxCallsInRequest": limits::CALLS_MAX,
+                    "maxObjectsInGet": limits::GET_OBJECTS_MAX,
+                    "maxObjectsInSet": limits::SET_OBJECTS_MAX,
+                    "collationAlgorithms": [COLLATION],
+                });
+                return (of_server, json!({}));
+            }
+            Capability::Mail => json!({
+                "maxMailboxesPerEmail": EMAIL_COPIES_MAX,
+                "maxMailboxDepth": LEVELS_MAX,
+                "maxSizeMailboxName": LEVEL_MAX_BYTES,
+                "maxSizeAttachmentsPerEmail": self.message_max_bytes() / 100 * ATTACHMENT_PERCENT,
+                "emailQuerySortOptions": SORT_PROPERTIES,
+                "mayCreateTopLevelMailbox": !user.is_read_only,
+            }),
+            // FUTURERELEASE lacks the latest time of RFC 4865, which would change the state every second.
+            Capability::Submission => json!({
+                "maxDelayedSend": limits::DELAY_MAX_SECONDS,
+                "submissionExtensions": {
+                    "FUTURERELEASE": [limits::DELAY_MAX_SECONDS.to_string()],
+                    "SIZE": [self.message_max_bytes().to_string()],
+                    "DSN": [], "REQUIRETLS": [],
+                },
+            }),
+            Capability::Vacation | Capability::Quota => json!({}),
+        };
+        (json!({}), of_account)
+    }
+
+    pub(super) fn session(&self, login: &Login, request: &Request) -> Result<Response, Problem> {
+        if request.method() != Method::GET {
+            return Err(Problem::http(405, "use GET"));
+        }
+        let (user, account) = (login.user, Id::Account.of(self.account(login.user)?.account.0));
+        // The client has reached this name, so it works whichever node or proxy it leads to.
+        let host =
+            request.headers().get(header::HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
+        let host = host.filter(|host| !host.as_str().contains('@'));
+        let host = host.ok_or_else(|| Problem::http(400, "the Host header is missing or invalid"))?;
+        let base = format!("{}://{host}{PATH_PREFIX}", if login.is_secure { "https" } else { "http" });
+        let (mut of_server, mut of_account, mut primary) = (Object::new(), Object::new(), Object::new());
+        for capability in Capability::ALL {
+            let (uri, (server, own)) = (capability.uri(), self.capability(capability, user));
+            of_server.insert(uri.to_owned(), server);
+            of_account.insert(uri.to_owned(), own);
+            primary
+                .extend((capability != Capability::Core).then(|| (uri.to_owned(), account.as_str().into())));
+        }
+        let session = json!({
+            "capabilities": of_server,
+            "accounts": {account.as_str(): {
+                "name": self.username(user), "isPersonal": true, "isReadOnly": user.is_read_only,
+                "accountCapabilities": of_account,
+            }},
+            "primaryAccounts": primary,
+            "username": self.username(user),
+            "apiUrl": format!("{base}api"),
+            "uploadUrl": format!("{base}upload/{{accountId}}"),
+            "downloadUrl": format!("{base}download/{{accountId}}/{{blobId}}/{{name}}?type={{type}}"),
+            "eventSourceUrl": format!("{base}events?types={{types}}&closeafter={{closeafter}}&ping={{ping}}"),
+            "state": self.session_state(user),
+        });
+        Ok(json(StatusCode::OK, "application/json", session.to_string()))
+    }
+}

@@ -1,0 +1,196 @@
+//! Identities (RFC 8621 §6).
+//!
+//! Each address of the account, and each address that it was granted, is an identity without being
+//! stored. An edit stores its properties under the same ID. The state therefore has two parts: that of
+//! the change log, and a digest of what the directory contributes.
+
+use crate::context::{Context, decode_record, encode_record};
+use crate::error::OrFail;
+use crate::methods::changes_since;
+use crate::{digest, random};
+use estafette_directory::SenderPattern;
+use estafette_jmap::email::header::Address as Named;
+use estafette_jmap::{Changes, Error, Fields, Get, Id, Object, Set, SetResponse, object, patched};
+use estafette_mailbox::{AccountView, DataType, Edit, ObjectKind};
+use estafette_mailstore::MailStore;
+use estafette_types::{AccountId, Address};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+const IDENTITIES: DataType = DataType::Object(ObjectKind::Identity);
+const PROPERTIES: [&str; 8] =
+    ["id", "name", "email", "replyTo", "bcc", "textSignature", "htmlSignature", "mayDelete"];
+/// The bit that marks the ID of an identity that comes from the directory.
+const DERIVED: u64 = 1 << 63;
+
+/// The stored properties.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Identity {
+    name: String,
+    pub(crate) email: String,
+    reply_to: Option<Vec<Named>>,
+    bcc: Option<Vec<Named>>,
+    text_signature: String,
+    html_signature: String,
+}
+
+impl Identity {
+    fn parse(properties: Object) -> Result<Identity, Error> {
+        let mut fields = Fields::properties(properties);
+        let identity = Identity {
+            name: fields.or_default("name")?,
+            email: fields.require("email")?,
+            reply_to: fields.take("replyTo")?,
+            bcc: fields.take("bcc")?,
+            text_signature: fields.or_default("textSignature")?,
+            html_signature: fields.or_default("htmlSignature")?,
+        };
+        fields.finish().map(|()| identity)
+    }
+
+    fn render(&self, id: u64) -> Object {
+        let mut properties = object(json!(self));
+        properties.extend(object(json!({"id": Id::Identity.of(id), "mayDelete": id & DERIVED == 0})));
+        properties
+    }
+}
+
+/// The identities that the directory yields, with the primary address first.
+fn derived(mail: &MailStore, account: AccountId) -> Vec<(u64, Identity)> {
+    let directory = mail.directory().read();
+    let Some(owner) = directory.account(account) else { return Vec::new() };
+    let domain = owner.domain.and_then(|id| directory.domain(id));
+    let own = owner.addresses.iter().filter(|address| address.enabled);
+    let own = own
+        .filter_map(|address| Some(Address { local: address.local.clone(), domain: domain?.name.clone() }));
+    let granted = directory.send_as_grants(account).filter_map(|grant| match grant {
+        (SenderPattern::Address(address), true) => Some(address.clone()),
+        _ => None,
+    });
+    let mut seen = std::collections::BTreeSet::new();
+    let identity = |address: Address| {
+        let email = address.to_string();
+        let id = digest(&email.to_lowercase()) | DERIVED;
+        seen.insert(id)
+            .then(|| (id, Identity { name: owner.real_name.to_string(), email, ..Identity::default() }))
+    };
+    own.chain(granted).filter_map(identity).collect()
+}
+
+fn state_of(logged: u64, derived: &[(u64, Identity)]) -> String {
+    format!("{logged}-{:x}", digest(&json!(derived).to_string()))
+}
+
+pub(crate) fn state(mail: &MailStore, view: &AccountView) -> String {
+    state_of(view.states().of(IDENTITIES), &derived(mail, view.at().account))
+}
+
+/// All identities, and their state.
+fn all(context: &Context, view: &AccountView) -> Result<(Vec<(u64, Identity)>, String), Error> {
+    let mut all = derived(context.mail(), context.user.account);
+    let state = state_of(view.states().of(IDENTITIES), &all);
+    let mut stored = BTreeMap::new();
+    for (id, record) in view.objects(ObjectKind::Identity).or_fail()? {
+        stored.insert(id, decode_record::<Identity>(&record.value)?);
+    }
+    for (id, identity) in &mut all {
+        stored.remove(id).into_iter().for_each(|edited| *identity = edited);
+    }
+    all.extend(stored.into_iter().filter(|(id, _)| id & DERIVED == 0));
+    Ok((all, state))
+}
+
+pub(crate) fn find(
+    context: &Context,
+    view: &AccountView,
+    id: &str,
+) -> Result<Option<(u64, Identity)>, Error> {
+    let number = context.created.number(Id::Identity, id);
+    Ok(all(context, view)?.0.into_iter().find(|(id, _)| Some(*id) == number))
+}
+
+pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
+    let call = Get::parse(&mut arguments, &context.created)?;
+    arguments.finish()?;
+    context.directory_barrier()?;
+    let (all, state) = all(context, &context.view()?)?;
+    call.among(all.iter().map(|(id, one)| one.render(*id)).collect(), &PROPERTIES, &state, &context.budget)
+}
+
+pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object, Error> {
+    let call = Changes::parse(arguments)?;
+    context.directory_barrier()?;
+    let derived = derived(context.mail(), context.user.account);
+    let logged = call.since.split('-').next().unwrap_or_default();
+    if logged.parse().ok().is_none_or(|logged| state_of(logged, &derived) != call.since) {
+        return Err(Error::unknown_state());
+    }
+    let mut set = changes_since(&context.view()?, IDENTITIES, logged, call.max)?;
+    set.updated.extend(set.created.extract_if(.., |id| *id & DERIVED != 0));
+    let lists = [set.created, set.updated, set.destroyed];
+    Ok(call.response(&state_of(set.state, &derived), set.more, Id::Identity, lists))
+}
+
+fn put(context: &mut Context, id: u64, identity: &Identity) -> Result<(), Error> {
+    let object = estafette_mailbox::Object { value: encode_record(identity), blob: None, expires_ms: None };
+    context.edit_one(None, Edit::PutObject { kind: ObjectKind::Identity, id, object }).map(drop)
+}
+
+fn create(context: &mut Context, properties: Object) -> Result<Object, Error> {
+    let identity = Identity::parse(properties.clone())?;
+    let address = Address::parse(&identity.email).map_err(|error| Error::property("email", error))?;
+    if !context.mail().directory().read().may_send_as(context.user.account, &address) {
+        return Err(Error::new("forbiddenFrom", format!("the account may not send as {address}")));
+    }
+    let id = u64::from_be_bytes(random()?) & !DERIVED;
+    put(context, id, &identity)?;
+    let mut created = identity.render(id);
+    created.retain(|name, value| properties.get(name) != Some(value));
+    Ok(created)
+}
+
+fn update(context: &mut Context, id: &str, patch: Object) -> Result<Object, Error> {
+    let (id, identity) = find(context, &context.view()?, id)?.ok_or_else(Error::not_found)?;
+    let changed = patched(&identity.render(id), patch)?;
+    if changed.contains_key("email") {
+        return Err(Error::property("email", "cannot change; create another identity"));
+    }
+    let mut properties = object(json!(identity));
+    properties.extend(changed);
+    put(context, id, &Identity::parse(properties)?).map(|()| Object::new())
+}
+
+fn destroy(context: &mut Context, id: &str) -> Result<(), Error> {
+    let (id, _) = find(context, &context.view()?, id)?.ok_or_else(Error::not_found)?;
+    if id & DERIVED != 0 {
+        return Err(Error::new(
+            "forbidden",
+            "the identity of one of the account's addresses cannot be deleted",
+        ));
+    }
+    context.edit_one(None, Edit::DestroyObject { kind: ObjectKind::Identity, id }).map(drop)
+}
+
+pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
+    let set = Set::parse(&mut arguments)?;
+    arguments.finish()?;
+    context.directory_barrier()?;
+    let (view, derived) = (context.view()?, derived(context.mail(), context.user.account));
+    set.require_state(&state_of(view.states().of(IDENTITIES), &derived))?;
+    context.begin(&view, IDENTITIES, set.if_in_state.is_some());
+    let mut response = SetResponse::default();
+    for (key, properties) in set.create {
+        response.create(&key, create(context, properties), &mut context.created)?;
+    }
+    for (id, patch) in set.update {
+        let outcome = update(context, &id, patch);
+        response.update(context.created.resolve(&id), outcome)?;
+    }
+    for id in set.destroy {
+        let outcome = destroy(context, &id);
+        response.destroy(context.created.resolve(&id), outcome)?;
+    }
+    Ok(response.finish(&state_of(context.writes.old, &derived), &state_of(context.writes.new, &derived)))
+}

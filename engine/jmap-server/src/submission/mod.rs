@@ -1,0 +1,315 @@
+//! Email submissions (RFC 8621 §7), with delayed sending and cancellation.
+//!
+//! A submission is a stored object that keeps the message's blob until it is sent. Every step changes
+//! it on condition that no other has: sending begins with a claim, so a submission is either cancelled
+//! or sent, never both. A claim has a lease. When that runs out, `schedule` sends the message again
+//! under the same queue ID, which mailboxes and queues recognize.
+
+mod schedule;
+mod send;
+
+pub(crate) use schedule::run_schedule;
+
+use crate::context::{Context, decode_record, encode_record};
+use crate::error::{OrFail, unavailable};
+use crate::methods::{all_changes_since, touched};
+use estafette_jmap::submission::Envelope;
+use estafette_jmap::{
+    Comparator, Error, Fields, Filter, Get, Id, Object, QueryChanges, Set, SetResponse, Window, object,
+    patched,
+};
+use estafette_mailbox::{AccountView, DataType, Edit, HeldBlob, ObjectKind};
+use estafette_storage::now_ms;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+pub(crate) const SUBMISSIONS: DataType = DataType::Object(ObjectKind::Submission);
+const PROPERTIES: [&str; 10] = [
+    "id",
+    "identityId",
+    "emailId",
+    "threadId",
+    "envelope",
+    "sendAt",
+    "undoStatus",
+    "deliveryStatus",
+    "dsnBlobIds",
+    "mdnBlobIds",
+];
+/// How long a finished submission is kept, in ms.
+const RETENTION_MS: u64 = 7 * 24 * 3600 * 1000;
+/// How often a step is tried while other submissions of the account change.
+const ATTEMPTS_MAX: usize = 16;
+
+/// The names of the variants and fields are on disk.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Stage {
+    /// It waits for its time, and can be cancelled.
+    Pending,
+    /// A node has claimed it until `retry_ms`.
+    Sending {
+        queue_id: [u8; 16],
+        retry_ms: u64,
+    },
+    /// The server has accepted it with this SMTP reply.
+    Sent(String),
+    /// The server has rejected it with this SMTP reply.
+    Failed(String),
+    Cancelled,
+}
+
+/// A stored submission. The names of the fields are on disk.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Record {
+    identity: u64,
+    email: u64,
+    thread: u64,
+    envelope: Envelope,
+    send_ms: u64,
+    client: IpAddr,
+    stage: Stage,
+    #[serde(skip)]
+    blob: Option<HeldBlob>,
+}
+
+impl Record {
+    fn of(stored: &estafette_mailbox::Object) -> Result<Record, Error> {
+        Ok(Record { blob: stored.blob, ..decode_record(&stored.value)? })
+    }
+
+    /// The time at which the schedule must act, in ms since 1970; `None` if it is finished.
+    fn due_ms(&self) -> Option<u64> {
+        match self.stage {
+            Stage::Pending => Some(self.send_ms),
+            Stage::Sending { retry_ms, .. } => Some(retry_ms),
+            Stage::Sent(_) | Stage::Failed(_) | Stage::Cancelled => None,
+        }
+    }
+
+    fn put(&self, id: u64) -> Edit {
+        let is_open = self.due_ms().is_some();
+        let object = estafette_mailbox::Object {
+            value: encode_record(self),
+            blob: self.blob.filter(|_| is_open),
+            expires_ms: (!is_open).then(|| now_ms() + RETENTION_MS),
+        };
+        Edit::PutObject { kind: ObjectKind::Submission, id, object }
+    }
+
+    fn undo_status(&self) -> &'static str {
+        match self.stage {
+            Stage::Pending => "pending",
+            Stage::Cancelled => "canceled",
+            Stage::Sending { .. } | Stage::Sent(_) | Stage::Failed(_) => "final",
+        }
+    }
+
+    fn render(&self, id: u64) -> Object {
+        let status = match &self.stage {
+            Stage::Pending | Stage::Sending { .. } => Some(("250 2.1.5 Ok", "queued")),
+            Stage::Sent(reply) => Some((reply.as_str(), "unknown")),
+            Stage::Failed(reply) => Some((reply.as_str(), "no")),
+            Stage::Cancelled => None,
+        };
+        let for_all = |(reply, delivered): (&str, &str)| {
+            let status = json!({"smtpReply": reply, "delivered": delivered, "displayed": "unknown"});
+            self.envelope.rcpt_to.iter().map(|path| (path.email.clone(), status.clone())).collect::<Object>()
+        };
+        object(json!({
+            "id": Id::Submission.of(id), "identityId": Id::Identity.of(self.identity),
+            "emailId": Id::Email.of(self.email), "threadId": Id::Thread.of(self.thread),
+            "envelope": self.envelope, "sendAt": estafette_jmap::date::utc(self.send_ms),
+            "undoStatus": self.undo_status(), "deliveryStatus": status.map(for_all),
+            "dsnBlobIds": [], "mdnBlobIds": [],
+        }))
+    }
+}
+
+fn all(view: &AccountView) -> Result<Vec<(u64, Record)>, Error> {
+    view.objects(ObjectKind::Submission)
+        .or_fail()?
+        .iter()
+        .map(|(id, one)| Ok((*id, Record::of(one)?)))
+        .collect()
+}
+
+fn state(view: &AccountView) -> String {
+    view.states().of(SUBMISSIONS).to_string()
+}
+
+/// Reads a submission, and commits the edit that `decide` makes of it, unless another change has come
+/// between the two. Returns the submission as `decide` has left it.
+fn step(
+    context: &mut Context,
+    id: u64,
+    decide: &dyn Fn(&mut Record) -> Result<Option<Edit>, Error>,
+) -> Result<Record, Error> {
+    for _ in 0..ATTEMPTS_MAX {
+        let view = context.mail().account_view(context.at).or_fail()?;
+        let stored = view.object(ObjectKind::Submission, id).or_fail()?.ok_or_else(Error::not_found)?;
+        let mut record = Record::of(&stored)?;
+        let Some(edit) = decide(&mut record)? else { return Ok(record) };
+        let is_guarded = context.writes.is_guarded();
+        match context.edit_one(Some(view.states().of(SUBMISSIONS)), edit) {
+            Err(error) if error.kind == "stateMismatch" && !is_guarded => {}
+            result => return result.map(|_| record),
+        }
+    }
+    Err(unavailable("the submissions are changing too fast"))
+}
+
+pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
+    let call = Get::parse(&mut arguments, &context.created)?;
+    arguments.finish()?;
+    let view = context.view()?;
+    let is_wanted = |id: u64| call.ids.as_ref().is_none_or(|ids| ids.contains(&Id::Submission.of(id)));
+    let mut found = Vec::new();
+    for (id, record) in all(&view)?.iter().filter(|(id, _)| is_wanted(*id)) {
+        found.push(object(context.budget.charge(record.render(*id).into())?));
+    }
+    call.among(found, &PROPERTIES, &state(&view), &context.budget)
+}
+
+type Test = Box<dyn Fn(&Record) -> bool>;
+
+fn results(context: &Context, view: &AccountView, mut arguments: Fields) -> Result<Vec<u64>, Error> {
+    let condition = |name: &str, fields: &mut Fields| -> Result<Option<Test>, Error> {
+        let mut among = |of: Id, number: fn(&Record) -> u64| -> Result<Option<Test>, Error> {
+            let ids: Vec<String> = fields.require(name)?;
+            let numbers: Vec<u64> = ids.iter().filter_map(|id| context.created.number(of, id)).collect();
+            Ok(Some(Box::new(move |record| numbers.contains(&number(record)))))
+        };
+        match name {
+            "identityIds" => among(Id::Identity, |record| record.identity),
+            "emailIds" => among(Id::Email, |record| record.email),
+            "threadIds" => among(Id::Thread, |record| record.thread),
+            "undoStatus" => {
+                let status: String = fields.require(name)?;
+                Ok(Some(Box::new(move |record| record.undo_status() == status)))
+            }
+            "before" | "after" => {
+                let time_ms = fields.date(name)?.ok_or_else(|| Error::argument(name, "expected a date"))?;
+                let (time_ms, is_before) = (u64::try_from(time_ms).unwrap_or(0), name == "before");
+                Ok(Some(Box::new(move |record| (record.send_ms < time_ms) == is_before)))
+            }
+            _ => Ok(None),
+        }
+    };
+    let filter = Filter::parse(&mut arguments, &condition)?;
+    // RFC 8621 §7.3 names the property `sentAt`, although the object calls it `sendAt`.
+    let sort = Comparator::parse(&mut arguments, &["emailId", "threadId", "sentAt", "sendAt"])?;
+    arguments.finish()?;
+    let mut all = all(view)?;
+    all.retain(|(_, record)| filter.matches(&|test| test(record)));
+    all.sort_by(|(_, a), (_, b)| {
+        let by = |_, property: &str| match property {
+            "emailId" => a.email.cmp(&b.email),
+            "threadId" => a.thread.cmp(&b.thread),
+            _ => a.send_ms.cmp(&b.send_ms),
+        };
+        Comparator::compare(&sort, by).then(a.send_ms.cmp(&b.send_ms))
+    });
+    Ok(all.into_iter().map(|(id, _)| id).collect())
+}
+
+pub(crate) fn query(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
+    let (window, view) = (Window::parse(&mut arguments, Id::Submission)?, context.view()?);
+    window.among(&results(context, &view, arguments)?, &state(&view))
+}
+
+pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
+    let (call, view) = (QueryChanges::parse(&mut arguments, Id::Submission)?, context.view()?);
+    let (results, set) =
+        (results(context, &view, arguments)?, all_changes_since(&view, SUBMISSIONS, &call.since)?);
+    call.response(&state(&view), (&touched(&set), &set.created), (&results, results.len()))
+}
+
+fn update(context: &mut Context, id: &str, patch: &Object) -> Result<Record, Error> {
+    let id = context.created.number(Id::Submission, id).ok_or_else(Error::not_found)?;
+    step(context, id, &|record| {
+        let mut changed = patched(&record.render(id), patch.clone())?;
+        let status = changed.remove("undoStatus");
+        if let Some(name) = changed.keys().next() {
+            return Err(Error::property(name, "only undoStatus can change"));
+        }
+        match status {
+            None => Ok(None),
+            Some(status) if status != "canceled" => {
+                Err(Error::property("undoStatus", "can only become canceled"))
+            }
+            Some(_) if record.stage != Stage::Pending => {
+                Err(Error::new("cannotUnsend", "the message has been sent"))
+            }
+            Some(_) => {
+                record.stage = Stage::Cancelled;
+                Ok(Some(record.put(id)))
+            }
+        }
+    })
+}
+
+/// Destroying a submission must not affect its delivery, so an unfinished one stays.
+fn destroy(context: &mut Context, id: &str) -> Result<Record, Error> {
+    let id = context.created.number(Id::Submission, id).ok_or_else(Error::not_found)?;
+    step(context, id, &|record| match record.due_ms() {
+        Some(_) => Err(Error::new("forbidden", "the message has not been sent yet; cancel it first")),
+        None => Ok(Some(Edit::DestroyObject { kind: ObjectKind::Submission, id })),
+    })
+}
+
+pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
+    let set = Set::parse(&mut arguments)?;
+    let updates: BTreeMap<String, Object> = arguments.or_default("onSuccessUpdateEmail")?;
+    let removals: Vec<String> = arguments.or_default("onSuccessDestroyEmail")?;
+    arguments.finish()?;
+    context.begin_set(SUBMISSIONS, &set)?;
+    // The emails of the submissions whose change has succeeded, by the IDs of the submissions.
+    let (mut response, mut emails) = (SetResponse::default(), BTreeMap::new());
+    for (key, properties) in set.create {
+        let outcome = send::create(context, properties).map(|(id, record)| {
+            emails.insert(Id::Submission.of(id), Id::Email.of(record.email));
+            record.render(id)
+        });
+        response.create(&key, outcome, &mut context.created)?;
+    }
+    for (id, patch) in set.update {
+        let outcome = update(context, &id, &patch);
+        let id = context.created.resolve(&id);
+        emails.extend(outcome.iter().map(|record| (id.to_owned(), Id::Email.of(record.email))));
+        response.update(id, outcome.map(|_| Object::new()))?;
+    }
+    for id in set.destroy {
+        let outcome = destroy(context, &id);
+        let id = context.created.resolve(&id);
+        emails.extend(outcome.iter().map(|record| (id.to_owned(), Id::Email.of(record.email))));
+        response.destroy(id, outcome.map(drop))?;
+    }
+    let email = |id: &str| emails.get(context.created.resolve(id)).cloned();
+    let update: Object =
+        updates.into_iter().filter_map(|(id, patch)| Some((email(&id)?, Value::from(patch)))).collect();
+    let destroy: Vec<String> = removals.iter().filter_map(|id| email(id)).collect();
+    if !update.is_empty() || !destroy.is_empty() {
+        let account = Id::Account.of(context.user.account.0);
+        context.implicit = Some(object(json!({"accountId": account, "update": update, "destroy": destroy})));
+    }
+    Ok(context.finish_set(response))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_submission_stays_readable() {
+        let json = r#"{"identity":1,"email":2,"thread":3,"envelope":{"mailFrom":{"email":"a@example.org",
+            "parameters":{"HOLDFOR":"1"}},"rcptTo":[{"email":"b@example.org","parameters":null}]},"send_ms":4,
+            "client":"192.0.2.1","stage":{"Sending":{"queue_id":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,9],"retry_ms":5}}}"#;
+        let value = [&b"\x01"[..], json.replace([' ', '\n'], "").as_bytes()].concat();
+        let record: Record = decode_record(&value).unwrap();
+        assert_eq!((record.due_ms(), record.undo_status()), (Some(5), "final"));
+        assert_eq!(encode_record(&record), value);
+        assert!(decode_record::<Record>(&[&b"\x02"[..], json.as_bytes()].concat()).is_err());
+    }
+}

@@ -1,0 +1,144 @@
+//! Sends delayed submissions when their time comes.
+//!
+//! The leader of a shard keeps the earliest time of each account in memory. It reads all accounts of
+//! the shard when it becomes the leader, and afterwards those that change. Two nodes that both act on
+//! an account do no harm, because sending begins with a claim.
+
+use super::{SUBMISSIONS, all, send};
+use crate::error::OrFail;
+use crate::{Jmap, User};
+use estafette_jmap::Error;
+use estafette_mailbox::{AccountRef, Listener, Notification, Refusal, Topic, read};
+use estafette_mailstore::{Error as StoreError, MailStore};
+use estafette_storage::now_ms;
+use estafette_types::ShardId;
+use futures_util::StreamExt;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// The interval at which changes and times are examined.
+const TICK: Duration = Duration::from_millis(500);
+/// The interval at which a shard is read again, in case a change was not reported.
+const RESCAN_INTERVAL: Duration = Duration::from_secs(3600);
+/// How long an account is left alone after a failure, in ms.
+const BACKOFF_MS: u64 = 10_000;
+/// The most accounts whose messages are sent at once.
+const SENDERS_MAX: usize = 8;
+
+/// The accounts that have changed since the last tick.
+#[derive(Default)]
+struct Changed(Mutex<BTreeSet<AccountRef>>);
+
+impl Listener for Changed {
+    fn changed(&self, _: u64, notification: Notification) {
+        if let Topic::Account(account) = notification.topic {
+            self.0.lock().insert(AccountRef { shard: notification.shard, account });
+        }
+    }
+}
+
+/// What is known of the accounts that have ever had a submission, in the shards that this node leads.
+#[derive(Default)]
+struct Times {
+    /// The state of the submissions when they were last read.
+    states: BTreeMap<AccountRef, u64>,
+    /// The earliest time at which one is due, in ms since 1970.
+    due: BTreeMap<AccountRef, u64>,
+}
+
+impl Times {
+    /// Reads an account again. This call blocks.
+    fn refresh(&mut self, mail: &MailStore, at: AccountRef) -> Result<(), Error> {
+        let view = match mail.account_view(at) {
+            Err(StoreError::Relocated | StoreError::Refused(Refusal::NoAccount)) => None,
+            view => Some(view.or_fail()?).filter(|view| view.states().of(SUBMISSIONS) > 0),
+        };
+        let Some(view) = view else {
+            self.states.remove(&at);
+            self.due.remove(&at);
+            return Ok(());
+        };
+        let state = view.states().of(SUBMISSIONS);
+        if self.states.get(&at) != Some(&state) {
+            match all(&view)?.iter().filter_map(|(_, record)| record.due_ms()).min() {
+                Some(due_ms) => self.due.insert(at, due_ms),
+                None => self.due.remove(&at),
+            };
+            self.states.insert(at, state);
+        }
+        Ok(())
+    }
+
+    /// Reads the accounts of `shards`, and `accounts`. Failures are logged. This call blocks.
+    fn refresh_all(&mut self, mail: &MailStore, shards: &[ShardId], accounts: &BTreeSet<AccountRef>) {
+        for shard in shards {
+            let mut after = None;
+            while let Ok(Some(found)) = read::next_account(mail.store(), *shard, after).or_fail() {
+                after = Some(found.at.account);
+                let _ = self.refresh(mail, found.at);
+            }
+        }
+        for at in accounts {
+            let _ = self.refresh(mail, *at);
+        }
+    }
+}
+
+async fn send_for(jmap: &Arc<Jmap>, at: AccountRef) -> Result<(), Error> {
+    // The client's address comes from each submission.
+    let user = User { account: at.account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false };
+    if jmap.mail.directory().read().account(at.account).is_none() {
+        return Err(Error::new("accountNotFound", "the account is deleted"));
+    }
+    let at = jmap.mail.read_barrier(at).await.or_fail()?;
+    jmap.work(user, at, send::send_due).await?
+}
+
+/// Runs until the task is aborted.
+pub(crate) async fn run_schedule(jmap: Arc<Jmap>) {
+    let changed = Arc::new(Changed::default());
+    let _watch = jmap.mail.watch_all_accounts(Arc::clone(&changed) as _);
+    let (mut times, mut scanned) = (Times::default(), BTreeMap::<ShardId, Instant>::new());
+    loop {
+        tokio::time::sleep(TICK).await;
+        let shards = jmap.mail.shards();
+        let mut led = shards.all();
+        led.retain(|shard| shards.group(*shard).is_ok_and(|group| group.is_leader()));
+        if scanned.keys().any(|shard| !led.contains(shard)) {
+            scanned.retain(|shard, _| led.contains(shard));
+            times.states.retain(|at, _| led.contains(&at.shard));
+            times.due.retain(|at, _| led.contains(&at.shard));
+        }
+        let mut accounts = std::mem::take(&mut *changed.0.lock());
+        accounts.retain(|at| led.contains(&at.shard));
+        // Entries that a new leader has yet to apply are reported as changes.
+        led.retain(|shard| scanned.get(shard).is_none_or(|time| time.elapsed() >= RESCAN_INTERVAL));
+        scanned.extend(led.iter().map(|shard| (*shard, Instant::now())));
+        if !led.is_empty() || !accounts.is_empty() {
+            let mail = Arc::clone(&jmap.mail);
+            let refresh = move || {
+                times.refresh_all(&mail, &led, &accounts);
+                times
+            };
+            let Ok(refreshed) = tokio::task::spawn_blocking(refresh).await else { return };
+            times = refreshed;
+        }
+        let now_ms = now_ms();
+        let due: Vec<AccountRef> =
+            times.due.iter().filter(|(_, due)| **due <= now_ms).map(|(at, _)| *at).collect();
+        // A claim changes the state, and so replaces this time.
+        times.due.extend(due.iter().map(|at| (*at, now_ms + BACKOFF_MS)));
+        let attempt = |at: AccountRef| {
+            let jmap = Arc::clone(&jmap);
+            async move {
+                if let Err(error) = send_for(&jmap, at).await {
+                    tracing::debug!(%error, account = %at.account, "delayed messages postponed");
+                }
+            }
+        };
+        futures_util::stream::iter(due).for_each_concurrent(SENDERS_MAX, attempt).await;
+    }
+}

@@ -1,0 +1,324 @@
+//! Converts a message into the properties of an Email object (RFC 8621 §4.1 and §4.2).
+//!
+//! Only the bytes that the requested properties need are read, in chunks.
+
+use super::header::{self, Property};
+use super::parts::{Lists, disposition, is_multipart, lower, media_type, name};
+use crate::standard::property_names;
+use crate::{BlobId, Budget, Error, Fields, Object};
+use bytes::Bytes;
+use estafette_mime::{BodyDecoder, HeaderBlock, PartRef, Structure, decode_text, is_guessed};
+use serde_json::{Value, json};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The number of bytes that are read at once.
+const CHUNK_BYTES: u64 = 256 * 1024;
+/// The number of bytes of a header that are read.
+const HEADER_MAX_BYTES: u64 = 256 * 1024;
+/// The longest body value, in bytes. A longer one is truncated, and can be downloaded.
+const VALUE_MAX_BYTES: usize = 16 << 20;
+/// The number of bytes of plain text, and of HTML, from which the preview is made.
+const PREVIEW_SOURCE_BYTES: (usize, usize) = (8 * 1024, 128 * 1024);
+/// The longest preview, in UTF-16 code units.
+const PREVIEW_MAX_UNITS: usize = 256;
+
+/// The properties that are not derived from the message.
+pub const METADATA: [&str; 7] = ["id", "blobId", "threadId", "mailboxIds", "keywords", "size", "receivedAt"];
+/// The other default properties of an email.
+const DEFAULTS: &str = "messageId inReplyTo references sender from to cc bcc replyTo subject sentAt \
+    hasAttachment preview bodyValues textBody htmlBody attachments";
+/// The default properties of a body part.
+const PART_DEFAULTS: &str = "partId blobId size name type charset disposition cid language location";
+
+/// The bytes of a message.
+pub trait Source {
+    /// Reads a range, as far as it exists.
+    ///
+    /// # Errors
+    /// An error that ends the call, if the storage fails.
+    fn read(&self, range: Range<u64>) -> Result<Bytes, Error>;
+}
+
+impl Source for Bytes {
+    fn read(&self, range: Range<u64>) -> Result<Bytes, Error> {
+        let clamp = |offset: u64| usize::try_from(offset).unwrap_or(usize::MAX).min(self.len());
+        Ok(self.slice(clamp(range.start.min(range.end))..clamp(range.end)))
+    }
+}
+
+/// Reads a range in chunks of bounded size.
+pub fn chunks(source: &dyn Source, range: Range<u64>) -> impl Iterator<Item = Result<Bytes, Error>> {
+    let next = |start: &u64| start.checked_add(CHUNK_BYTES);
+    let starts = std::iter::successors(Some(range.start), next).take_while(move |start| *start < range.end);
+    starts.map(move |start| source.read(start..start.saturating_add(CHUNK_BYTES).min(range.end)))
+}
+
+/// Reads the header of a part, or of the message if the index is 0.
+///
+/// # Errors
+/// As [`Source::read`].
+pub fn header_block(structure: &Structure, source: &dyn Source, index: u32) -> Result<Bytes, Error> {
+    if let (0, HeaderBlock::Kept(block)) = (index, structure.header()) {
+        return Ok(block.clone());
+    }
+    let Range { start, end } = structure.at(index).map_or(0..0, |part| part.header_range());
+    source.read(start..end.min(start.saturating_add(HEADER_MAX_BYTES)))
+}
+
+/// The properties and body values that `Email/get` or `Email/parse` asks for.
+#[derive(Debug)]
+pub struct Shape {
+    properties: Vec<String>,
+    part_properties: Vec<String>,
+    text_values: bool,
+    html_values: bool,
+    all_values: bool,
+    value_max_bytes: usize,
+}
+
+fn is_among(names: &str, name: &str) -> bool {
+    names.split(' ').any(|known| known == name)
+}
+
+impl Shape {
+    /// Reads `bodyProperties` and the arguments for body values. Without `properties`, the default
+    /// ones apply, which include the metadata if the email `is_stored`.
+    ///
+    /// # Errors
+    /// `invalidArguments`.
+    pub fn parse(
+        arguments: &mut Fields,
+        properties: Option<Vec<String>>,
+        is_stored: bool,
+    ) -> Result<Shape, Error> {
+        let defaults = METADATA.into_iter().filter(|_| is_stored).chain(DEFAULTS.split(' '));
+        let properties = properties.unwrap_or_else(|| defaults.map(str::to_owned).collect());
+        let part_properties = property_names(arguments, "bodyProperties")?;
+        let part_properties =
+            part_properties.unwrap_or_else(|| PART_DEFAULTS.split(' ').map(str::to_owned).collect());
+        let is_known = |name: &str| {
+            METADATA.contains(&name)
+                || is_among(DEFAULTS, name)
+                || is_among("headers bodyStructure", name)
+                || Property::of_part(name).is_some()
+        };
+        if let Some(name) = properties.iter().find(|name| !is_known(name)) {
+            return Err(Error::argument("properties", format!("{name} is unknown")));
+        }
+        let is_known = |name: &str| {
+            is_among(PART_DEFAULTS, name)
+                || is_among("headers subParts", name)
+                || Property::of_part(name).is_some()
+        };
+        if let Some(name) = part_properties.iter().find(|name| !is_known(name)) {
+            return Err(Error::argument("bodyProperties", format!("{name} is unknown")));
+        }
+        let max: Option<usize> = arguments.take("maxBodyValueBytes")?;
+        Ok(Shape {
+            properties,
+            part_properties,
+            text_values: arguments.or_default("fetchTextBodyValues")?,
+            html_values: arguments.or_default("fetchHTMLBodyValues")?,
+            all_values: arguments.or_default("fetchAllBodyValues")?,
+            value_max_bytes: max.filter(|max| (1..VALUE_MAX_BYTES).contains(max)).unwrap_or(VALUE_MAX_BYTES),
+        })
+    }
+
+    /// Whether a property is requested.
+    pub fn has(&self, name: &str) -> bool {
+        self.properties.iter().any(|known| known == name)
+    }
+
+    /// Whether any property is derived from the message.
+    pub fn needs_message(&self) -> bool {
+        self.properties.iter().any(|name| !METADATA.contains(&name.as_str()))
+    }
+}
+
+/// Reads the properties of one message.
+pub struct Reader<'a> {
+    structure: &'a Structure,
+    source: &'a dyn Source,
+    blob: &'a BlobId,
+    shape: &'a Shape,
+    budget: &'a Budget,
+    /// The decoded sizes of the parts that were measured.
+    sizes: RefCell<BTreeMap<u32, u64>>,
+}
+
+impl<'a> Reader<'a> {
+    /// Prepares to read the message with the ID `blob`.
+    pub fn new(
+        (structure, source, blob): (&'a Structure, &'a dyn Source, &'a BlobId),
+        shape: &'a Shape,
+        budget: &'a Budget,
+    ) -> Reader<'a> {
+        Reader { structure, source, blob, shape, budget, sizes: RefCell::default() }
+    }
+
+    /// Returns the requested properties, except for the [`METADATA`].
+    ///
+    /// # Errors
+    /// `requestTooLarge` if the budget is used up; as [`Source::read`].
+    pub fn properties(&self) -> Result<Object, Error> {
+        let (block, lists) = (header_block(self.structure, self.source, 0)?, Lists::of(self.structure));
+        self.budget.spend_on_members(&self.shape.properties)?;
+        let mut email = Object::new();
+        for name in self.shape.properties.iter().filter(|name| !METADATA.contains(&name.as_str())) {
+            let value = match name.as_str() {
+                "headers" => self.headers(&block)?,
+                "bodyStructure" => self.structure.root().map(|root| self.part(root)).transpose()?.into(),
+                "textBody" => self.parts(lists.text.iter().copied())?,
+                "htmlBody" => self.parts(lists.html.iter().copied())?,
+                "attachments" => self.parts(lists.attachments.iter().copied())?,
+                "hasAttachment" => lists.has_attachment().into(),
+                "preview" => self.budget.charge(self.preview(&lists)?.into())?,
+                "bodyValues" => self.values(&lists)?,
+                other => {
+                    self.budget.charge(Property::of_email(other).map(|field| field.read(&block)).into())?
+                }
+            };
+            email.insert(name.clone(), value);
+        }
+        Ok(email)
+    }
+
+    fn headers(&self, block: &[u8]) -> Result<Value, Error> {
+        header::all(block).map(|field| self.budget.charge(field)).collect()
+    }
+
+    fn parts(&self, parts: impl Iterator<Item = PartRef<'a>>) -> Result<Value, Error> {
+        parts.map(|part| self.part(part)).collect()
+    }
+
+    fn part(&self, part: PartRef<'a>) -> Result<Value, Error> {
+        let (names, is_leaf) = (&self.shape.part_properties, !is_multipart(part));
+        self.budget.spend_on_members(names)?;
+        let block = match names.iter().any(|name| name.starts_with("header")) {
+            true => header_block(self.structure, self.source, part.index())?,
+            false => Bytes::new(),
+        };
+        let mut members = Object::new();
+        // A tree is useless without its branches, so `subParts` need not be requested.
+        if !is_leaf {
+            members.insert("subParts".to_owned(), self.parts(part.children())?);
+        }
+        for property in names.iter().filter(|name| is_leaf || *name != "subParts") {
+            let value = match property.as_str() {
+                "headers" => self.headers(&block)?,
+                other => self.budget.charge(self.part_property(part, other, &block)?)?,
+            };
+            members.insert(property.clone(), value);
+        }
+        Ok(members.into())
+    }
+
+    fn part_property(&self, part: PartRef<'a>, property: &str, block: &[u8]) -> Result<Value, Error> {
+        let is_leaf = !is_multipart(part);
+        let text = |bytes: &Bytes| String::from_utf8_lossy(bytes).trim().to_owned();
+        let content_id = |id: &Bytes| header::bracketed(id).into_iter().next().unwrap_or_else(|| text(id));
+        Ok(match property {
+            "partId" => is_leaf.then(|| part.index().to_string()).into(),
+            "blobId" => is_leaf.then(|| self.blob.part(part.index()).to_string()).into(),
+            "size" if is_leaf => self.size(part)?.into(),
+            "size" => 0.into(),
+            "name" => name(part).into(),
+            "type" => media_type(part).into(),
+            "charset" => {
+                let implicit = || media_type(part).starts_with("text/").then(|| "us-ascii".to_owned());
+                part.parameter("charset").map(text).or_else(implicit).into()
+            }
+            "disposition" => disposition(part).into(),
+            "cid" => part.id.as_ref().map(content_id).into(),
+            "language" if !part.language.is_empty() => part.language.iter().map(text).collect(),
+            "location" => part.location.as_ref().map(text).into(),
+            other => Property::of_part(other).map(|field| field.read(block)).into(),
+        })
+    }
+
+    /// The size of a part after transfer decoding, in bytes.
+    fn size(&self, part: PartRef<'a>) -> Result<u64, Error> {
+        let encoding = part.encoding.as_deref().map(lower);
+        if !matches!(encoding.as_deref(), Some("base64" | "quoted-printable")) {
+            return Ok(part.octets());
+        }
+        if let Some(size) = self.sizes.borrow().get(&part.index()) {
+            return Ok(*size);
+        }
+        let (mut decoder, mut decoded, mut size) =
+            (BodyDecoder::new(part.encoding.as_deref()), Vec::new(), 0);
+        for chunk in chunks(self.source, part.body_range()) {
+            decoder.push(&chunk?, &mut decoded);
+            size += decoded.len() as u64;
+            decoded.clear();
+        }
+        decoder.end(&mut decoded);
+        size += decoded.len() as u64;
+        self.sizes.borrow_mut().insert(part.index(), size);
+        Ok(size)
+    }
+
+    /// Decodes at most `limit` bytes of text, and tells whether there is more.
+    fn text(&self, part: PartRef<'a>, limit: usize) -> Result<(String, bool), Error> {
+        let mut failure = None;
+        let read = chunks(self.source, part.body_range());
+        let read = read.map_while(|chunk| chunk.map_err(|error| failure = Some(error)).ok());
+        let decoded = decode_text(part.part(), read, limit);
+        failure.map_or(Ok((decoded.text, decoded.cut)), Err)
+    }
+
+    fn values(&self, lists: &Lists<'a>) -> Result<Value, Error> {
+        let mut parts: Vec<PartRef<'a>> = Vec::new();
+        parts.extend(lists.text.iter().filter(|_| self.shape.text_values));
+        parts.extend(lists.html.iter().filter(|_| self.shape.html_values));
+        let mut unvisited: Vec<_> =
+            self.structure.root().filter(|_| self.shape.all_values).into_iter().collect();
+        while let Some(part) = unvisited.pop() {
+            if is_multipart(part) { unvisited.extend(part.children()) } else { parts.push(part) }
+        }
+        let mut values = Object::new();
+        for part in parts.into_iter().filter(|part| media_type(*part).starts_with("text/")) {
+            if let serde_json::map::Entry::Vacant(entry) = values.entry(part.index().to_string()) {
+                entry.insert(self.budget.charge(self.value(part)?)?);
+            }
+        }
+        Ok(values.into())
+    }
+
+    fn value(&self, part: PartRef<'a>) -> Result<Value, Error> {
+        let max = self.shape.value_max_bytes;
+        // The limit applies once CRLF has become LF. The margin keeps a cut CRLF out of the result.
+        let (text, is_cut) = self.text(part, 2 * max + 8)?;
+        let mut text = text.replace("\r\n", "\n");
+        let is_truncated = is_cut || text.len() > max;
+        text.truncate(text.floor_char_boundary(max));
+        if is_truncated && media_type(part) == "text/html" {
+            let open_tag = text.rfind('<').filter(|start| text.rfind('>').is_none_or(|end| end < *start));
+            text.truncate(open_tag.unwrap_or(text.len()));
+        }
+        let is_problem = is_guessed(part.part(), b"") || text.contains(char::REPLACEMENT_CHARACTER);
+        Ok(json!({"value": text, "isEncodingProblem": is_problem, "isTruncated": is_truncated}))
+    }
+
+    /// The beginning of the first text, without markup and quoted lines.
+    fn preview(&self, lists: &Lists<'a>) -> Result<String, Error> {
+        let first = lists.text.iter().find(|part| media_type(**part).starts_with("text/"));
+        let text = match first {
+            Some(part) if media_type(*part) == "text/html" => {
+                estafette_message::visible_text(&self.text(*part, PREVIEW_SOURCE_BYTES.1)?.0)
+            }
+            Some(part) => self.text(*part, PREVIEW_SOURCE_BYTES.0)?.0,
+            None => String::new(),
+        };
+        let words = text.lines().filter(|line| !line.starts_with('>')).flat_map(str::split_whitespace);
+        let characters = words.flat_map(|word| std::iter::once(' ').chain(word.chars())).skip(1);
+        let mut units = 0;
+        let fits = |c: &char| {
+            units += c.len_utf16();
+            units <= PREVIEW_MAX_UNITS
+        };
+        Ok(characters.filter(|c| !c.is_control()).take_while(fits).collect())
+    }
+}

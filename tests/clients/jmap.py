@@ -1,0 +1,104 @@
+"""A plain JMAP client, for what the real clients cannot send or do not show."""
+
+import base64
+import http.client
+import json
+
+USING = [f"urn:ietf:params:jmap:{name}" for name in ("core", "mail", "submission", "vacationresponse", "quota")]
+
+
+def basic(account):
+    return {"authorization": "Basic " + base64.b64encode(f"{account['address']}:{account['password']}".encode()).decode()}
+
+
+class Jmap:
+    """Each request goes to any node of `server`."""
+
+    def __init__(self, server, account=None, headers=None):
+        self.server, self.headers = server, headers or basic(account)
+        self.session = self.json("GET", "/.well-known/jmap")[1]
+        (self.id,) = self.session["accounts"]
+        self.limits = self.session["capabilities"][USING[0]]
+
+    def connect(self):
+        return http.client.HTTPSConnection(*self.server.address("https"), context=self.server.tls(), timeout=60)
+
+    def open(self, method, path, body=None, headers=None):
+        connection = self.connect()
+        connection.request(method, path, body, {"content-type": "application/json"} | self.headers | (headers or {}))
+        return connection.getresponse()
+
+    def json(self, *request, **options):
+        response = self.open(*request, **options)
+        return response.status, json.loads(response.read())
+
+    def request(self, *calls):
+        """Takes pairs of a method and its arguments. Returns such pairs."""
+        calls = [[name, {"accountId": self.id} | arguments, str(index)] for index, (name, arguments) in enumerate(calls)]
+        status, body = self.json("POST", "/jmap/api", json.dumps({"using": USING, "methodCalls": calls}))
+        assert status == 200, body
+        return [(name, arguments) for name, arguments, _ in body["methodResponses"]]
+
+    def __call__(self, method, **arguments):
+        name, response = self.request((method, arguments))[0]
+        assert name == method, response
+        return response
+
+    def error(self, method, **arguments):
+        name, response = self.request((method, arguments))[0]
+        assert name == "error", response
+        return response["type"]
+
+    def create(self, kind, **properties):
+        """Returns the new object, or the error."""
+        response = self(f"{kind}/set", create={"new": properties})
+        return (response["created"] or response["notCreated"])["new"]
+
+    def update(self, kind, id, patch):
+        """Returns the type of the error, if there is one."""
+        return (self(f"{kind}/set", update={id: patch})["notUpdated"] or {id: {}})[id].get("type")
+
+    def destroy(self, kind, id, **more):
+        return (self(f"{kind}/set", destroy=[id], **more)["notDestroyed"] or {id: {}})[id].get("type")
+
+    def get(self, kind, id, *properties, **more):
+        return self(f"{kind}/get", ids=[id], properties=properties or None, **more)["list"][0]
+
+    def mailbox(self, role):
+        return self("Mailbox/query", filter={"role": role})["ids"][0]
+
+    def subjects(self, role="inbox"):
+        ids = self("Email/query", filter={"inMailbox": self.mailbox(role)})["ids"]
+        return [email["subject"] for email in self("Email/get", ids=ids, properties=["subject"])["list"]]
+
+    def upload(self, content):
+        status, body = self.json("POST", f"/jmap/upload/{self.id}", content, {"content-type": "application/x-test"})
+        assert status == 201 and body["size"] == len(content), body
+        return body["blobId"]
+
+    def download(self, blob, query="type=application/x-test"):
+        return self.open("GET", f"/jmap/download/{self.id}/{blob}/name?{query}")
+
+    def events(self, query="types=*&closeafter=no&ping=0", **options):
+        response = self.open("GET", f"/jmap/events?{query}", **options)
+        assert (response.status, response.headers["content-type"]) == (200, "text/event-stream")
+        return response
+
+    def draft(self, author, to, subject, **more):
+        return self.create("Email", **{
+            "mailboxIds": {self.mailbox("drafts"): True}, "keywords": {"$draft": True}, "subject": subject,
+            "from": [{"email": author}], "to": [{"email": to}], "textBody": [{"partId": "1"}],
+            "bodyValues": {"1": {"value": "Hello\n"}}, **more})["id"]
+
+    def submit(self, email, **more):
+        return self.create("EmailSubmission", emailId=email, identityId=self("Identity/get")["list"][0]["id"], **more)
+
+
+def next_event(response):
+    """Returns the fields of the next event, which are empty at the end of the stream."""
+    lines = iter(lambda: response.readline().decode().strip(), "")
+    return dict(line.split(": ", 1) for line in lines)
+
+
+def held(sender, recipient, seconds):
+    return {"mailFrom": {"email": sender, "parameters": {"HOLDFOR": str(seconds)}}, "rcptTo": [{"email": recipient}]}

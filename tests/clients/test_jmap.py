@@ -1,0 +1,402 @@
+"""Tests JMAP with jmapc and on the wire, beside IMAP and SMTP. tests/browser has the test with jmap-jam."""
+
+import json
+import os
+import random
+import re
+import socket
+
+import jmapc
+import pytest
+from jmapc import methods
+
+import mail
+from clustered import deliver, group_of, leader, text
+from jmap import USING, Jmap, basic, held, next_event
+from nodes import Cluster, Server
+from tenants import Tenant, call, console
+
+CONFIG = ('[login]\nfailure_delay = "1ms"\nmax_failure_delay = "1ms"\nfailures_per_address = 1000\n'
+          '[smtp]\nmax_message_size = "8MiB"\n')
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    made = Server(tmp_path_factory.mktemp("jmap"), accounts=1, shards=1, config=CONFIG + "[limits]\n").start()
+    yield made
+    made.stop()
+
+
+@pytest.fixture
+def tenant(server):
+    return Tenant(server)
+
+
+@pytest.fixture
+def ann(server, tenant):
+    return Jmap(server, tenant.ann)
+
+
+def message(subject, id=None, parent=None, sender="a@elsewhere.test", body="A line", date="1 Jan 2026 00:00 +0000"):
+    links = f"Message-ID: <{id or os.urandom(8).hex()}@test>\r\n" + (f"In-Reply-To: <{parent}@test>\r\n" if parent else "")
+    return f"From: {sender}\r\nDate: {date}\r\nSubject: {subject}\r\n{links}\r\n{body}\r\n".encode()
+
+
+def imported(client, content, day=1, **more):
+    new = {"blobId": client.upload(content), "mailboxIds": {client.mailbox("inbox"): True},
+           "receivedAt": f"2026-03-{day:02}T00:00:00Z", **more}
+    response = client("Email/import", emails={"new": new})
+    return (response["created"] or response["notCreated"])["new"]
+
+
+def bearer(server, account, **scope):
+    status, token = call(server, account, "POST", "/api-tokens", {"name": "test", **scope})
+    assert status == 201, token
+    return {"authorization": f"Bearer {token['secret']}"}
+
+
+def test_jmapc_sends_finds_and_downloads(server, tenant, tmp_path, monkeypatch):
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", server.ca)
+    ann, bob = (jmapc.Client.create_with_password(f"localhost:{server.address('https')[1]}", who["address"], who["password"])
+                for who in (tenant.ann, tenant.bob))
+    (file := tmp_path / "report.pdf").write_bytes(os.urandom(3000))
+    roles = {mailbox.role: mailbox.id for mailbox in ann.request(methods.MailboxGet(ids=None)).data}
+    (identity,) = ann.request(methods.IdentityGet()).data
+    before = bob.request(methods.EmailGet(ids=[])).state
+    draft = jmapc.Email(
+        mail_from=[jmapc.EmailAddress(name="Année", email=identity.email)], subject="Été à Paris",
+        bcc=[jmapc.EmailAddress(email=tenant.bob["address"])], keywords={"$draft": True},
+        mailbox_ids={roles["drafts"]: True}, body_values={"1": jmapc.EmailBodyValue(value="Voilà <le> rapport\n")},
+        text_body=[jmapc.EmailBodyPart(part_id="1", type="text/plain")],
+        attachments=[jmapc.EmailBodyPart(blob_id=ann.upload_blob(file).id, name="été.pdf", type="application/pdf")])
+    sent = ann.request([
+        methods.EmailSet(create={"draft": draft}),
+        methods.EmailSubmissionSet(
+            create={"send": jmapc.EmailSubmission(email_id="#draft", identity_id=identity.id)},
+            on_success_update_email={"#send": {"mailboxIds": {roles["sent"]: True}, "keywords/$draft": None}}),
+    ], raise_errors=True)
+    assert sent[1].response.created["send"].undo_status == jmapc.UndoStatus.FINAL
+    assert list(sent[2].response.updated) == [sent[0].response.created["draft"].id]
+    with mail.imap(server, tenant.ann) as imap:
+        assert mail.bodies(imap, "Drafts") == [] and b"Bcc: " in mail.bodies(imap, "Sent")[0]
+
+    words = jmapc.EmailQueryFilterCondition(text="rapport paris")
+    _, emails, snippets, threads = (result.response for result in bob.request([
+        methods.EmailQuery(filter=words, sort=[jmapc.Comparator(property="receivedAt", is_ascending=False)], limit=5),
+        methods.EmailGet(ids=jmapc.Ref("/ids"), fetch_text_body_values=True),
+        methods.SearchSnippetGet(ids=jmapc.Ref("/ids", method=0), filter=words),
+        methods.ThreadGet(ids=jmapc.Ref("/list/*/threadId", method=1)),
+    ], raise_errors=True))
+    (email,) = emails.data
+    assert (email.subject, email.mail_from[0].name, email.bcc, email.has_attachment) == ("Été à Paris", "Année", None, True)
+    assert email.body_values[email.text_body[0].part_id].value == "Voilà <le> rapport\n"
+    assert snippets.data[0].subject == "Été à <mark>Paris</mark>"
+    assert "&lt;le&gt; <mark>rapport</mark>" in snippets.data[0].preview
+    assert threads.data[0].email_ids == bob.request(methods.EmailChanges(since_state=before)).created == [email.id]
+    assert (email.attachments[0].name, email.attachments[0].size) == ("été.pdf", 3000)
+    bob.download_attachment(email.attachments[0], tmp_path / "copy")
+    assert (tmp_path / "copy").read_bytes() == file.read_bytes()
+    late = jmapc.Client(bob._host, auth=bob.requests_session.auth, last_event_id="missed")
+    assert next(late.events).data.changed[bob.account_id].email == emails.state
+
+
+def test_credentials_reach_only_their_own_mail(server, tenant, ann):
+    def status(headers, path="/.well-known/jmap"):
+        connection = ann.connect()
+        connection.request("GET", path, headers=headers)
+        return connection.getresponse().status
+
+    def app_password(protocol):
+        made = console(server, "POST", f"/accounts/{tenant.ann['username']}/app-passwords", {"name": protocol, "protocols": [protocol]})
+        return basic(tenant.ann | {"password": made["password"]})
+
+    assert re.fullmatch(r"https://127\.0\.0\.1:\d+/jmap/api", ann.session["apiUrl"])
+    assert [status(headers) for headers in ({}, basic(tenant.ann | {"password": "x"}), app_password("imap"))] == [401] * 3
+    assert status(bearer(server, tenant.ann, areas=["accounts"])) == 403
+    for headers in (app_password("http"), bearer(server, tenant.ann, areas=["mail"])):
+        assert "id" in Jmap(server, headers=headers).create("Mailbox", name=os.urandom(4).hex())
+    reader = Jmap(server, headers=bearer(server, tenant.ann, read_only=True))
+    assert reader.session["accounts"][ann.id]["isReadOnly"] and reader.subjects() == []
+    assert reader.error("Email/set") == "accountReadOnly" and reader.json("POST", f"/jmap/upload/{ann.id}", b"x")[0] == 403
+
+    connection, page = ann.connect(), {"x-requested-with": "estafette"}
+    login = {"username": tenant.ann["username"], "password": tenant.ann["password"]}
+    connection.request("POST", "/api/v1/session", json.dumps(login), page | {"content-type": "application/json"})
+    cookie = {"cookie": connection.getresponse().headers["set-cookie"].split(";")[0]}
+    assert Jmap(server, headers=cookie | page).subjects() == []
+    assert Jmap(server, headers=cookie).json("POST", "/jmap/api", "{}")[0] == 403
+
+    bob, blob = Jmap(server, tenant.bob), ann.upload(b"private")
+    assert bob.error("Mailbox/get", accountId=ann.id) == "accountNotFound"
+    assert bob.error("Email/copy", fromAccountId=ann.id) == "fromAccountNotFound"
+    assert bob.download(blob).status == status(bob.headers, f"/jmap/download/{ann.id}/{blob}/x") == 404
+    console(server, "PATCH", f"/accounts/{tenant.bob['username']}/services", {"mailbox": False})
+    assert status(bob.headers) == 403
+
+
+def test_mailboxes(server, tenant, ann):
+    state, tree = ann("Mailbox/get")["state"], {"sort": [{"property": "name"}], "sortAsTree": True}
+    listed = ann("Mailbox/query", **tree)
+    made = ann("Mailbox/set", create={"a": {"name": "Été", "parentId": "#z"}, "z": {"name": "Archive", "role": "archive"}})
+    child, parent = (made["created"][key]["id"] for key in "az")
+    assert ann("Mailbox/query", **tree)["ids"][:2] == [parent, child]
+    added = ann("Mailbox/queryChanges", sinceQueryState=listed["queryState"], **tree)["added"]
+    assert added == [{"id": parent, "index": 0}, {"id": child, "index": 1}]
+    assert ann.error("Mailbox/set", ifInState=state, destroy=[child]) == "stateMismatch"
+    for new, property in [({"name": "Archive"}, "name"), ({"name": "a/b"}, "name"), ({"name": "x", "role": "sent"}, "role"),
+                          ({"name": "x", "parentId": "F999"}, "parentId"), ({"name": "x", "totalEmails": 1}, "totalEmails")]:
+        assert ann.create("Mailbox", **new)["properties"] == [property]
+    assert ann.update("Mailbox", parent, {"parentId": child}) == "invalidProperties"
+    assert ann.update("Mailbox", ann.mailbox("inbox"), {"name": "x"}) == "forbidden"
+    assert ann.update("Mailbox", child, ann.get("Mailbox", child) | {"name": "2026", "sortOrder": 3}) is None
+    state = ann("Mailbox/get")["state"]
+    with mail.imap(server, tenant.ann) as imap:
+        assert imap.append("Archive/2026", None, None, text("one"))[0] == "OK"
+    changes = ann("Mailbox/changes", sinceState=state)
+    assert changes["updated"] == [child] and "unreadEmails" in changes["updatedProperties"]
+    assert ann.get("Mailbox", child, "unreadThreads", "sortOrder") == {"id": child, "unreadThreads": 1, "sortOrder": 3}
+    assert (ann.destroy("Mailbox", parent), ann.destroy("Mailbox", child)) == ("mailboxHasChild", "mailboxHasEmail")
+    assert ann("Mailbox/set", destroy=[parent, child], onDestroyRemoveEmails=True)["destroyed"] == [child, parent]
+    assert ann("Email/query")["ids"] == []
+
+
+def test_imap_and_jmap_see_the_changes_of_each_other(server, tenant, ann):
+    deliver(server, tenant.ann, text("one"))
+    (id,) = ann("Email/query")["ids"]
+    email, state, trash = ann.get("Email", id), ann("Email/get", ids=[])["state"], ann.mailbox("trash")
+    with mail.imap(server, tenant.ann) as imap:
+        assert ann.download(email["blobId"]).read() == mail.bodies(imap)[0]
+        imap.select()
+        assert f"EMAILID ({id})".encode() in imap.fetch("1", "(EMAILID)")[1][0]
+        imap.store("1", "+FLAGS", r"(\Flagged Work)")
+        assert ann("Email/changes", sinceState=state)["updated"] == [id]
+        assert ann.update("Email", id, {"keywords/$seen": True, "keywords/work": None, f"mailboxIds/{trash}": True}) is None
+        assert ann.get("Email", id)["keywords"] == {"$flagged": True, "$seen": True}
+        imap.select("Trash")
+        assert sorted(re.findall(rb"\\(Flagged|Seen)", imap.fetch("1", "(FLAGS)")[1][0])) == [b"Flagged", b"Seen"]
+        imap.store("1", "+FLAGS", r"(\Deleted)")
+        assert ann.get("Email", id)["mailboxIds"] == email["mailboxIds"]
+        assert ann.update("Email", id, email) is None
+        for patch in ({"subject": "two"}, {"mailboxIds": {}}, {"mailboxIds/F999": True}):
+            assert ann.update("Email", id, patch) == "invalidProperties"
+        assert (ann.destroy("Email", id), ann.destroy("Email", id), mail.bodies(imap)) == (None, "notFound", [])
+    assert ann("Email/changes", sinceState=state)["destroyed"] == [id]
+    assert ann.error("Email/changes", sinceState="999999") == "cannotCalculateChanges"
+
+
+def test_queries(ann):
+    a, b, c, d = (made["id"] for made in [
+        imported(ann, message("Plan", "1", sender="Zoe <z@x.test>", date="4 Jan 2026 00:00 +0000"), 1),
+        imported(ann, message("Budget", body="euros " * 100), 2, keywords={"$seen": True}),
+        imported(ann, message("Re: Plan", parent="1", sender="m@x.test", date="2 Jan 2026 00:00 +0000"), 3, keywords={"$flagged": True}),
+        imported(ann, message("Quote", sender="b@x.test", date="3 Jan 2026 00:00 +0000"), 4)])
+    inbox = {"inMailbox": ann.mailbox("inbox")}
+
+    def by(property, **more):
+        return [{"property": property, **more}]
+
+    for query, ids in [
+        ({"filter": inbox}, [d, c, b, a]),
+        ({"filter": inbox, "collapseThreads": True}, [d, c, b]),
+        ({"sort": by("receivedAt"), "collapseThreads": True}, [a, b, d]),
+        ({"filter": {"after": "2026-03-02T00:00:00Z", "before": "2026-03-04T00:00:00Z"}}, [c, b]),
+        ({"filter": {"inMailboxOtherThan": [inbox["inMailbox"]]}}, []),
+        ({"filter": inbox | {"someInThreadHaveKeyword": "$flagged"}}, [c, a]),
+        ({"filter": {"operator": "NOT", "conditions": [{"hasKeyword": "$seen"}, {"from": "zoe"}]}}, [d, c]),
+        ({"filter": {"operator": "OR", "conditions": [{"body": "EURO", "minSize": 600}, {"header": ["In-Reply-To"]}]}}, [c, b]),
+        ({"sort": by("subject")}, [b, c, a, d]),
+        ({"sort": by("from", isAscending=False)}, [a, c, d, b]),
+        ({"sort": by("sentAt"), "collapseThreads": True}, [b, c, d]),
+        ({"sort": by("hasKeyword", keyword="$flagged", isAscending=False) + by("receivedAt")}, [c, a, b, d]),
+    ]:
+        found = ann("Email/query", calculateTotal=True, **query)
+        assert (found["ids"], found["total"]) == (ids, len(ids)), query
+    assert ann("Email/query", anchor=c, anchorOffset=1, limit=1)["ids"] == ann("Email/query", position=-2, limit=1)["ids"] == [b]
+    assert ann.get("Thread", ann.get("Email", c)["threadId"])["emailIds"] == [a, c]
+    assert [ann.error("Email/query", **query) for query in ({"sort": by("colour")}, {"filter": {"colour": 1}}, {"filtre": {}})] == [
+        "unsupportedSort", "unsupportedFilter", "invalidArguments"]
+
+
+def test_query_changes_lead_to_the_new_results(ann):
+    dice, ids, inbox, trash = random.Random(1), [], ann.mailbox("inbox"), ann.mailbox("trash")
+    queries = [{"filter": {"inMailbox": inbox} | filter, "collapseThreads": collapses, "sort": [sort]}
+               for filter in ({}, {"notKeyword": "$seen"}, {"allInThreadHaveKeyword": "$seen"}) for collapses in (False, True)
+               for sort in ({"property": "receivedAt", "isAscending": False}, {"property": "receivedAt"}, {"property": "size"})]
+
+    def run():
+        return [response for _, response in ann.request(*(("Email/query", query) for query in queries))]
+
+    before = run()
+    for step in range(30):
+        if step < 6 or step % 3 == 0:
+            thread = dice.randrange(4)
+            ids.append(imported(ann, message("Topic", parent=f"t{thread}", body="x" * step), dice.randrange(1, 9))["id"])
+        elif step % 7 == 0:
+            ann.destroy("Email", ids.pop(dice.randrange(len(ids))))
+        else:
+            ann.update("Email", dice.choice(ids), dice.choice(
+                [{"keywords/$seen": True}, {"keywords": {}}, {"mailboxIds": {trash: True}}, {"mailboxIds": {inbox: True}}]))
+        if step % 2:
+            continue
+        after = run()
+        calls = [("Email/queryChanges", query | {"sinceQueryState": old["queryState"]}) for query, old in zip(queries, before)]
+        for query, old, new, (_, changes) in zip(queries, before, after, ann.request(*calls)):
+            patched = [id for id in old["ids"] if id not in changes["removed"]]
+            for added in changes["added"]:
+                patched.insert(added["index"], added["id"])
+            assert patched == new["ids"], (step, query)
+        before = after
+
+
+def test_blobs_are_parsed_imported_and_never_run(ann):
+    inner = ann.upload(b"Subject: inner\nContent-Transfer-Encoding: base64\nMIME-Version: 1.0\n\naGk=\n")
+    outer = ann.draft("a@x.test", "b@x.test", "outer", attachments=[{"blobId": inner, "type": "message/rfc822"}])
+    attached, empty = ann.get("Email", outer)["attachments"][0]["blobId"], ann.upload(b"")
+    response = ann("Email/parse", blobIds=[attached, empty, "U1"], properties=["subject", "textBody", "id"])
+    assert (response["notParsable"], response["notFound"]) == ([empty], ["U1"])
+    parsed = response["parsed"][attached]
+    assert (parsed["subject"], parsed["id"], ann.download(parsed["textBody"][0]["blobId"]).read()) == ("inner", None, b"hi")
+    assert ann.download(imported(ann, b"Subject: lf\n\nx\n")["blobId"]).read() == b"Subject: lf\r\n\r\nx\r\n"
+    assert imported(ann, b"\x89PNG")["type"] == "invalidEmail" and ann.download(empty).read() == b""
+    missing = ann.create("Email", mailboxIds={ann.mailbox("drafts"): True}, attachments=[{"blobId": "U1"}])
+    assert (missing["type"], missing["notFound"]) == ("blobNotFound", ["U1"])
+    headers = ann.download(inner, "type=image/svg+xml").headers
+    assert headers["content-type"] == "image/svg+xml" and headers["content-disposition"].startswith("attachment")
+    assert headers["content-security-policy"].startswith("sandbox")
+    assert ann.download(inner, "type=text%2Fjavascript").headers["content-type"] == "application/octet-stream"
+
+
+def test_requests_beyond_the_limits(ann):
+    def problem(body, path="/jmap/api", **options):
+        status, response = ann.json("POST", path, body, **options)
+        return status, response["type"].rsplit(":", 1)[1], response.get("limit")
+
+    echo = ["Core/echo", {}, "0"]
+    assert problem("{") == problem("{}", headers={"content-type": "text/plain"}) == (400, "notJSON", None)
+    assert problem(json.dumps({"using": [], "methodCalls": [echo] * (ann.limits["maxCallsInRequest"] + 1)})) == (
+        400, "limit", "maxCallsInRequest")
+    for name, path, status in [("maxSizeRequest", "/jmap/api", 400), ("maxSizeUpload", f"/jmap/upload/{ann.id}", 413)]:
+        body = b" " * (ann.limits[name] + 1)
+        assert problem(body, path) == problem(iter([body]), path) == (status, "limit", name)
+    assert ann.error("Email/get", ids=["M1"] * (ann.limits["maxObjectsInGet"] + 1)) == "requestTooLarge"
+    assert ann.error("Email/set", destroy=[f"M{n}" for n in range(ann.limits["maxObjectsInSet"] + 1)]) == "requestTooLarge"
+    doubling = [("Core/echo", {f"#{name}": {"resultOf": str(index), "name": "Core/echo", "path": ""} for name in "ab"})
+                for index in range(20)]
+    errors = [body["type"] for name, body in ann.request(("Core/echo", {"a": "x" * 100_000}), *doubling, ("Email/nothing", {}))
+              if name == "error"]
+    assert (errors[0], errors[-1]) == ("requestTooLarge", "unknownMethod")
+    large = {"blobId": ann.upload(bytes(ann.limits["maxSizeUpload"] // 2))}
+    assert ann.create("Email", mailboxIds={ann.mailbox("drafts"): True}, attachments=[large, large])["type"] == "tooLarge"
+
+    ann.server, request = ann.server.nodes[0], json.dumps({"using": USING, "methodCalls": [echo]})
+    stalled = [ann.connect() for _ in range(ann.limits["maxConcurrentRequests"])]
+    for connection in stalled:
+        connection.request("POST", "/jmap/api", None, ann.headers | {"content-type": "application/json", "content-length": "9", "expect": "100-continue"})
+        assert connection.sock.recv(100).startswith(b"HTTP/1.1 100")
+    assert problem(request) == (429, "limit", "maxConcurrentRequests")
+    stalled[0].sock.shutdown(socket.SHUT_RDWR)
+    mail.wait_for(lambda: ann.json("POST", "/jmap/api", request)[0] == 200, "a free slot")
+
+
+def test_events_are_pushed_until_the_login_is_revoked(server, tenant, ann):
+    stream, once = ann.events(), ann.events("types=EmailDelivery&closeafter=state&ping=0")
+    ann.create("Mailbox", name="New")
+    first = next_event(stream)
+    assert json.loads(first["data"]) == {"@type": "StateChange", "changed": {ann.id: {"Mailbox": ann("Mailbox/get")["state"]}}}
+    assert next_event(ann.events("types=*&ping=1", headers={"last-event-id": first["id"]})) == {"event": "ping", "data": '{"interval":1}'}
+    deliver(server, tenant.ann, text("one"))
+    assert {"Email", "EmailDelivery", "Mailbox", "Thread"} <= json.loads(next_event(stream)["data"])["changed"][ann.id].keys()
+    assert list(json.loads(next_event(once)["data"])["changed"][ann.id]) == ["EmailDelivery"] and next_event(once) == {}
+    server.command("account", "password", tenant.ann["username"])
+    assert next_event(stream) == {}
+
+
+def test_identities_and_the_checks_of_submission(server, tenant, ann):
+    own, bob, identities = tenant.ann["address"], tenant.bob["address"], ann("Identity/get")
+    (primary,) = identities["list"]
+    assert (primary["email"], ann.destroy("Identity", primary["id"])) == (own, "forbidden")
+    assert ann.create("Identity", email=bob)["type"] == "forbiddenFrom"
+    assert ann.update("Identity", primary["id"], {"textSignature": "Ann"}) is None
+    assert ann.update("Identity", primary["id"], {"email": bob}) == "invalidProperties"
+    second = ann.create("Identity", email=own, name="At work")["id"]
+    changes = ann("Identity/changes", sinceState=identities["state"])
+    assert (changes["created"], changes["updated"]) == ([second], [primary["id"]])
+    assert ann.get("Identity", primary["id"])["textSignature"] == "Ann" and ann.destroy("Identity", second) is None
+
+    good, nobody = ann.draft(own, bob, "good"), f"nobody@{tenant.name}"
+    assert ann.submit(ann.draft(bob, bob, "forged"))["type"] == "forbiddenFrom"
+    assert ann.submit(ann.draft(own, bob, "resent", **{"header:Resent-From": f" {bob}"}))["type"] == "forbiddenFrom"
+    for seconds in (0, 60):
+        assert ann.submit(good, envelope=held(bob, bob, seconds))["type"] == "forbiddenMailFrom"
+        assert ann.submit(good, envelope=held(own, nobody, seconds))["invalidRecipients"] == [nobody]
+    assert ann.submit(ann.draft(own, bob, "partly", cc=[{"email": nobody}]))["type"] == "invalidRecipients"
+    server.command("sender", "limit", own, "--recipients-per-day", "1")
+    assert ann.submit(ann.draft(own, "a@elsewhere.test", "many", cc=[{"email": "b@elsewhere.test"}]))["type"] == "rateLimit"
+    assert ann("EmailSubmission/get")["list"] == Jmap(server, tenant.bob).subjects() == []
+
+
+def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
+    own, bob, gone = tenant.ann["address"], tenant.bob["address"], tenant.create("gone")
+    drafts = [ann.draft(own, bob, subject) for subject in ("cancelled", "failed", "sent")]
+    cancelled = ann.submit(drafts[0], envelope=held(own, bob, 3600))
+    assert cancelled["undoStatus"] == "pending" and ann.destroy("EmailSubmission", cancelled["id"]) == "forbidden"
+    assert ann("EmailSubmission/query", filter={"undoStatus": "pending"})["ids"] == [cancelled["id"]]
+    assert ann.update("EmailSubmission", cancelled["id"], {"undoStatus": "canceled"}) is None
+    failed = ann.submit(drafts[1], envelope=held(own, gone["address"], 3))["id"]
+    console(server, "DELETE", f"/accounts/{gone['username']}")
+    sent = ann.submit(drafts[2], envelope=held(own, bob, 3))["id"]
+    assert ann.destroy("Email", drafts[2]) is None and Jmap(server, tenant.bob).subjects() == []
+
+    def status(id):
+        (found,) = ann.get("EmailSubmission", id)["deliveryStatus"].values()
+        return found["delivered"], found["smtpReply"][:3]
+
+    mail.wait_for(lambda: [status(sent), status(failed)] == [("unknown", "250"), ("no", "550")], "both outcomes")
+    assert (Jmap(server, tenant.bob).subjects(), ann.subjects()) == (["sent"], ["Your message was not sent"])
+    assert ann.update("EmailSubmission", sent, {"undoStatus": "canceled"}) == "cannotUnsend"
+    assert ann.destroy("EmailSubmission", sent) is None
+
+
+def test_vacation_and_quota(server, tenant, ann):
+    assert not ann.get("VacationResponse", "singleton")["isEnabled"]
+    assert ann.update("VacationResponse", "singleton", {"isEnabled": True, "subject": "Away", "textBody": "Until May"}) is None
+    assert ann.update("VacationResponse", "singleton", {"textBody": "x" * 100_000}) == "invalidProperties"
+    assert ann.destroy("VacationResponse", "singleton") == "singleton"
+    (reply,) = console(server, "GET", f"/accounts/{tenant.ann['username']}/auto-replies")["items"]
+    assert (reply["name"], reply["text"]) == ("vacation", "Until May")
+    before, bob = ann("Quota/get"), Jmap(server, tenant.bob)
+    bob.submit(bob.draft(tenant.bob["address"], tenant.ann["address"], "Lunch"))
+    mail.wait_for(lambda: bob.subjects() == ["Away"], "the auto-reply")
+    (quota,), changes = ann("Quota/get")["list"], ann("Quota/changes", sinceState=before["state"])
+    assert quota["used"] == ann("Email/get")["list"][0]["size"] and quota["hardLimit"] > quota["used"]
+    assert (changes["updated"], changes["updatedProperties"]) == ([quota["id"]], ["used"])
+    assert ann("Quota/query", filter={"resourceType": "octets"})["ids"] == [quota["id"]]
+    for _ in range(2):
+        response = ann("VacationResponse/set", update={"singleton": {"textBody": "Away", "htmlBody": "<p>Away</p>"}})
+        assert response["updated"] == {"singleton": {"textBody": None}}
+
+
+def test_a_node_without_the_shard_serves_and_a_new_leader_sends(tmp_path):
+    cluster = Cluster(tmp_path, nodes=4, accounts=2, shards=1, config=CONFIG).start()
+    try:
+        (ann, bob), content = cluster.accounts[:2], os.urandom(5_000_000)
+        (group,) = [group for group in cluster.status()["groups"] if group["group"] == group_of(cluster, ann)]
+        (outside,) = [node for node in cluster.nodes if node.number not in [member["node"] for member in group["members"]]]
+        client, reader = Jmap(outside, ann), Jmap(outside, bob)
+        stream = client.events("types=Email&closeafter=no&ping=0")
+        draft = client.draft(ann["address"], bob["address"], "large", attachments=[{"blobId": client.upload(content)}])
+        assert list(json.loads(next_event(stream)["data"])["changed"][client.id]) == ["Email"]
+        first = leader(cluster, group["group"])
+        submission = client.submit(draft, envelope=held(ann["address"], bob["address"], 4))["id"]
+        first.kill()
+
+        def is_sent():
+            status, body = client.json("POST", "/jmap/api", json.dumps({"using": USING, "methodCalls": [
+                ["EmailSubmission/get", {"accountId": client.id, "ids": [submission]}, "0"]]}))
+            return status == 200 and "queued as" in json.dumps(body)
+
+        mail.wait_for(is_sent, "the delayed message", 60)
+        (email,) = reader("Email/get")["list"]
+        assert reader.download(email["attachments"][0]["blobId"]).read() == content
+    finally:
+        cluster.stop()
