@@ -1,10 +1,32 @@
 """A minimal IMAP client that sends raw commands and parses responses, including literals."""
 
 import base64
+import io
 import re
 import socket
+import zlib
 
 LITERAL_AT_END = re.compile(rb"~?\{(\d+)\}\r\n$")
+
+
+class Deflate(io.RawIOBase):
+    """The compression layer of a connection (RFC 4978)."""
+
+    def __init__(self, file):
+        self.file, self.wire_bytes, self.plain = file, 0, io.BytesIO()
+        self.deflater, self.inflater = zlib.compressobj(wbits=-15), zlib.decompressobj(wbits=-15)
+
+    def packed(self, data):
+        return self.deflater.compress(data) + self.deflater.flush(zlib.Z_SYNC_FLUSH)
+
+    def readable(self):
+        return True
+
+    def readinto(self, buffer):
+        while not (count := self.plain.readinto(buffer)) and (packed := self.file.read1()):
+            self.wire_bytes += len(packed)
+            self.plain = io.BytesIO(self.inflater.decompress(packed))
+        return count
 
 
 class Talk:
@@ -14,7 +36,7 @@ class Talk:
         plain = socket.create_connection(server.address("imaps"), timeout=timeout)
         self.socket = server.tls().wrap_socket(plain, server_hostname="localhost")
         self.file = self.socket.makefile("rb")
-        self.number = 0
+        self.number, self.layer = 0, None
         self.greeting = self.response()
         if account is not None:
             login = base64.b64encode(f"\0{account['username']}\0{account['password']}".encode())
@@ -29,7 +51,12 @@ class Talk:
         self.socket.close()
 
     def send(self, data):
-        self.socket.sendall(data)
+        self.socket.sendall(self.layer.packed(data) if self.layer else data)
+
+    def compress(self):
+        self.ok("COMPRESS DEFLATE")
+        self.layer = Deflate(self.file)
+        self.file = io.BufferedReader(self.layer)
 
     def response(self):
         """Reads one response with its literals. The result is empty if the connection is closed."""

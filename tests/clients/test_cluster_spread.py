@@ -96,6 +96,20 @@ def test_a_proxied_session_has_all_functions(cluster):
         assert len(talk.fetch("1:*", "(FLAGS)")) == 5
 
 
+def test_a_proxied_session_can_compress_but_not_change_its_account(cluster):
+    account = cluster.accounts[16]
+    _, without = beside(cluster, account)
+    with Talk(without[0], timeout=60) as talk:
+        _, end = talk.command(f'LOGIN {account["username"]} "{account["password"]}"')
+        for capabilities in (end, talk.ok("CAPABILITY")[0]):
+            assert b" COMPRESS=DEFLATE" in capabilities and b"UNAUTHENTICATE" not in capabilities
+        talk.bad("UNAUTHENTICATE")
+        talk.compress()
+        talk.append("Drafts", text("packed"))
+        talk.select("Drafts")
+        assert talk.values("1", "BODY[]") == [text("packed")]
+
+
 def test_commands_that_follow_the_login_at_once_are_answered(cluster):
     account = cluster.accounts[17]
     _, without = beside(cluster, account)

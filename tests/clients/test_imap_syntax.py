@@ -33,7 +33,8 @@ def test_the_greeting_has_all_capabilities(server, account):
     with Talk(server, account) as talk:
         after = set(talk.ok("CAPABILITY")[0].split()[2:])
     assert {b"IDLE", b"MOVE", b"UIDPLUS", b"AUTH=PLAIN", b"AUTH=LOGIN"} <= before
-    assert [name.split(b"=")[0] for name in after - before] == [b"APPENDLIMIT"]
+    assert sorted(name.split(b"=")[0] for name in after - before) == [
+        b"APPENDLIMIT", b"COMPRESS", b"UNAUTHENTICATE"]
 
 
 def test_a_large_id_is_accepted_before_login(server):

@@ -84,7 +84,7 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "access",
-        "auth directory imap machine mailbox mailstore managesieve mesh mime peers pop3 raft reactor sieve storage types",
+        "auth directory imap machine mailbox mailstore managesieve mesh message mime peers pop3 raft reactor sieve storage types",
     ),
     // Layers 7 and 8.
     ("jmap-server", "directory inbound jmap mailbox mailstore mesh mime peers raft reactor storage types"),

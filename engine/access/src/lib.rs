@@ -45,6 +45,8 @@ pub struct Access {
     pub managesieve: ManageSieveSettings,
     /// The name in greetings.
     pub hostname: Arc<str>,
+    /// The URL of the JMAP session resource, for JMAPACCESS; `None` if HTTPS is not offered.
+    pub jmap_url: Option<String>,
     /// The size in bytes from which an APPEND is spooled to disk.
     pub spool_threshold: usize,
     /// The mailboxes.
@@ -103,6 +105,9 @@ impl Access {
             host_name: self.hostname.to_string(),
             starttls: !implicit_tls,
             login_without_tls: self.auth.allows_plaintext(),
+            compress: self.imap.compress,
+            unauthenticate: self.imap.unauthenticate,
+            jmap_url: self.jmap_url.clone(),
             login_timeout: self.imap.login_timeout.get(),
             idle_timeout: self.imap.idle_timeout.get(),
             limits,

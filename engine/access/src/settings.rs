@@ -3,11 +3,11 @@
 use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 
-/// Limits of IMAP.
+/// Limits and extensions of IMAP.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ImapSettings {
-    /// The maximum size of a message in APPEND.
+    /// The maximum size of a message in APPEND, and of all messages of one command together.
     pub max_append_size: Size,
     /// The maximum length of a command line. Minimum: 8KiB (RFC 7162 §4).
     pub max_line_length: Size,
@@ -15,6 +15,12 @@ pub struct ImapSettings {
     pub login_timeout: TimeSpan,
     /// The inactivity timeout after login. RFC 9051 §5.4 requires at least 30 minutes. Minimum: 1s.
     pub idle_timeout: TimeSpan,
+    /// Whether clients can compress their connection (COMPRESS=DEFLATE, RFC 4978). This saves
+    /// bandwidth, but costs CPU time and memory.
+    pub compress: bool,
+    /// Whether a client can log out and log in again on one connection (UNAUTHENTICATE, RFC 8437).
+    /// Disable it behind an IMAP proxy that restricts which accounts can log in.
+    pub unauthenticate: bool,
 }
 
 impl Default for ImapSettings {
@@ -24,6 +30,8 @@ impl Default for ImapSettings {
             max_line_length: Size::kib(64),
             login_timeout: TimeSpan::minutes(1),
             idle_timeout: TimeSpan::minutes(31),
+            compress: true,
+            unauthenticate: true,
         }
     }
 }

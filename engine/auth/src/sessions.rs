@@ -8,7 +8,7 @@
 //! check, or finds the session. The directory is always locked before the registry.
 
 use crate::Proof;
-use estafette_directory::{Account, Change, CredentialChange, Directory, LoginBlock, Observer};
+use estafette_directory::{Account, AppProtocol, Change, CredentialChange, Directory, LoginBlock, Observer};
 use estafette_reactor::{Peer, Revocation, RevocationSignal, SessionId};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -172,7 +172,21 @@ impl SessionLogin {
         Arc::clone(&self.signal)
     }
 
-    /// Removes the session from the registry, for a login that fails after its password check.
+    /// Whether the session has logged in with a password that HTTP Basic authentication accepts too.
+    pub fn is_valid_for_http(&self, directory: &Directory) -> bool {
+        let Some(key) = self.key else { return false };
+        let proof = self.registry.0.lock().get(&key).map(|entry| entry.proof);
+        proof.is_some_and(|proof| match proof {
+            Proof::Password => true,
+            Proof::AppPassword(id) => {
+                let mut all = directory.app_passwords(key.0).iter();
+                all.any(|known| known.id == id && known.protocols.contains(&AppProtocol::Http))
+            }
+        })
+    }
+
+    /// Removes the session from the registry, for a login that fails after its password check or
+    /// that the client ends without closing its connection.
     pub fn log_out(&mut self) {
         if let Some(key) = self.key.take() {
             self.registry.0.lock().remove(&key);

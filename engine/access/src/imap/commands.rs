@@ -2,16 +2,17 @@
 
 use super::convert::{self, existing_name, new_name};
 use super::search::ImapQuery;
+use super::{append, order, preview};
 use estafette_imap::codec::command::StoreAction;
-use estafette_imap::session::request::{Changes, ModSeqScope, Quota};
-use estafette_imap::session::{Request, Response};
-use estafette_machine::SpoolHandle;
+use estafette_imap::session::request::{Changes, FetchItems, ModSeqScope, Quota};
+use estafette_imap::session::{Criterion, Request, Response};
 use estafette_mailbox::Refusal;
 use estafette_mailstore::{
-    AccountSession, Copied, CopyOptions, Detail, Error, FetchOptions, Fetched, LineEndings, Matches, Spool,
-    Stored,
+    AccountSession, Copied, CopyOptions, Detail, Error, FetchOptions, Fetched, Matches, Stored,
 };
 use estafette_storage::BlobHash;
+use estafette_types::{MailboxId, ModSeq, UidSet};
+use std::sync::Arc;
 
 /// Executes a request about mailboxes (RFC 9051 §6.3), or passes it on as one about messages.
 pub(super) async fn execute(session: &mut AccountSession, request: Request) -> Result<Response, Error> {
@@ -53,17 +54,27 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
             let recent = session.recent(selection.id, &selection.uids, claim_recent).await?;
             Response::Selected(Box::new(convert::selected(shown, selection, recent)))
         }
+        Request::Metadata { name } => {
+            let name = name.as_ref().map(existing_name).transpose()?;
+            Response::Metadata(session.annotations(name.as_ref()).await?)
+        }
+        Request::SetMetadata { name, entries } => {
+            let name = name.as_ref().map(existing_name).transpose()?;
+            session.set_annotations(name.as_ref(), entries).await.map(|()| Response::Done)?
+        }
         Request::Spool { spool_handle, size, pieces, binary } => {
-            let spool = session.spool(spool(spool_handle)?, size, pieces, line_endings(binary)).await?;
-            Response::Spooled(SpoolHandle::new(spool))
+            append::spool(session, spool_handle, size, pieces, binary).await?
         }
         Request::Append { name, flags, date, spool_handle, body, binary } => {
             // Keywords that are too long for the store are dropped.
             let ((flags, _), date_ms) = (convert::flags(&flags), date.map(convert::date_ms));
-            let (name, spool) = (existing_name(&name)?, spool(spool_handle)?);
+            let (name, spool) = (existing_name(&name)?, append::open_spool(spool_handle)?);
             let (uid_validity, uid) =
-                session.append(&name, flags, date_ms, spool, body, line_endings(binary)).await?;
+                session.append(&name, flags, date_ms, spool, body, append::line_endings(binary)).await?;
             Response::Appended { uid_validity, uid }
+        }
+        Request::AppendAll { name, messages, replaces, limit_bytes } => {
+            Box::pin(append::append_all(session, &name, messages, replaces, limit_bytes)).await?
         }
         other => execute_selected(session, other).await?,
     })
@@ -73,12 +84,7 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
 async fn execute_selected(session: &mut AccountSession, request: Request) -> Result<Response, Error> {
     Ok(match request {
         Request::Fetch { mailbox, uids, items, budget_bytes } => {
-            let (structure, body, changed_since) = (items.structure, items.body, items.changed_since);
-            let options = FetchOptions { structure, body, changed_since, budget_bytes };
-            let Fetched { messages, keywords, through, modseq } =
-                session.fetch(mailbox, uids, options).await?;
-            let messages = messages.into_iter().map(|one| convert::message(&keywords, one)).collect();
-            Response::Fetched { messages, through, modseq }
+            fetch(session, mailbox, uids, items, budget_bytes).await?
         }
         Request::Read { ranges } => {
             let ranges = ranges.into_iter().map(|(key, range)| (BlobHash(key.0), range)).collect();
@@ -116,6 +122,10 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
             let with_modseqs = modseq_scope != ModSeqScope::None;
             found(session.search(mailbox, among, ImapQuery(*criterion), with_modseqs).await?, modseq_scope)
         }
+        Request::Arrange { mailbox, among, criterion, order, with_modseq } => {
+            Box::pin(order::arrange(session, mailbox, among, *criterion, order, with_modseq)).await?
+        }
+        Request::Resync { mailbox, among, since } => Box::pin(resync(session, mailbox, among, since)).await?,
         Request::Changes { mailbox, since, known, limit, linearizable } => {
             if linearizable {
                 session.read_barrier().await?;
@@ -129,19 +139,36 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
     })
 }
 
-fn line_endings(binary: bool) -> LineEndings {
-    if binary { LineEndings::Keep } else { LineEndings::Crlf }
+async fn fetch(
+    session: &mut AccountSession,
+    mailbox: MailboxId,
+    uids: UidSet,
+    FetchItems { structure, body, preview, changed_since }: FetchItems,
+    budget_bytes: u64,
+) -> Result<Response, Error> {
+    let options = FetchOptions { structure: structure || preview, body, changed_since, budget_bytes };
+    let Fetched { messages, keywords, through, modseq } = session.fetch(mailbox, uids, options).await?;
+    let mut messages: Vec<_> = messages.into_iter().map(|one| convert::message(&keywords, one)).collect();
+    if preview {
+        Box::pin(preview::fill(session, &mut messages)).await?;
+    }
+    Ok(Response::Fetched { messages, through, modseq })
+}
+
+async fn resync(
+    session: &AccountSession,
+    mailbox: MailboxId,
+    among: Arc<UidSet>,
+    since: ModSeq,
+) -> Result<Response, Error> {
+    let vanished = session.vanished(mailbox, since).await?;
+    let query = ImapQuery(Criterion::ModSeqFrom(ModSeq(since.0.saturating_add(1))));
+    let matches = session.search(mailbox, among, query, false).await?;
+    Ok(Response::Resynced { vanished, changed: matches.uids, modseq: matches.mailbox_modseq })
 }
 
 fn detail(deleted_bytes: bool) -> Detail {
     if deleted_bytes { Detail::DeletedBytes } else { Detail::Counts }
-}
-
-/// The spool that the session holds for a large APPEND.
-fn spool(spool_handle: Option<SpoolHandle>) -> Result<Option<Spool>, Error> {
-    spool_handle
-        .map(|spool_handle| spool_handle.open::<Spool>().map(|spool| *spool).ok_or(Error::Unexpected))
-        .transpose()
 }
 
 /// The MODSEQ of a search result covers only the messages that are reported (RFC 7162 §3.1.5).

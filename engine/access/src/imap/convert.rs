@@ -6,7 +6,7 @@ use estafette_imap::codec::flag::{Keyword, SpecialUse};
 use estafette_imap::session::request::{BlobKey, Changed, Counts, Failure, MailboxInfo, Message, Selected};
 use estafette_imap::session::{Flags, SystemFlags};
 use estafette_mailbox::read::Message as Row;
-use estafette_mailbox::{FlagChange, KEYWORDS_MAX, KeywordTable, MailboxName, Refusal};
+use estafette_mailbox::{ANNOTATION_MAX_BYTES, FlagChange, KEYWORDS_MAX, KeywordTable, MailboxName, Refusal};
 use estafette_mailstore::{FetchedMessage, Folder, Selection};
 use estafette_types::{MailboxId, UidSet};
 
@@ -60,6 +60,7 @@ pub(super) fn message(table: &KeywordTable, fetched: FetchedMessage) -> Message 
         thread_id: message.row.thread,
         save_date: Some(seconds(message.row.save_date_ms)),
         structure,
+        preview: None,
         blob_key: BlobKey(message.row.blob.0),
         body,
     }
@@ -127,7 +128,10 @@ pub(super) fn refusal(refusal: Refusal) -> Failure {
         Refusal::Exists => Failure::AlreadyExists,
         Refusal::HasChildren => Failure::HasChildren,
         Refusal::Inbox | Refusal::BadName | Refusal::NoMailboxes | Refusal::HasEmails => Failure::Cannot,
-        Refusal::ValueTooLarge | Refusal::TooManyAnnotations => Failure::Limit,
+        Refusal::ValueTooLarge => {
+            Failure::ValueTooLarge { max_bytes: u32::try_from(ANNOTATION_MAX_BYTES).unwrap_or(u32::MAX) }
+        }
+        Refusal::TooManyAnnotations => Failure::TooManyEntries,
         Refusal::TooManyCopies | Refusal::TooManyObjects => Failure::Limit,
         Refusal::UseTaken => Failure::UseAttribute,
         Refusal::TooManyMailboxes | Refusal::TooManyKeywords | Refusal::TooMuch | Refusal::MailboxFull => {

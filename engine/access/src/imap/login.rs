@@ -43,16 +43,19 @@ impl ImapService {
         let Some(shard) = account.shard else { return Ok(Response::Refused(Refusal::Disabled)) };
         let at = AccountRef { shard, account: account.id };
         let mail = &self.access.mail;
+        let jmap_access = self.login.is_valid_for_http(&mail.peers().directory().read());
         Ok(match mail.open_account(at).await? {
             Location::Local(at) => {
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));
-                Response::LoggedIn { append_limit: self.access.imap.max_append_size.bytes() }
+                Response::LoggedIn { append_limit: self.access.imap.max_append_size.bytes(), jmap_access }
             }
             Location::Remote(at) => {
-                match proxy::connect(mail, proxy::Protocol::Imap, self.name, self.peer, at).await {
+                match proxy::connect(mail, proxy::Protocol::Imap { jmap_access }, self.name, self.peer, at)
+                    .await
+                {
                     Some(proxy::Backend { append_max_bytes, proxy_target }) => {
                         self.proxy_target = Some(proxy_target);
-                        Response::LoggedIn { append_limit: append_max_bytes }
+                        Response::LoggedIn { append_limit: append_max_bytes, jmap_access }
                     }
                     None => Response::Failed(Failure::Unavailable),
                 }

@@ -3,9 +3,12 @@
 //! `login` authenticates and locates the account, `commands` executes requests, and `convert` translates
 //! types. This module knows no IMAP grammar and implements no mailbox logic.
 
+mod append;
 mod commands;
 mod convert;
 mod login;
+mod order;
+mod preview;
 mod search;
 #[cfg(test)]
 mod tests;
@@ -13,6 +16,7 @@ mod tests;
 use crate::Access;
 use bytes::Bytes;
 use estafette_auth::{Purpose, SessionLogin};
+use estafette_imap::codec::order::Order;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Config, Request, Response, Session};
 use estafette_mailbox::AccountRef;
@@ -53,9 +57,9 @@ impl Protocol for ImapProtocol {
 
 impl ImapProtocol {
     /// Creates a proxied session, which was authenticated by another node.
-    pub(crate) fn proxied(&self, peer: Peer, at: AccountRef) -> (Session, ImapService) {
+    pub(crate) fn proxied(&self, peer: Peer, at: AccountRef, jmap_access: bool) -> (Session, ImapService) {
         let append_limit = self.access.imap.max_append_size.bytes();
-        let session = Session::proxied(Arc::clone(&self.config), append_limit);
+        let session = Session::proxied(Arc::clone(&self.config), append_limit, jmap_access);
         (session, self.service(peer, Some(AccountSession::new(Arc::clone(&self.access.mail), at))))
     }
 
@@ -99,6 +103,11 @@ impl Service<Session> for ImapService {
         "quota",
         "part",
         "recent",
+        "sort",
+        "thread",
+        "resync",
+        "metadata",
+        "unauthenticate",
     ];
 
     fn request_kind(request: &Request) -> usize {
@@ -111,7 +120,7 @@ impl Service<Session> for ImapService {
             Request::Subscribe { .. } => 5,
             Request::Status { .. } => 6,
             Request::Select { .. } => 7,
-            Request::Append { .. } => 8,
+            Request::Append { .. } | Request::AppendAll { .. } => 8,
             Request::Fetch { .. } => 9,
             Request::Read { .. } => 10,
             Request::Store { .. } => 11,
@@ -122,6 +131,11 @@ impl Service<Session> for ImapService {
             Request::Quota { .. } => 16,
             Request::Spool { .. } => 17,
             Request::Recent { .. } => 18,
+            Request::Arrange { order: Order::Sort(_), .. } => 19,
+            Request::Arrange { .. } => 20,
+            Request::Resync { .. } => 21,
+            Request::Metadata { .. } | Request::SetMetadata { .. } => 22,
+            Request::Unauthenticate => 23,
         }
     }
 
@@ -129,6 +143,11 @@ impl Service<Session> for ImapService {
         let outcome = match (request, &mut self.session) {
             (Request::Authenticate { authorization, user, password, .. }, _) => {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
+            }
+            (Request::Unauthenticate, session) => {
+                *session = None;
+                self.login.log_out();
+                Ok(Response::Done)
             }
             (request, Some(session)) => Box::pin(execute_with_retries(session, request)).await,
             (_, None) => Err(Error::Unexpected),
@@ -170,6 +189,9 @@ fn repeatable(request: &Request) -> Option<Request> {
         Request::Recent { mailbox, uids, claim } => {
             Some(Request::Recent { mailbox: *mailbox, uids: uids.clone(), claim: *claim })
         }
+        Request::Resync { mailbox, among, since } => {
+            Some(Request::Resync { mailbox: *mailbox, among: Arc::clone(among), since: *since })
+        }
         Request::Read { ranges } => Some(Request::Read { ranges: ranges.clone() }),
         Request::Changes { mailbox, since, known, limit, linearizable } => Some(Request::Changes {
             mailbox: *mailbox,
@@ -204,6 +226,8 @@ fn reported_modseq(response: &Response) -> Option<ModSeq> {
         | Response::Stored { modseq, .. }
         | Response::Copied { modseq, .. }
         | Response::Expunged { modseq, .. }
+        | Response::Arranged { modseq, .. }
+        | Response::Resynced { modseq, .. }
         | Response::Found { modseq, .. } => Some(*modseq),
         _ => None,
     }

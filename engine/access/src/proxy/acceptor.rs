@@ -56,11 +56,13 @@ impl ProxyAcceptor {
         let (ours, theirs) = UnixStream::pair().map_err(|error| error.to_string())?;
         let ends = (head.remote, head.local);
         let begun = match head.protocol {
-            Protocol::Imap => {
+            Protocol::Imap { jmap_access } => {
                 let injector = named(&self.imap, &head.listener, |injector| injector.name())?;
                 let protocol = Arc::clone(&injector);
                 injector
-                    .inject(theirs, ends, move |peer| protocol.protocol().current().proxied(peer, at))
+                    .inject(theirs, ends, move |peer| {
+                        protocol.protocol().current().proxied(peer, at, jmap_access)
+                    })
                     .await
             }
             Protocol::Pop3 => {

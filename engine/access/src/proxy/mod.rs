@@ -21,13 +21,13 @@ use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 
 /// The version of the handshake encoding.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 
 /// Which protocol a session speaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Protocol {
-    /// The proxy sends the login reply.
-    Imap,
+    /// The proxy sends the login reply. `jmap_access` says whether it announces JMAPACCESS.
+    Imap { jmap_access: bool },
     /// The backend sends the login reply, after opening the maildrop.
     Pop3,
 }
@@ -143,7 +143,7 @@ impl ResponseTracker {
         let relayed = metrics::gauge!("estafette_proxy_sessions_active", "listener" => listener);
         relayed.increment(1.0);
         let position = match protocol {
-            Protocol::Imap => Position::Imap(Boundary::default()),
+            Protocol::Imap { .. } => Position::Imap(Boundary::default()),
             Protocol::Pop3 => Position::Pop3(LastLine::default()),
         };
         ResponseTracker { position, relayed }
@@ -198,7 +198,7 @@ mod tests {
         };
         let bytes = encoded(&head);
         assert_eq!(Handshake::decode(&bytes), Some(head.clone()));
-        assert_eq!(Handshake::decode(&encoded(&Handshake { version: 2, ..head })), None);
+        assert_eq!(Handshake::decode(&encoded(&Handshake { version: 1, ..head })), None);
         (0..bytes.len()).for_each(|end| assert_eq!(Handshake::decode(&bytes[..end]), None));
         let reply = HandshakeReply { version: VERSION, append_max_bytes: 7 };
         assert_eq!(HandshakeReply::decode(&encoded(&reply)), Some(reply));
@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn bye_is_inserted_only_between_responses() {
-        let mut imap = ResponseTracker::new(Protocol::Imap, "imap");
+        let mut imap = ResponseTracker::new(Protocol::Imap { jmap_access: true }, "imap");
         let bye = imap.final_response(ProxyEnd::Lost).unwrap();
         assert!(bye.starts_with(b"* BYE [UNAVAILABLE] ") && bye.ends_with(b"\r\n"));
         imap.observe(b"* 1 FETCH (BODY[] {10}\r\n12345\r\n");

@@ -114,9 +114,6 @@ impl AccountSession {
         line_endings: LineEndings,
     ) -> Result<(), Error> {
         self.require_disk_space()?;
-        if batch.messages.len() >= COMMAND_MESSAGES_MAX {
-            return Err(Refusal::TooMuch.into());
-        }
         let is_large = pieces.iter().map(Bytes::len).sum::<usize>() as u64 > INLINE_BYTES_MAX;
         // Conversion can double the size, and so exceed what a log entry should carry.
         let may_grow = is_large && line_endings.may_change(&pieces);
@@ -134,6 +131,18 @@ impl AccountSession {
             None if is_large => blocking(move || describe(NewBlob::of(pieces))).await?,
             None => describe(NewBlob::of(line_endings.apply(pieces)))?,
         };
+        self.add_staged(batch, message, blob)
+    }
+
+    pub(super) fn add_staged(
+        &self,
+        batch: &mut AppendBatch,
+        message: NewMessage,
+        blob: NewBlob,
+    ) -> Result<(), Error> {
+        if batch.messages.len() >= COMMAND_MESSAGES_MAX {
+            return Err(Refusal::TooMuch.into());
+        }
         if blob.is_spooled() {
             self.check_quota(batch.bytes().saturating_add(blob.len()))?;
         }

@@ -11,6 +11,7 @@
 
 mod append;
 mod candidate;
+mod catenate;
 mod copy;
 mod fetch;
 mod mailboxes;
@@ -23,6 +24,7 @@ mod write;
 
 pub use append::{AppendBatch, Replaced};
 pub use candidate::Candidate;
+pub use catenate::Fragment;
 pub use copy::{Copied, CopyOptions};
 pub use fetch::{FetchOptions, Fetched, FetchedMessage};
 pub use mailboxes::{Counts, Detail, Folder, Quota};

@@ -83,6 +83,7 @@ fn access(services: &Services, config: &Config) -> Access {
         imap: config.imap.clone(),
         pop3: config.pop3.clone(),
         managesieve: config.managesieve.clone(),
+        jmap_url: None,
         hostname: Arc::clone(&services.hostname),
         spool_threshold: config.storage.spool_threshold.as_usize(),
         mail: Arc::clone(&services.mail),

@@ -8,6 +8,9 @@ use memchr::memchr;
 /// The number of bytes kept from the end of a line. It covers `{`, any number, `}` and CRLF.
 const TAIL_MAX: usize = 32;
 
+/// The text of the OK response to COMPRESS, after which the stream is compressed.
+pub(crate) const COMPRESSION_ACTIVE: &str = "DEFLATE active";
+
 /// Tracks a response stream, starting at a response boundary.
 #[derive(Debug, Default)]
 pub struct Boundary {
@@ -15,6 +18,8 @@ pub struct Boundary {
     literal_left: u64,
     /// Whether a response is incomplete.
     within: bool,
+    /// Whether compression has begun. No boundary is found after that.
+    compressed: bool,
     /// The end of the line so far.
     tail: Vec<u8>,
 }
@@ -22,13 +27,13 @@ pub struct Boundary {
 impl Boundary {
     /// Whether the stream is between two responses.
     pub fn at_boundary(&self) -> bool {
-        !self.within
+        !self.within && !self.compressed
     }
 
     /// Consumes the next bytes sent to the client.
     pub fn feed(&mut self, bytes: &[u8]) {
         let mut rest = bytes;
-        while !rest.is_empty() {
+        while !rest.is_empty() && !self.compressed {
             self.within = true;
             if self.literal_left > 0 {
                 let count = usize::try_from(self.literal_left).unwrap_or(usize::MAX).min(rest.len());
@@ -43,6 +48,8 @@ impl Boundary {
                 Some(bytes) => self.literal_left = bytes,
                 None => self.within = !self.tail.ends_with(b"\r\n"),
             }
+            let text = self.tail.strip_suffix(b"\r\n").unwrap_or_default();
+            self.compressed = text.ends_with(COMPRESSION_ACTIVE.as_bytes());
             self.tail = Vec::new();
             rest = behind;
         }
@@ -95,6 +102,13 @@ mod tests {
         }
         assert_eq!(announced(b"x {18446744073709551615}\r\n"), Some(u64::MAX));
         assert_eq!(announced(b"x {18446744073709551616}\r\n"), None);
+    }
+
+    #[test]
+    fn a_compressed_stream_has_no_boundaries() {
+        assert!(!after(&[b"a OK DEFLATE ac", b"tive\r\n"]));
+        assert!(!after(&[b"a OK DEFLATE active\r\n", b"looks like a line\r\n"]));
+        assert!(after(&[b"* 1 FETCH (BODY[] {21}\r\na OK DEFLATE active\r\n)\r\n"]));
     }
 
     proptest! {

@@ -8,9 +8,11 @@ use super::fetch::FetchAttribute;
 use super::flag::Flag;
 use super::framer::Parts;
 use super::mailbox::{Create, List, StatusItem};
+use super::metadata::{GetMetadata, SetMetadata};
+use super::order::Order;
 use super::rope::Rope;
-use super::search::Search;
-use super::sequence::SequenceSet;
+use super::search::{Search, SearchKey};
+use super::sequence::{PartialRange, SequenceNumber, SequenceSet};
 use bytes::Bytes;
 use estafette_types::{ModSeq, UidValidity};
 use std::fmt;
@@ -193,6 +195,16 @@ pub enum CommandBody {
         /// Names of resources in upper case, and their limits.
         limits: Vec<(String, u64)>,
     },
+    /// `GETMETADATA` (RFC 5464)
+    GetMetadata(GetMetadata),
+    /// `SETMETADATA`
+    SetMetadata(SetMetadata),
+    /// `COMPRESS DEFLATE` (RFC 4978)
+    Compress,
+    /// `UNAUTHENTICATE` (RFC 8437)
+    Unauthenticate,
+    /// `GETJMAPACCESS` (RFC 9698)
+    GetJmapAccess,
 
     // With a mailbox selected.
     /// `CHECK` (RFC 3501)
@@ -210,6 +222,17 @@ pub enum CommandBody {
         /// The criteria.
         search: Search,
     },
+    /// `SORT` or `THREAD` (RFC 5256)
+    Order {
+        /// `UID SORT` or `UID THREAD`: the result contains UIDs.
+        uid: bool,
+        /// The order of the result.
+        order: Order,
+        /// The search criteria.
+        key: SearchKey,
+    },
+    /// `REPLACE` (RFC 8508)
+    Replace(Box<Replace>),
     /// `FETCH`
     Fetch(Fetch),
     /// `STORE`
@@ -262,6 +285,17 @@ impl CommandBody {
             CommandBody::GetQuota(_) => "GETQUOTA",
             CommandBody::GetQuotaRoot(_) => "GETQUOTAROOT",
             CommandBody::SetQuota { .. } => "SETQUOTA",
+            CommandBody::GetMetadata(_) => "GETMETADATA",
+            CommandBody::SetMetadata(_) => "SETMETADATA",
+            CommandBody::Compress => "COMPRESS",
+            CommandBody::Unauthenticate => "UNAUTHENTICATE",
+            CommandBody::GetJmapAccess => "GETJMAPACCESS",
+            CommandBody::Order { uid: false, order: Order::Sort(_), .. } => "SORT",
+            CommandBody::Order { uid: true, order: Order::Sort(_), .. } => "UID SORT",
+            CommandBody::Order { uid: false, .. } => "THREAD",
+            CommandBody::Order { uid: true, .. } => "UID THREAD",
+            CommandBody::Replace(replace) if replace.uid => "UID REPLACE",
+            CommandBody::Replace(_) => "REPLACE",
             CommandBody::Check => "CHECK",
             CommandBody::Close => "CLOSE",
             CommandBody::Unselect => "UNSELECT",
@@ -346,7 +380,36 @@ pub struct AppendMessage {
     pub flags: Vec<Flag>,
     /// INTERNALDATE; the default is the current time.
     pub date: Option<DateTime>,
-    /// The message, or the remainder that was not spooled.
+    /// The message: one literal, or the one or more parts of `CATENATE` (RFC 4469).
+    pub content: Vec<AppendPart>,
+}
+
+/// `cat-part = text-literal / url`
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AppendPart {
+    /// Bytes from the client.
+    Text(AppendText),
+    /// A reference to a stored message, as the client wrote it.
+    Url(String),
+}
+
+/// `replace = "REPLACE" SP seq-number SP mailbox append-message` (RFC 8508)
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Replace {
+    /// `UID REPLACE`
+    pub uid: bool,
+    /// The message of the selected mailbox that is expunged.
+    pub old: SequenceNumber,
+    /// The destination mailbox.
+    pub mailbox: Mailbox,
+    /// The new message.
+    pub message: AppendMessage,
+}
+
+/// A literal with a message, or with a part of one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AppendText {
+    /// The content, or the remainder that was not spooled.
     pub message: Rope,
     /// A summary of the parts that were spooled while the literal arrived.
     pub parts: Option<Parts>,
@@ -369,6 +432,8 @@ pub struct Fetch {
     pub changed_since: Option<ModSeq>,
     /// `VANISHED` (RFC 7162 §3.2.6); only with `UID` and `CHANGEDSINCE`.
     pub vanished: bool,
+    /// `PARTIAL range` (RFC 9394 §3.3), which applies before `CHANGEDSINCE`.
+    pub partial: Option<PartialRange>,
 }
 
 /// `store = "STORE" SP sequence-set [store-modifiers] SP store-att-flags`

@@ -10,6 +10,7 @@ use super::command::{Mailbox, Tag};
 use super::fetch_encode::FetchWriter;
 use super::flag::Flag;
 use super::mailbox::StatusItem;
+use super::order::ThreadItem;
 use super::response::{Code, Condition, ESearch, ListEntry, QuotaResource, StatusValue};
 use super::rope::Rope;
 use super::sequence::NumberSet;
@@ -284,13 +285,70 @@ impl Encoder {
 
     /// `* SEARCH n n … [(MODSEQ n)]` (RFC 3501 §7.2.5, RFC 7162 §3.1.5)
     pub fn search(&mut self, numbers: impl IntoIterator<Item = u32>, mod_seq: Option<ModSeq>) {
-        self.raw("* SEARCH");
+        self.numbers("* SEARCH", numbers, mod_seq);
+    }
+
+    /// `* SORT n n … [(MODSEQ n)]` (RFC 5256 §4, RFC 7162 §3.1.9)
+    pub fn sort(&mut self, numbers: impl IntoIterator<Item = u32>, mod_seq: Option<ModSeq>) {
+        self.numbers("* SORT", numbers, mod_seq);
+    }
+
+    fn numbers(&mut self, head: &str, numbers: impl IntoIterator<Item = u32>, mod_seq: Option<ModSeq>) {
+        self.raw(head);
         for number in numbers {
-            self.print(format_args!(" {number}"));
+            self.raw(" ");
+            self.number(number.into());
         }
         if let Some(mod_seq) = mod_seq {
             self.print(format_args!(" (MODSEQ {mod_seq})"));
         }
+        self.raw("\r\n");
+    }
+
+    /// `* THREAD (1)(2 (3)(4 5))` (RFC 5256 §4)
+    pub fn thread(&mut self, items: impl IntoIterator<Item = ThreadItem<u32>>) {
+        self.raw("* THREAD");
+        let mut separator = " ";
+        for item in items {
+            match item {
+                ThreadItem::Open => {
+                    self.raw(separator);
+                    self.raw("(");
+                }
+                ThreadItem::Message(number) => {
+                    self.raw(separator);
+                    self.number(number.into());
+                }
+                ThreadItem::Close => self.raw(")"),
+            }
+            separator = if matches!(item, ThreadItem::Message(_)) { " " } else { "" };
+        }
+        self.raw("\r\n");
+    }
+
+    /// `* METADATA mailbox (entry value …)` (RFC 5464 §4.4.1); nothing without entries.
+    pub fn metadata(&mut self, mailbox: &Mailbox, entries: &[(&str, Option<&[u8]>)]) {
+        if entries.is_empty() {
+            return;
+        }
+        self.raw("* METADATA ");
+        self.mailbox(mailbox);
+        for (i, (name, value)) in entries.iter().enumerate() {
+            self.raw(if i == 0 { " (" } else { " " });
+            self.astring(name.as_bytes());
+            self.raw(" ");
+            if value.is_some_and(|value| value.contains(&0)) {
+                self.raw("~");
+            }
+            self.nstring(*value);
+        }
+        self.raw(")\r\n");
+    }
+
+    /// `* JMAPACCESS "url"` (RFC 9698 §4)
+    pub fn jmap_access(&mut self, url: &str) {
+        self.raw("* JMAPACCESS ");
+        self.string(url.as_bytes());
         self.raw("\r\n");
     }
 
@@ -310,6 +368,11 @@ impl Encoder {
         }
         if let Some(all) = found.all.as_ref().filter(|all| !all.is_empty()) {
             self.print(format_args!(" ALL {all}"));
+        }
+        match &found.partial {
+            Some((range, set)) if set.is_empty() => self.print(format_args!(" PARTIAL ({range} NIL)")),
+            Some((range, set)) => self.print(format_args!(" PARTIAL ({range} {set})")),
+            None => {}
         }
         // The order is free, but the examples of RFC 4731 §3.2 and other servers put MODSEQ last.
         if let Some(mod_seq) = found.mod_seq {

@@ -39,8 +39,17 @@ pub struct Framer {
 #[derive(Debug)]
 enum State {
     Line,
-    Literal { left: u64, size: u64, allows_nul: bool, literal: Literal },
-    Discard { left: u64 },
+    /// With `whole`, the end of the literal is delivered as a part too.
+    Literal {
+        left: u64,
+        size: u64,
+        allows_nul: bool,
+        whole: bool,
+        literal: Literal,
+    },
+    Discard {
+        left: u64,
+    },
 }
 
 /// The command that is being read.
@@ -50,8 +59,8 @@ struct Draft {
     /// Its first line was seen.
     begun: bool,
     tag: Option<Tag>,
-    /// It is an APPEND.
-    append: bool,
+    /// For APPEND and REPLACE, the number of words up to and including the mailbox name.
+    words_before_message: Option<usize>,
     bytes: u64,
     appended: u64,
     literals: usize,
@@ -257,16 +266,20 @@ impl Framer {
             self.state = State::Discard { left: size };
             return None;
         }
+        // Further messages of a large command must not accumulate in memory.
+        let appended = self.draft.appended;
+        let whole =
+            message && size > 0 && appended > 0 && appended.saturating_add(size) >= self.limits.part_from;
         let counter = if message { &mut self.draft.appended } else { &mut self.draft.bytes };
         *counter = counter.saturating_add(size);
         self.draft.literals += 1;
         // The literal8 in `UTF8 (~{n}` is text (RFC 6855 §4).
         let binary = literal8 && !before.ends_with(b"(");
         self.draft.pieces.push(Piece::Line(before));
-        let parted = message && size >= self.limits.part_from && size > PART_BYTES as u64;
+        let parted = whole || (message && size >= self.limits.part_from && size > PART_BYTES as u64);
         let parts = parted.then_some(Parts { bytes: 0, binary });
         let literal = Literal { body: Rope::new(), parts, literal8 };
-        self.state = State::Literal { left: size, size, allows_nul: literal8 || message, literal };
+        self.state = State::Literal { left: size, size, allows_nul: literal8 || message, whole, literal };
         if non_sync { None } else { Some(Framed::Continue(Announced { size, message })) }
     }
 
@@ -286,7 +299,7 @@ impl Framer {
     }
 
     fn on_literal(&mut self, input: &mut BytesMut) -> Option<Framed> {
-        let State::Literal { left, literal, size, allows_nul } = &mut self.state else { return None };
+        let State::Literal { left, literal, size, allows_nul, whole } = &mut self.state else { return None };
         let bytes = input.split_to(at_most(*left, input.len())).freeze();
         *left -= bytes.len() as u64;
         let left = *left;
@@ -297,8 +310,8 @@ impl Framer {
             return None;
         }
         literal.body.share(bytes);
-        if left > 0 {
-            let due = literal.body.len() >= PART_BYTES;
+        if left > 0 || (*whole && !literal.body.is_empty()) {
+            let due = left == 0 || literal.body.len() >= PART_BYTES;
             let Some(parts) = literal.parts.as_mut() else { return Some(Framed::Incomplete) };
             if !due {
                 return Some(Framed::Incomplete);
@@ -353,7 +366,7 @@ impl Framer {
 }
 
 impl Draft {
-    /// Extracts the tag and detects APPEND in the first line. Only `limit` bytes are examined, so
+    /// Extracts the tag and detects APPEND and REPLACE in the first line. Only `limit` bytes are examined, so
     /// the result does not depend on fragmentation.
     fn begin(&mut self, line: &[u8], limit: usize) {
         if std::mem::replace(&mut self.begun, true) {
@@ -363,15 +376,23 @@ impl Draft {
         let (tag, verb) = (words.next(), words.next());
         let tag = tag.filter(|_| verb.is_some()).and_then(|word| std::str::from_utf8(word).ok());
         self.tag = tag.and_then(Tag::new);
-        self.append = verb.is_some_and(|verb| verb.eq_ignore_ascii_case(b"APPEND"));
+        let is = |word: Option<&[u8]>, name: &[u8]| word.is_some_and(|word| word.eq_ignore_ascii_case(name));
+        let next = words.next().and_then(|rest| rest.split(|b| *b == b' ').find(|word| !word.is_empty()));
+        self.words_before_message = if is(verb, b"APPEND") {
+            Some(3)
+        } else if is(verb, b"REPLACE") {
+            Some(4)
+        } else {
+            (is(verb, b"UID") && is(next, b"REPLACE")).then_some(5)
+        };
     }
 
-    /// Whether the literal after `before` is an APPEND message. All literals of APPEND are, except
-    /// a mailbox name directly after the verb.
+    /// Whether the literal after `before` is message content. All literals of APPEND and REPLACE
+    /// are, except the mailbox name.
     fn is_message(&self, before: &[u8]) -> bool {
         let first = self.pieces.is_empty();
         let words = before.split(|b| *b == b' ').filter(|word| !word.is_empty()).count();
-        self.append && !(first && words < 3)
+        self.words_before_message.is_some_and(|least| !first || words >= least)
     }
 
     fn refuse(&mut self, fault: Fault) {

@@ -16,6 +16,8 @@ pub mod fetch_encode;
 pub mod flag;
 pub mod framer;
 pub mod mailbox;
+pub mod metadata;
+pub mod order;
 pub mod parse;
 pub mod pattern;
 pub mod response;
@@ -23,6 +25,7 @@ pub mod rope;
 pub mod search;
 pub mod sequence;
 mod structure;
+pub mod url;
 pub mod utf7;
 
 /// How names and strings are written in both directions.

@@ -2,7 +2,7 @@
 
 use super::command::Mailbox;
 use super::flag::{Flag, SpecialUse};
-use super::sequence::NumberSet;
+use super::sequence::{NumberSet, PartialRange};
 use estafette_types::{ModSeq, Uid, UidValidity};
 use std::fmt;
 
@@ -49,6 +49,8 @@ pub enum Code {
     AuthorizationFailed,
     /// `BADCHARSET (charsets)`
     BadCharset(Vec<String>),
+    /// `BADURL url` (RFC 4469)
+    BadUrl(String),
     /// `CANNOT`
     Cannot,
     /// `CAPABILITY names`
@@ -57,6 +59,8 @@ pub enum Code {
     ClientBug,
     /// `CLOSED`
     Closed,
+    /// `COMPRESSIONACTIVE` (RFC 4978)
+    CompressionActive,
     /// `CONTACTADMIN`
     ContactAdmin,
     /// `COPYUID validity from to`: both sets ascending and equally large.
@@ -77,6 +81,12 @@ pub enum Code {
     Limit,
     /// `MAILBOXID (id)` (RFC 8474)
     MailboxId(String),
+    /// `METADATA LONGENTRIES n` (RFC 5464): the size in bytes of the largest omitted value.
+    MetadataLongEntries(u64),
+    /// `METADATA MAXSIZE n`: the largest allowed value, in bytes.
+    MetadataMaxSize(u32),
+    /// `METADATA TOOMANY`
+    MetadataTooMany,
     /// `MODIFIED set` (RFC 7162)
     Modified(NumberSet),
     /// `NOMODSEQ` (RFC 7162)
@@ -136,6 +146,9 @@ impl Code {
             Code::AuthenticationFailed => "AUTHENTICATIONFAILED",
             Code::AuthorizationFailed => "AUTHORIZATIONFAILED",
             Code::BadCharset(_) => "BADCHARSET",
+            Code::BadUrl(_) => "BADURL",
+            Code::CompressionActive => "COMPRESSIONACTIVE",
+            Code::MetadataLongEntries(_) | Code::MetadataMaxSize(_) | Code::MetadataTooMany => "METADATA",
             Code::Cannot => "CANNOT",
             Code::Capability(_) => "CAPABILITY",
             Code::ClientBug => "CLIENTBUG",
@@ -186,6 +199,17 @@ impl fmt::Display for Code {
             Code::Capability(names) => write!(f, " {}", names.join(" ")),
             Code::HighestModSeq(mod_seq) => write!(f, " {mod_seq}"),
             Code::MailboxId(id) => write!(f, " ({id})"),
+            Code::BadUrl(url) if url.is_empty() => f.write_str(" \"\""),
+            Code::BadUrl(url) => {
+                f.write_str(" ")?;
+                url.bytes().try_for_each(|byte| match byte.is_ascii_graphic() && byte != b']' {
+                    true => write!(f, "{}", char::from(byte)),
+                    false => write!(f, "%{byte:02X}"),
+                })
+            }
+            Code::MetadataLongEntries(bytes) => write!(f, " LONGENTRIES {bytes}"),
+            Code::MetadataMaxSize(bytes) => write!(f, " MAXSIZE {bytes}"),
+            Code::MetadataTooMany => f.write_str(" TOOMANY"),
             Code::Modified(set) => write!(f, " {set}"),
             Code::UidNext(uid) => write!(f, " {uid}"),
             Code::UidValidity(validity) => write!(f, " {validity}"),
@@ -278,6 +302,8 @@ pub struct ESearch {
     pub max: Option<u32>,
     /// All matches. An empty set is omitted.
     pub all: Option<NumberSet>,
+    /// The requested range, and the matches in it (RFC 9394 §3.1).
+    pub partial: Option<(PartialRange, NumberSet)>,
     /// The number of matches.
     pub count: Option<u64>,
     /// The highest mod-sequence of the reported messages; never 0.

@@ -4,7 +4,7 @@
 
 use super::date::Date;
 use super::flag::Keyword;
-use super::sequence::SequenceSet;
+use super::sequence::{PartialRange, SequenceSet};
 use estafette_types::ModSeq;
 
 /// How deep parentheses and left operands of OR may nest. (`OR a OR b OR c …` does not nest.)
@@ -24,7 +24,7 @@ pub struct Search {
     pub key: SearchKey,
 }
 
-/// `search-return-opt` (RFC 4731, RFC 5182)
+/// `search-return-opt` (RFC 4731, RFC 5182, RFC 9394)
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SearchReturn {
     /// `MIN`
@@ -37,6 +37,8 @@ pub struct SearchReturn {
     pub count: bool,
     /// `SAVE`
     pub save: bool,
+    /// `PARTIAL range`; never together with `ALL`.
+    pub partial: Option<PartialRange>,
 }
 
 /// `search-key` (RFC 9051 §9) with those of RFC 3501, 5032, 7162, 8474, 8514. Texts are UTF-8,

@@ -4,7 +4,7 @@
 //! A client's set is never expanded: `1:4294967295` remains one range. [`NumberSet::select`]
 //! iterates over the existing messages instead.
 
-use estafette_types::Uid;
+use estafette_types::{Uid, UidSet};
 use std::fmt;
 use std::num::NonZeroU32;
 
@@ -100,6 +100,38 @@ impl fmt::Display for SequenceSet {
             }
         }
         Ok(())
+    }
+}
+
+/// `partial-range` (RFC 9394 §4): positions in a result, counted from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PartialRange {
+    /// The smaller position.
+    pub first: NonZeroU32,
+    /// The larger position.
+    pub last: NonZeroU32,
+    /// Whether the positions are negative, and so are counted from the highest UID.
+    pub from_end: bool,
+}
+
+impl PartialRange {
+    /// Returns the members of `uids` at these positions.
+    pub fn of(self, uids: &UidSet) -> UidSet {
+        let (before, through) = (self.first.get() - 1, self.last.get());
+        let (before, through) = match self.from_end {
+            true => (uids.len().saturating_sub(through), uids.len().saturating_sub(before)),
+            false => (before, through),
+        };
+        let mut window = uids.clone().split_off_first(through);
+        window.split_off_first(before);
+        window
+    }
+}
+
+impl fmt::Display for PartialRange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let sign = if self.from_end { "-" } else { "" };
+        write!(f, "{sign}{}:{sign}{}", self.first, self.last)
     }
 }
 

@@ -17,6 +17,12 @@ pub struct Config {
     pub starttls: bool,
     /// Whether authentication is allowed without TLS.
     pub login_without_tls: bool,
+    /// Whether COMPRESS=DEFLATE is offered (RFC 4978).
+    pub compress: bool,
+    /// Whether UNAUTHENTICATE is offered (RFC 8437). A proxied session never offers it.
+    pub unauthenticate: bool,
+    /// The URL of the JMAP session resource, if there is one (RFC 9698).
+    pub jmap_url: Option<String>,
     /// How long a client may take to log in.
     pub login_timeout: Duration,
     /// The inactivity timeout after login. RFC 9051 §5.4 requires at least 30 minutes.
@@ -56,6 +62,9 @@ impl Default for Config {
             id: vec![("name".to_owned(), "Estafette".to_owned())],
             starttls: true,
             login_without_tls: false,
+            compress: true,
+            unauthenticate: true,
+            jmap_url: None,
             login_timeout: Duration::from_secs(60),
             idle_timeout: Duration::from_secs(30 * 60),
             idle_keepalive: Duration::from_secs(4 * 60),

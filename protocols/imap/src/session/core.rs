@@ -5,6 +5,7 @@
 //! individual commands.
 
 use super::commands::Pending;
+use super::compression::Compression;
 use super::config::Config;
 use super::flags::{Flags, SystemFlags};
 use super::request::{Failure, Request, Response};
@@ -38,6 +39,10 @@ pub(crate) struct Core {
     /// The bytes passed to the driver since its buffer last drained.
     pub(crate) unsent: usize,
     pub(crate) tls: Option<Tls>,
+    /// Present after COMPRESS.
+    pub(crate) compression: Option<Box<Compression>>,
+    /// Whether one node has authenticated the client and another one serves it.
+    pub(crate) proxied: bool,
     /// Present after the login.
     pub(crate) account: Option<Account>,
     /// The selected mailbox.
@@ -56,12 +61,15 @@ pub(crate) struct Core {
 pub(crate) struct Account {
     /// The largest message that APPEND takes.
     pub(crate) append_limit: u64,
+    /// Whether the credentials are also valid for JMAP.
+    pub(crate) jmap_access: bool,
 }
 
 /// The extensions that the client has enabled, by ENABLE (RFC 5161) or implicitly.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Enabled {
     pub(crate) condstore: bool,
+    pub(crate) qresync: bool,
     pub(crate) rev2: bool,
     pub(crate) utf8: bool,
 }
@@ -85,6 +93,10 @@ pub(crate) enum Next {
     Drain(Pending),
     /// Start the TLS handshake.
     StartTls,
+    /// Send the output, and then start compression.
+    Compress,
+    /// Send the output, and then treat the connection as a new one.
+    Unauthenticated,
     /// Send BYE and the tagged OK, then close.
     Logout(Tag),
     /// Send BYE with this text and close.
@@ -190,6 +202,9 @@ pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
         Failure::NoPermission => (Code::NoPerm, "Permission denied"),
         Failure::OverQuota => (Code::OverQuota, "Quota exceeded"),
         Failure::TooBig => (Code::TooBig, "Message too big"),
+        Failure::EmptyMessage => return Outcome::no(None, "Cannot save a zero byte message"),
+        Failure::ValueTooLarge { max_bytes } => (Code::MetadataMaxSize(max_bytes), "Value too large"),
+        Failure::TooManyEntries => (Code::MetadataTooMany, "Too many or too large entries"),
         Failure::Limit => (Code::Limit, "Server limit reached"),
         Failure::ExpungeIssued => (Code::ExpungeIssued, "Some of the requested messages no longer exist"),
         Failure::MailboxGone => (Code::NonExistent, "Mailbox was deleted"),
@@ -209,6 +224,8 @@ impl Core {
             pieces: Vec::new(),
             unsent: 0,
             tls: None,
+            compression: None,
+            proxied: false,
             account: None,
             view: None,
             enabled: Enabled::default(),
@@ -230,9 +247,12 @@ impl Core {
         let fresh = Encoder::new(self.dialect());
         let mut pieces = std::mem::take(&mut self.pieces);
         pieces.extend(std::mem::replace(&mut self.encoder, fresh).into_pieces());
-        let count = pieces.iter().map(Bytes::len).sum();
+        let count: usize = pieces.iter().map(Bytes::len).sum();
         self.unsent = self.unsent.saturating_add(count);
-        pieces
+        match &mut self.compression {
+            Some(compression) if count > 0 => vec![compression.deflate(&pieces)],
+            _ => pieces,
+        }
     }
 
     pub(crate) fn dialect(&self) -> Dialect {
@@ -248,14 +268,34 @@ impl Core {
         self.tls.is_none() && self.config.starttls && self.account.is_none()
     }
 
+    /// A proxy would go on treating the connection as that of the first account.
+    pub(crate) fn can_unauthenticate(&self) -> bool {
+        self.config.unauthenticate && !self.proxied
+    }
+
+    /// The JMAP session resource, if the client's credentials are valid there (RFC 9698 §3).
+    pub(crate) fn jmap_url(&self) -> Option<&str> {
+        self.config
+            .jmap_url
+            .as_deref()
+            .filter(|_| self.account.as_ref().is_some_and(|account| account.jmap_access))
+    }
+
     /// Enables CONDSTORE (RFC 7162 §3.1). Returns false if it was already enabled.
     pub(crate) fn enable_condstore(&mut self) -> bool {
         let first = !std::mem::replace(&mut self.enabled.condstore, true);
-        if let (true, Some(view)) = (first, &self.view) {
-            let code = Code::HighestModSeq(view.synced_modseq().max(ModSeq(1)));
-            self.encoder.untagged(Condition::Ok, Some(&code), "Highest modification sequence");
+        if first {
+            self.send_highest_modseq();
         }
         first
+    }
+
+    /// Tells the client up to which mod-sequence it knows the selected mailbox.
+    pub(crate) fn send_highest_modseq(&mut self) {
+        if let Some(view) = &self.view {
+            let code = Code::HighestModSeq(view.reported_modseq().max(ModSeq(1)));
+            self.encoder.untagged(Condition::Ok, Some(&code), "Highest modification sequence");
+        }
     }
 
     /// The present in seconds since 1970-01-01 UTC.

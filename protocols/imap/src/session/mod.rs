@@ -11,11 +11,14 @@
 //! - Unsent output is bounded by [`Config::unsent_bytes_max`] plus one batch.
 
 mod commands;
+mod compression;
 mod config;
 mod core;
 pub mod criteria;
+mod excerpt;
 mod flags;
 mod names;
+pub mod order;
 pub mod request;
 mod sync;
 mod view;
@@ -27,10 +30,12 @@ mod tests;
 
 pub use config::Config;
 pub use criteria::{AddressField, Criterion, Folded, SearchDepth, SearchSubject};
+pub use excerpt::{Excerpt, FieldFilter};
 pub use flags::{Flags, SystemFlags};
 pub use request::{Request, Response};
 
 use self::commands::{Pending, capability, idle};
+use self::compression::{Compression, Corrupt};
 use self::core::{Account, Core, Finished, Next};
 use self::request::Failure;
 use self::sync::Then;
@@ -95,10 +100,11 @@ impl Session {
     }
 
     /// Creates a proxied session in the authenticated state. Another node has already sent the
-    /// greeting and the login response.
-    pub fn proxied(config: Arc<Config>, append_limit: u64) -> Session {
+    /// greeting and the login response. The arguments are those of [`Response::LoggedIn`].
+    pub fn proxied(config: Arc<Config>, append_limit: u64, jmap_access: bool) -> Session {
         let mut session = Session::new(config);
-        session.core.account = Some(Account { append_limit });
+        session.core.account = Some(Account { append_limit, jmap_access });
+        session.core.proxied = true;
         session.framer = Framer::new(session.limits_after_login());
         session
     }
@@ -114,6 +120,60 @@ impl Session {
 
     fn take_wait(&mut self) -> Wait {
         std::mem::replace(&mut self.wait, Wait::Closed)
+    }
+
+    /// Executes commands until the session must wait.
+    fn process(&mut self, input: &mut BytesMut, out: &mut Actions<Request>) {
+        let unsent_max = self.core.unsent.saturating_add(self.core.config.unsent_bytes_max.max(1));
+        loop {
+            let next = match self.core.compression {
+                Some(_) => self.read_compressed(input, unsent_max, out),
+                None => self.read(input, out),
+            };
+            let Some(next) = next else { break };
+            self.advance(next, out);
+            if matches!(self.wait, Wait::Handshake) {
+                input.clear();
+            }
+        }
+        if let (Some(compression), Wait::Command | Wait::Idle(_)) = (&mut self.core.compression, &self.wait) {
+            compression.release();
+        }
+    }
+
+    /// Continues with the commands that are already inflated, which the driver cannot offer again.
+    fn process_inflated(&mut self, out: &mut Actions<Request>) {
+        if self.core.compression.is_some() {
+            self.process(&mut BytesMut::new(), out);
+        }
+    }
+
+    /// Like [`Session::read`], but inflates the input as needed. A little input can hold very many
+    /// commands, so inflating pauses when the output reaches `unsent_max` bytes.
+    fn read_compressed(
+        &mut self,
+        input: &mut BytesMut,
+        unsent_max: usize,
+        out: &mut Actions<Request>,
+    ) -> Option<Next> {
+        loop {
+            let mut plain = std::mem::take(&mut self.core.compression.as_mut()?.plain);
+            let next = self.read(&mut plain, out);
+            let compression = self.core.compression.as_mut()?;
+            compression.plain = plain;
+            if next.is_some() || !matches!(self.wait, Wait::Command | Wait::Idle(_)) {
+                return next;
+            }
+            if self.core.unsent >= unsent_max {
+                compression.paused = true;
+                return None;
+            }
+            match compression.inflate(input) {
+                Ok(true) => {}
+                Ok(false) => return None,
+                Err(Corrupt) => return Some(Next::Bye("Invalid compressed data")),
+            }
+        }
     }
 
     /// Reads the next command, or line; `None` when there is none yet.
@@ -215,6 +275,10 @@ impl Session {
                     if withheld && outcome.condition == Condition::Ok {
                         outcome.code.get_or_insert(Code::ExpungeIssued);
                     }
+                    // The client must not resynchronize from a MODSEQ beyond them (RFC 7162 §3.2).
+                    if withheld && self.core.enabled.qresync {
+                        self.core.send_highest_modseq();
+                    }
                     self.core.encoder.tagged(&tag, outcome.condition, outcome.code.as_ref(), &outcome.text);
                     Next::Completed(outcome.condition)
                 }
@@ -222,6 +286,19 @@ impl Session {
                     Some(next) => next,
                     None => return,
                 },
+                Next::Compress => {
+                    self.flush(out);
+                    self.core.compression = Some(Box::new(Compression::new()));
+                    Next::Completed(Condition::Ok)
+                }
+                Next::Unauthenticated => {
+                    self.flush(out);
+                    self.core.compression = None;
+                    self.framer = Framer::new(self.core.config.limits_before_login);
+                    self.opened_at = self.core.now.monotonic;
+                    out.push(Action::Arm(self.core.config.login_timeout));
+                    Next::Completed(Condition::Ok)
+                }
                 Next::Drain(open) => {
                     self.flush(out);
                     if self.core.unsent >= self.core.config.unsent_bytes_max {
@@ -372,12 +449,7 @@ impl Machine for Session {
 
     fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Request>) {
         self.step(now);
-        while let Some(next) = self.read(input, out) {
-            self.advance(next, out);
-            if matches!(self.wait, Wait::Handshake) {
-                input.clear();
-            }
-        }
+        self.process(input, out);
     }
 
     fn responded(&mut self, now: Now, response: Response, out: &mut Actions<Request>) {
@@ -397,9 +469,16 @@ impl Machine for Session {
                     out.push(Action::Arm(self.core.config.idle_timeout));
                 }
                 self.advance(next, out);
+                self.process_inflated(out);
             }
             other => self.wait = other,
         }
+    }
+
+    fn handed_over(&mut self, now: Now, response: Response, out: &mut Actions<Request>) -> BytesMut {
+        self.core.proxied = true;
+        self.responded(now, response, out);
+        BytesMut::new()
     }
 
     fn secured(&mut self, now: Now, tls: Tls, _out: &mut Actions<Request>) {
@@ -476,6 +555,11 @@ impl Machine for Session {
             }
             other => self.wait = other,
         }
+        if self.core.compression.as_mut().is_some_and(|compression| std::mem::take(&mut compression.paused)) {
+            // Only an action makes the driver offer its input again.
+            out.push(Action::Arm(self.time_left(now).min(self.core.config.idle_keepalive)));
+        }
+        self.process_inflated(out);
     }
 
     fn notified(&mut self, now: Now, out: &mut Actions<Request>) {

@@ -8,9 +8,12 @@
 
 use super::criteria::Criterion;
 use super::flags::Flags;
+use super::order::Arranged;
 use crate::codec::command::{Mailbox, Secret, StoreAction};
 use crate::codec::date::DateTime;
 use crate::codec::flag::{Keyword, SpecialUse};
+use crate::codec::order::Order;
+use crate::codec::url::MessageUrl;
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
@@ -42,6 +45,8 @@ pub enum Request {
         /// The password.
         password: Secret,
     },
+    /// Ends the login, so that another one can follow. Returns [`Response::Done`].
+    Unauthenticate,
     /// Lists all mailboxes of the account, sorted by name. Returns [`Response::Mailboxes`].
     Mailboxes {
         /// Whether to fill [`MailboxInfo::counts`].
@@ -97,7 +102,7 @@ pub enum Request {
     Spool {
         /// The spool of the earlier parts; `None` for the first part.
         spool_handle: Option<SpoolHandle>,
-        /// The size of the whole message in bytes.
+        /// The size of the whole literal in bytes. A spool that reaches it is complete.
         size: u64,
         /// The next bytes.
         pieces: Vec<Bytes>,
@@ -118,6 +123,31 @@ pub enum Request {
         body: Vec<Bytes>,
         /// Whether the message is stored byte for byte (RFC 3516 §4.4). Otherwise bare LF becomes CRLF.
         binary: bool,
+    },
+    /// Appends all of the messages or none. Returns [`Response::AppendedAll`] or
+    /// [`Response::BadUrl`].
+    AppendAll {
+        /// The full mailbox name.
+        name: Mailbox,
+        /// One or more messages; exactly one with `replaces`.
+        messages: Vec<NewMessage>,
+        /// A message that is expunged in the same step (RFC 8508). If it no longer exists, the
+        /// request fails with [`Failure::ExpungeIssued`].
+        replaces: Option<(MailboxId, Uid)>,
+        /// The limit on the total size of the messages.
+        limit_bytes: u64,
+    },
+    /// Reads all metadata entries (RFC 5464). Returns [`Response::Metadata`].
+    Metadata {
+        /// The mailbox; `None` for the server.
+        name: Option<Mailbox>,
+    },
+    /// Changes all of the metadata entries or none. Returns [`Response::Done`].
+    SetMetadata {
+        /// The mailbox; `None` for the server.
+        name: Option<Mailbox>,
+        /// The names in lower case, and the values. `None` removes an entry.
+        entries: Vec<(String, Option<Vec<u8>>)>,
     },
     /// Reads messages in ascending UID order. Returns [`Response::Fetched`].
     Fetch {
@@ -182,6 +212,29 @@ pub enum Request {
         /// The matches whose highest mod-sequence is reported.
         modseq_scope: ModSeqScope,
     },
+    /// Searches a mailbox, and sorts or threads the matches. Returns [`Response::Arranged`].
+    Arrange {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages in the session's view.
+        among: Arc<UidSet>,
+        /// The search condition.
+        criterion: Box<Criterion>,
+        /// The order of the result.
+        order: Order,
+        /// Whether the highest mod-sequence of the matches is reported.
+        with_modseq: bool,
+    },
+    /// Finds the messages that were expunged or changed while the client was away (RFC 7162 §3.2).
+    /// Returns [`Response::Resynced`].
+    Resync {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages whose changes are wanted.
+        among: Arc<UidSet>,
+        /// The client's mod-sequence.
+        since: ModSeq,
+    },
     /// Reads the changes to a mailbox. Returns [`Response::Changed`].
     Changes {
         /// The selected mailbox.
@@ -213,6 +266,40 @@ pub enum Request {
     },
 }
 
+/// A message to be appended.
+#[derive(Debug)]
+pub struct NewMessage {
+    /// The initial flags.
+    pub flags: Flags,
+    /// INTERNALDATE; the default is the current time.
+    pub date: Option<DateTime>,
+    /// The parts whose concatenation is the message.
+    pub parts: Vec<NewPart>,
+    /// As in [`Request::Append`].
+    pub binary: bool,
+}
+
+/// A part of a [`NewMessage`] (RFC 4469).
+#[derive(Debug)]
+pub enum NewPart {
+    /// A literal.
+    Text {
+        /// Its spooled beginning, which may be all of it.
+        spool_handle: Option<SpoolHandle>,
+        /// The remainder.
+        body: Vec<Bytes>,
+        /// The size of both together.
+        size_bytes: u64,
+    },
+    /// A section of a message of the account.
+    Url {
+        /// The URL as the client wrote it.
+        text: String,
+        /// Its components.
+        url: MessageUrl,
+    },
+}
+
 /// A response of the backend.
 #[derive(Debug)]
 pub enum Response {
@@ -222,6 +309,8 @@ pub enum Response {
     LoggedIn {
         /// The largest message that may be added, in bytes (RFC 7889).
         append_limit: u64,
+        /// Whether the credentials are also valid for JMAP (RFC 9698 §3).
+        jmap_access: bool,
     },
     /// Authentication failed, or the account may not log in.
     Refused(Refusal),
@@ -241,6 +330,35 @@ pub enum Response {
         uid_validity: UidValidity,
         /// The UID of the new message.
         uid: Uid,
+    },
+    /// The messages were added.
+    AppendedAll {
+        /// The UIDVALIDITY of the mailbox.
+        uid_validity: UidValidity,
+        /// The UIDs of the new messages, which ascend in their order.
+        uids: UidSet,
+    },
+    /// Nothing was added, because this URL names no existing section.
+    BadUrl(String),
+    /// The metadata entries, with names in lower case.
+    Metadata(Vec<(String, Vec<u8>)>),
+    /// The result of SORT or THREAD.
+    Arranged {
+        /// The matching messages.
+        messages: Arranged,
+        /// Their highest mod-sequence, if it was requested and there are any.
+        found_modseq: Option<ModSeq>,
+        /// The highest MODSEQ of the mailbox now.
+        modseq: ModSeq,
+    },
+    /// The changes after a mod-sequence.
+    Resynced {
+        /// The expunged messages of the whole mailbox. Earlier expunges may be included.
+        vanished: UidSet,
+        /// The requested messages that have changed.
+        changed: UidSet,
+        /// The highest MODSEQ of the mailbox now.
+        modseq: ModSeq,
     },
     /// A batch of messages.
     Fetched {
@@ -335,6 +453,15 @@ pub enum Failure {
     OverQuota,
     /// The message is too large: TOOBIG.
     TooBig,
+    /// The message would be empty.
+    EmptyMessage,
+    /// A metadata value is too large: METADATA MAXSIZE.
+    ValueTooLarge {
+        /// The largest allowed value.
+        max_bytes: u32,
+    },
+    /// There is no room for the metadata entries: METADATA TOOMANY.
+    TooManyEntries,
     /// A limit of the server, as the number of mailboxes or keywords: LIMIT.
     Limit,
     /// Another session has expunged one of the messages: EXPUNGEISSUED.
@@ -426,6 +553,8 @@ pub struct FetchItems {
     pub structure: bool,
     /// The whole message, where it fits the budget.
     pub body: bool,
+    /// The preview text (RFC 8970).
+    pub preview: bool,
     /// Only messages changed after this (RFC 7162 §3.1.4).
     pub changed_since: Option<ModSeq>,
 }
@@ -455,6 +584,8 @@ pub struct Message {
     pub save_date: Option<i64>,
     /// The MIME structure, if requested.
     pub structure: Option<Arc<Structure>>,
+    /// PREVIEW, if requested and the message has text: at most 200 characters.
+    pub preview: Option<String>,
     /// The key for [`Request::Read`].
     pub blob_key: BlobKey,
     /// The whole message, if it was requested and fits the budget.

@@ -5,9 +5,10 @@
 //! RECENT comes last, so that EXISTS does not wait for the write that claims `\Recent`.
 
 use super::commands::Pending;
-use super::core::{Core, Finished, Next, SyncMode, failure_outcome};
+use super::core::{Core, Finished, Next, SyncMode, failure_outcome, uid_numbers};
 use super::request::{Failure, Request, Response};
 use crate::codec::command::Tag;
+use crate::codec::response::{Code, Condition};
 
 /// A synchronization in progress.
 #[derive(Debug)]
@@ -91,10 +92,22 @@ impl Sync {
         }
     }
 
-    fn send_expunges(self, core: &mut Core) -> Next {
+    fn send_expunges(mut self, core: &mut Core) -> Next {
         let limit = core.config.changes_batch.max(1);
         let Some(view) = &mut core.view else { return self.complete() };
-        if self.expunges && view.has_expunged() {
+        if self.expunges && view.has_expunged() && core.enabled.qresync {
+            core.encoder.vanished(false, &uid_numbers(&view.take_vanished()));
+            // VANISHED has no mod-sequence of its own (RFC 7162 §3.2.7).
+            let code = Code::HighestModSeq(view.reported_modseq());
+            match &mut self.then {
+                Then::Finish(Finished { outcome, .. })
+                    if outcome.code.is_none() && outcome.condition == Condition::Ok =>
+                {
+                    outcome.code = Some(code);
+                }
+                _ => core.encoder.untagged(Condition::Ok, Some(&code), "Highest modification sequence"),
+            }
+        } else if self.expunges && view.has_expunged() {
             view.take_expunged(limit).into_iter().for_each(|number| core.encoder.expunge(number));
             if view.has_expunged() {
                 return Next::Drain(Pending::Sync(self, false));

@@ -39,6 +39,8 @@ pub(crate) struct View {
     exists: u32,
     /// The mod-sequence up to which all changes are applied.
     synced_modseq: ModSeq,
+    /// The value of `synced_modseq` before the first message in `gone` was expunged.
+    before_gone: ModSeq,
     /// The highest mod-sequence that the backend has reported.
     latest: ModSeq,
     /// The session's own changes after `synced_modseq`, which the client already knows.
@@ -62,6 +64,7 @@ impl View {
             recent_changed: false,
             arrived: UidSet::new(),
             synced_modseq: selected.highest_modseq,
+            before_gone: selected.highest_modseq,
             latest: selected.highest_modseq,
             own: Vec::new(),
             notified: false,
@@ -73,9 +76,14 @@ impl View {
         &self.uids
     }
 
-    /// The mod-sequence up to which the client knows all changes.
+    /// The mod-sequence up to which the client knows all changes except deferred expunges.
     pub(crate) fn synced_modseq(&self) -> ModSeq {
         self.synced_modseq
+    }
+
+    /// The mod-sequence from which a client can resynchronize without missing an expunge.
+    pub(crate) fn reported_modseq(&self) -> ModSeq {
+        if self.gone.is_empty() { self.synced_modseq } else { self.before_gone }
     }
 
     /// Resolves a set to UIDs. Every sequence number must exist; `$` never fails (RFC 5182 §2.1).
@@ -124,6 +132,7 @@ impl View {
 
     /// Records messages that this session removed.
     pub(crate) fn note_removed(&mut self, uids: &UidSet, latest: ModSeq) {
+        self.before_gone = self.reported_modseq();
         self.gone = self.gone.union(&uids.intersection(&self.uids));
         let alone = latest.0 == self.synced_modseq.0.saturating_add(1) && !uids.is_empty();
         self.note_own(alone.then_some(latest), latest);
@@ -137,6 +146,7 @@ impl View {
     /// Applies changes, and returns the flag updates to send.
     pub(crate) fn apply_changes(&mut self, changes: Changes) -> Vec<Changed> {
         self.notified = false;
+        self.before_gone = self.reported_modseq();
         if changes.more {
             self.note(ModSeq(changes.through.0.saturating_add(1)));
         } else {
@@ -195,12 +205,23 @@ impl View {
         let leaving = std::mem::replace(&mut self.gone, kept);
         let mut numbers: Vec<u32> = leaving.iter().filter_map(|uid| self.uids.sequence_of(uid)).collect();
         numbers.reverse();
-        self.uids = Arc::new(self.uids.difference(&leaving));
-        let recent = self.recent.difference(&leaving);
+        self.remove(&leaving);
+        numbers
+    }
+
+    /// Removes all expunged messages from the view, and returns their UIDs.
+    pub(crate) fn take_vanished(&mut self) -> UidSet {
+        let leaving = std::mem::take(&mut self.gone);
+        self.remove(&leaving);
+        leaving
+    }
+
+    fn remove(&mut self, leaving: &UidSet) {
+        self.uids = Arc::new(self.uids.difference(leaving));
+        let recent = self.recent.difference(leaving);
         self.recent_changed |= recent.len() < self.recent.len();
         self.recent = recent;
         self.exists = self.exists.saturating_sub(leaving.len());
-        numbers
     }
 }
 

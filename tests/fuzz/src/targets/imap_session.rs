@@ -26,6 +26,9 @@ const PARTS: &[u8] = b"MIME-Version: 1.0\r\nContent-Type: multipart/mixed; bound
 
 fn config(settings: u8) -> Config {
     let mut config = Config { login_without_tls: settings & 1 == 0, ..Config::default() };
+    // The target `imap_compress` covers compression.
+    config.compress = false;
+    config.jmap_url = Some("https://mail.example.org/.well-known/jmap".to_owned());
     if settings & 2 != 0 {
         config.limits_before_login = SMALL;
         config.limits = SMALL;

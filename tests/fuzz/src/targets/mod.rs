@@ -15,6 +15,7 @@ mod dsn_recipients;
 mod filter_message;
 mod http_credentials;
 mod imap_command;
+mod imap_compress;
 mod imap_framer;
 mod imap_pattern;
 mod imap_session;
@@ -73,6 +74,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("filter_message", filter_message::run),
     ("http_credentials", http_credentials::run),
     ("imap_command", imap_command::run),
+    ("imap_compress", imap_compress::run),
     ("imap_framer", imap_framer::run),
     ("imap_pattern", imap_pattern::run),
     ("imap_session", imap_session::run),

@@ -51,6 +51,7 @@ impl Fixture {
             pop3: Pop3Settings::default(),
             managesieve: crate::ManageSieveSettings::default(),
             hostname: "mail.example.org".into(),
+            jmap_url: None,
             spool_threshold: 1 << 20,
             mail: Arc::clone(&mail),
             auth: Authenticator::new(&login, cache, Arc::clone(&node.peers), group, failures).unwrap(),

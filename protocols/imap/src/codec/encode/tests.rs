@@ -119,6 +119,7 @@ fn extended_list_responses() {
 fn data_responses() {
     let tag = Tag::new("A\"1").unwrap_or(Tag::new("A1").unwrap());
     let found = ESearch {
+        partial: None,
         min: Some(2),
         max: Some(11),
         all: Some(set(&[2, 10, 11])),

@@ -16,7 +16,8 @@ pub struct Limits {
     pub literal: u64,
     /// The maximum total size of the messages of one APPEND in bytes.
     pub append: u64,
-    /// The size in bytes from which an APPEND message is delivered in parts ([`Framed::Part`]).
+    /// The size in bytes from which an APPEND message is delivered in parts ([`Framed::Part`]). Once
+    /// the literals of a command reach it together, each further one is delivered wholly in parts.
     pub part_from: u64,
     /// The maximum size of a non-synchronizing literal in bytes: 4096 for LITERAL-, unlimited for
     /// LITERAL+ (RFC 7888).

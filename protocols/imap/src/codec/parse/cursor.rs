@@ -27,6 +27,16 @@ impl<'a> Cursor<'a> {
         cursor
     }
 
+    /// A cursor on text that is not part of a command.
+    pub(super) fn on(line: &'a [u8]) -> Cursor<'a> {
+        Cursor { whole: line, line, rest: &[], dialect: Dialect::Utf8 }
+    }
+
+    /// Whether the text comes next, in any case.
+    pub(super) fn starts_with(&self, text: &str) -> bool {
+        self.line.get(..text.len()).is_some_and(|start| start.eq_ignore_ascii_case(text.as_bytes()))
+    }
+
     fn next_line(&mut self) {
         if let Some((Piece::Line(line), rest)) = self.rest.split_first() {
             (self.whole, self.line, self.rest) = (line, line, rest);
@@ -180,7 +190,7 @@ impl<'a> Cursor<'a> {
         if self.eat(b'"') {
             return self.quoted();
         }
-        let literal = self.literal().filter(|literal| !literal.literal8);
+        let literal = self.literal().filter(|literal| !literal.literal8 && literal.parts.is_none());
         let body = &literal.ok_or(Fault::Expected("a string"))?.body;
         let mut pieces = body.pieces();
         Ok(match (pieces.next(), pieces.next()) {

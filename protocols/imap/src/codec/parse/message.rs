@@ -3,14 +3,17 @@
 use super::cursor::{Cursor, Parsed};
 use super::mailbox::{argument, mailbox};
 use crate::codec::chars;
-use crate::codec::command::{Append, AppendMessage, Fetch, Mailbox, Store, StoreAction};
+use crate::codec::command::{
+    Append, AppendMessage, AppendPart, AppendText, Fetch, Mailbox, Replace, Store, StoreAction,
+};
 use crate::codec::date::DateTime;
 use crate::codec::fault::Fault;
 use crate::codec::fetch::{
     BinaryFetch, FetchAttribute, PART_DEPTH_MAX, Part, Partial, Section, SectionFetch, SectionText,
 };
 use crate::codec::flag::Flag;
-use crate::codec::sequence::{RANGES_MAX, SequenceNumber, SequenceRange, SequenceSet};
+use crate::codec::sequence::{PartialRange, RANGES_MAX, SequenceNumber, SequenceRange, SequenceSet};
+use crate::codec::url::URL_MAX_BYTES;
 
 /// How many attributes one FETCH may have.
 pub(super) const ATTRIBUTES_MAX: usize = 200;
@@ -22,6 +25,8 @@ const FLAGS_MAX: usize = 200;
 const MODIFIERS_MAX: usize = 10;
 /// How many messages one APPEND may have.
 const MESSAGES_MAX: usize = 100;
+/// How many parts one CATENATE may have.
+const CATENATE_PARTS_MAX: usize = 100;
 
 /// `sequence-set`
 pub(super) fn sequence_set(cursor: &mut Cursor<'_>) -> Parsed<SequenceSet> {
@@ -57,6 +62,19 @@ pub(super) fn known_set(cursor: &mut Cursor<'_>) -> Parsed<SequenceSet> {
     }
 }
 
+/// `SP partial-range` (RFC 9394 §4)
+pub(super) fn partial_range(cursor: &mut Cursor<'_>) -> Parsed<PartialRange> {
+    cursor.space()?;
+    let from_end = cursor.eat(b'-');
+    let one = cursor.nz_number()?;
+    cursor.expect(b':', "':'")?;
+    if cursor.eat(b'-') != from_end {
+        return Err(Fault::Expected("two positive or two negative numbers"));
+    }
+    let other = cursor.nz_number()?;
+    Ok(PartialRange { first: one.min(other), last: one.max(other), from_end })
+}
+
 /// `SP sequence-set SP mailbox`
 pub(super) fn set_and_mailbox(cursor: &mut Cursor<'_>) -> Parsed<(SequenceSet, Mailbox)> {
     cursor.space()?;
@@ -84,7 +102,7 @@ pub(super) fn fetch(uid: bool, cursor: &mut Cursor<'_>) -> Parsed<Fetch> {
     } else {
         add(cursor)?;
     }
-    let mut fetch = Fetch { uid, set, attributes, changed_since: None, vanished: false };
+    let mut fetch = Fetch { uid, set, attributes, changed_since: None, vanished: false, partial: None };
     if cursor.more() {
         cursor.space()?;
         fetch_modifiers(cursor, &mut fetch)?;
@@ -115,7 +133,8 @@ fn fetch_modifiers(cursor: &mut Cursor<'_>, fetch: &mut Fetch) -> Parsed<()> {
                 fetch.changed_since = Some(cursor.mod_seq()?);
             }
             "VANISHED" => fetch.vanished = true,
-            _ => return Err(Fault::Expected("CHANGEDSINCE or VANISHED")),
+            "PARTIAL" if fetch.uid => fetch.partial = Some(partial_range(cursor)?),
+            _ => return Err(Fault::Expected("CHANGEDSINCE, or VANISHED or PARTIAL in UID FETCH")),
         }
         Ok(())
     })?;
@@ -187,7 +206,7 @@ fn binary_part(cursor: &mut Cursor<'_>) -> Parsed<Part> {
     }
 }
 
-fn section_spec(cursor: &mut Cursor<'_>) -> Parsed<Section> {
+pub(super) fn section_spec(cursor: &mut Cursor<'_>) -> Parsed<Section> {
     const WHAT: Fault = Fault::Expected("HEADER, HEADER.FIELDS, HEADER.FIELDS.NOT, TEXT or MIME");
     let (part, dot) = part(cursor)?;
     let word = cursor.run(|b| b.is_ascii_alphabetic() || b == b'.').to_ascii_uppercase();
@@ -303,7 +322,18 @@ pub(super) fn append(cursor: &mut Cursor<'_>) -> Parsed<Append> {
     }
 }
 
-/// `[SP flag-list] [SP date-time] SP (literal / literal8 / "UTF8" SP "(" literal8 ")")`
+/// `SP seq-number SP mailbox append-message`
+pub(super) fn replace(uid: bool, cursor: &mut Cursor<'_>) -> Parsed<Replace> {
+    cursor.space()?;
+    Ok(Replace {
+        uid,
+        old: sequence_number(cursor)?,
+        mailbox: argument(cursor)?,
+        message: append_message(cursor)?,
+    })
+}
+
+/// `[SP flag-list] [SP date-time] SP (text / "CATENATE" SP "(" cat-part *(SP cat-part) ")")`
 fn append_message(cursor: &mut Cursor<'_>) -> Parsed<AppendMessage> {
     cursor.space()?;
     let mut flags = Vec::new();
@@ -320,6 +350,27 @@ fn append_message(cursor: &mut Cursor<'_>) -> Parsed<AppendMessage> {
         date = Some(DateTime::parse(&text).ok_or(Fault::Expected("a date and time"))?);
         cursor.space()?;
     }
+    let content = match cursor.eat_word("CATENATE") {
+        true => cursor.list(CATENATE_PARTS_MAX, "parts", false, catenate_part)?,
+        false => vec![append_text(cursor)?],
+    };
+    Ok(AppendMessage { flags, date, content })
+}
+
+/// `"URL" SP astring / "TEXT" SP (literal / literal8) / "UTF8" SP "(" literal8 ")"`
+fn catenate_part(cursor: &mut Cursor<'_>) -> Parsed<AppendPart> {
+    if cursor.eat_word("URL") {
+        let url = Some(cursor.text()?).filter(|url| url.len() <= URL_MAX_BYTES);
+        url.map(AppendPart::Url).ok_or(Fault::Expected("a shorter URL"))
+    } else if cursor.eat_word("TEXT") || cursor.starts_with("UTF8 (") {
+        append_text(cursor)
+    } else {
+        Err(Fault::Expected("URL or TEXT"))
+    }
+}
+
+/// `literal / literal8 / "UTF8" SP "(" literal8 ")"`
+fn append_text(cursor: &mut Cursor<'_>) -> Parsed<AppendPart> {
     let utf8 = cursor.eat_text("UTF8 (");
     let literal = cursor.literal().ok_or(Fault::Expected("a message as a literal"))?;
     if utf8 {
@@ -329,5 +380,5 @@ fn append_message(cursor: &mut Cursor<'_>) -> Parsed<AppendMessage> {
         }
     }
     let (message, parts) = (literal.body.clone(), literal.parts);
-    Ok(AppendMessage { flags, date, message, parts, utf8, binary: literal.literal8 && !utf8 })
+    Ok(AppendPart::Text(AppendText { message, parts, utf8, binary: literal.literal8 && !utf8 }))
 }

@@ -7,12 +7,14 @@
 mod cursor;
 mod mailbox;
 mod message;
+mod metadata;
 mod search;
 
 use super::Dialect;
 use super::chars;
 use super::command::{Authenticate, Command, CommandBody, Enable, Secret, TAG_MAX, Tag};
 use super::fault::{CommandError, Fault};
+use super::fetch::Section;
 use super::framer::Frame;
 use bytes::Bytes;
 use cursor::{Cursor, Parsed};
@@ -53,6 +55,12 @@ pub fn authenticate_response(line: &[u8]) -> Result<Option<Secret>, Fault> {
     }
 }
 
+/// Parses the section of an IMAP URL, which has no brackets (RFC 5092 §6).
+pub(super) fn section(text: &[u8]) -> Option<Section> {
+    let mut cursor = Cursor::on(text);
+    message::section_spec(&mut cursor).ok().filter(|_| !cursor.more())
+}
+
 /// Whether a line ends IDLE (RFC 9051 §6.3.13).
 pub fn is_done(line: &[u8]) -> bool {
     line.trim_ascii_end().eq_ignore_ascii_case(b"DONE")
@@ -65,7 +73,7 @@ fn tag(cursor: &mut Cursor<'_>) -> Parsed<Tag> {
 }
 
 fn tagged(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
-    // The framer recognizes APPEND only after exactly one space.
+    // The framer recognizes APPEND and REPLACE only after exactly one space.
     cursor.expect(b' ', "a space")?;
     let verb = cursor.atom("a command")?.to_ascii_uppercase();
     let body = if verb == "UID" {
@@ -111,6 +119,12 @@ fn any_command(verb: &str, cursor: &mut Cursor<'_>) -> Parsed<Option<CommandBody
         "GETQUOTA" => CommandBody::GetQuota(argument(cursor)?),
         "GETQUOTAROOT" => CommandBody::GetQuotaRoot(mailbox::argument(cursor)?),
         "SETQUOTA" => set_quota(cursor)?,
+        "GETMETADATA" => CommandBody::GetMetadata(metadata::get(cursor)?),
+        "SETMETADATA" => CommandBody::SetMetadata(metadata::set(cursor)?),
+        "COMPRESS" if argument(cursor)?.eq_ignore_ascii_case("DEFLATE") => CommandBody::Compress,
+        "COMPRESS" => return Err(Fault::Expected("DEFLATE")),
+        "UNAUTHENTICATE" => CommandBody::Unauthenticate,
+        "GETJMAPACCESS" => CommandBody::GetJmapAccess,
         _ => return message_command(verb, false, cursor),
     }))
 }
@@ -123,6 +137,11 @@ fn message_command(verb: &str, uid: bool, cursor: &mut Cursor<'_>) -> Parsed<Opt
             CommandBody::Expunge(Some(message::sequence_set(cursor)?))
         }
         "SEARCH" => CommandBody::Search { uid, search: search::search(cursor)? },
+        "SORT" => CommandBody::Order { uid, order: search::sort(cursor)?, key: search::criteria(cursor)? },
+        "THREAD" => {
+            CommandBody::Order { uid, order: search::thread(cursor)?, key: search::criteria(cursor)? }
+        }
+        "REPLACE" => CommandBody::Replace(Box::new(message::replace(uid, cursor)?)),
         "FETCH" => CommandBody::Fetch(message::fetch(uid, cursor)?),
         "STORE" => CommandBody::Store(message::store(uid, cursor)?),
         "COPY" => {

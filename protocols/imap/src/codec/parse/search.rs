@@ -1,14 +1,18 @@
-//! SEARCH and its keys (RFC 9051 §6.4.4).
+//! SEARCH and its keys (RFC 9051 §6.4.4), SORT and THREAD (RFC 5256).
 
 use super::cursor::{Cursor, Parsed};
-use super::message::sequence_set;
+use super::message::{partial_range, sequence_set};
 use crate::codec::date::Date;
 use crate::codec::fault::Fault;
 use crate::codec::flag::Keyword;
+use crate::codec::order::{Order, SortCriterion, SortKey};
 use crate::codec::search::{
     EnvelopeField, SEARCH_DEPTH_MAX, SEARCH_KEYS_MAX, Search, SearchFlag, SearchKey, SearchReturn, When,
 };
 use encoding_rs::Encoding;
+
+/// How many return options or sort keys a command may have.
+const OPTIONS_MAX: usize = 20;
 
 /// `[SP "RETURN" SP "(" options ")"] SP ["CHARSET" SP charset SP] search-key *(SP search-key)`
 pub(super) fn search(cursor: &mut Cursor<'_>) -> Parsed<Search> {
@@ -19,21 +23,73 @@ pub(super) fn search(cursor: &mut Cursor<'_>) -> Parsed<Search> {
         cursor.space()?;
     }
     let has_charset = cursor.eat_word("CHARSET");
-    let mut charset = None;
-    if has_charset {
-        let label = cursor.astring()?;
-        if !label.eq_ignore_ascii_case(b"US-ASCII") {
-            charset = Some(Encoding::for_label_no_replacement(&label).ok_or(Fault::Charset)?);
+    let charset = if has_charset { charset(cursor)? } else { None };
+    Ok(Search { returns, charset: has_charset, key: keys(cursor, charset)? })
+}
+
+/// `SP "(" sort-criterion *(SP sort-criterion) ")"` (RFC 5256 §5, RFC 5957)
+pub(super) fn sort(cursor: &mut Cursor<'_>) -> Parsed<Order> {
+    cursor.space()?;
+    let mut criteria: Vec<SortCriterion> = Vec::new();
+    cursor.list(OPTIONS_MAX, "sort keys", false, |cursor| {
+        let reverse = cursor.eat_word("REVERSE");
+        let key = match cursor.atom("a sort key")?.to_ascii_uppercase().as_str() {
+            "ARRIVAL" => SortKey::Arrival,
+            "CC" => SortKey::Cc,
+            "DATE" => SortKey::Date,
+            "DISPLAYFROM" => SortKey::DisplayFrom,
+            "DISPLAYTO" => SortKey::DisplayTo,
+            "FROM" => SortKey::From,
+            "SIZE" => SortKey::Size,
+            "SUBJECT" => SortKey::Subject,
+            "TO" => SortKey::To,
+            _ => return Err(Fault::Expected("a sort key")),
+        };
+        // A repeated key can never decide.
+        if criteria.iter().all(|earlier| earlier.key != key) {
+            criteria.push(SortCriterion { key, reverse });
         }
-        cursor.space()?;
+        Ok(())
+    })?;
+    Ok(Order::Sort(criteria))
+}
+
+/// `SP thread-alg`
+pub(super) fn thread(cursor: &mut Cursor<'_>) -> Parsed<Order> {
+    cursor.space()?;
+    match cursor.text()?.to_ascii_uppercase().as_str() {
+        "ORDEREDSUBJECT" => Ok(Order::OrderedSubject),
+        "REFERENCES" => Ok(Order::References),
+        _ => Err(Fault::Expected("ORDEREDSUBJECT or REFERENCES")),
     }
+}
+
+/// `SP charset 1*(SP search-key)`
+pub(super) fn criteria(cursor: &mut Cursor<'_>) -> Parsed<SearchKey> {
+    cursor.space()?;
+    let charset = charset(cursor)?;
+    keys(cursor, charset)
+}
+
+/// `charset SP`; `None` for US-ASCII.
+fn charset(cursor: &mut Cursor<'_>) -> Parsed<Option<&'static Encoding>> {
+    let label = cursor.astring()?;
+    let charset = match label.eq_ignore_ascii_case(b"US-ASCII") {
+        true => None,
+        false => Some(Encoding::for_label_no_replacement(&label).ok_or(Fault::Charset)?),
+    };
+    cursor.space()?;
+    Ok(charset)
+}
+
+fn keys(cursor: &mut Cursor<'_>, charset: Option<&'static Encoding>) -> Parsed<SearchKey> {
     let mut keys = Keys { cursor, charset, count: 0 };
     let mut all = vec![keys.key(0)?];
     while keys.cursor.more() {
         keys.cursor.space()?;
         all.push(keys.key(0)?);
     }
-    Ok(Search { returns, charset: has_charset, key: joined(all) })
+    Ok(joined(all))
 }
 
 fn joined(mut keys: Vec<SearchKey>) -> SearchKey {
@@ -48,17 +104,21 @@ fn joined(mut keys: Vec<SearchKey>) -> SearchKey {
 
 fn return_options(cursor: &mut Cursor<'_>) -> Parsed<SearchReturn> {
     let mut returns = SearchReturn::default();
-    let options = cursor.list(20, "options", true, |cursor| {
+    let options = cursor.list(OPTIONS_MAX, "options", true, |cursor| {
         match cursor.atom("an option")?.to_ascii_uppercase().as_str() {
             "MIN" => returns.min = true,
             "MAX" => returns.max = true,
             "ALL" => returns.all = true,
             "COUNT" => returns.count = true,
             "SAVE" => returns.save = true,
+            "PARTIAL" if returns.partial.is_none() => returns.partial = Some(partial_range(cursor)?),
             _ => return Err(Fault::Expected("a SEARCH return option")),
         }
         Ok(())
     })?;
+    if returns.all && returns.partial.is_some() {
+        return Err(Fault::Expected("only one of ALL and PARTIAL"));
+    }
     returns.all |= options.is_empty();
     Ok(returns)
 }

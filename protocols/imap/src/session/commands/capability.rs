@@ -26,7 +26,19 @@ const ALWAYS: &[&str] = &[
     "ESEARCH",
     "SEARCHRES",
     "WITHIN",
+    "SORT",
+    "SORT=DISPLAY",
+    "THREAD=REFERENCES",
+    "THREAD=ORDEREDSUBJECT",
+    "PARTIAL",
+    "MULTIAPPEND",
+    "CATENATE",
+    "REPLACE",
+    "BINARY",
+    "PREVIEW",
+    "METADATA",
     "CONDSTORE",
+    "QRESYNC",
     "OBJECTID",
     "SAVEDATE",
     "UTF8=ACCEPT",
@@ -40,6 +52,12 @@ pub(in super::super) fn names(core: &Core) -> Vec<String> {
     let mut names: Vec<String> = ALWAYS.iter().map(|name| (*name).to_owned()).collect();
     if core.account.is_some() {
         names.push(format!("APPENDLIMIT={}", core.append_limit()));
+        let optional = [
+            ("COMPRESS=DEFLATE", core.config.compress),
+            ("UNAUTHENTICATE", core.can_unauthenticate()),
+            ("JMAPACCESS", core.jmap_url().is_some()),
+        ];
+        names.extend(optional.iter().filter(|(_, offered)| *offered).map(|(name, _)| (*name).to_owned()));
         return names;
     }
     if core.can_start_tls() {

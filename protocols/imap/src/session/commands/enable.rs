@@ -5,12 +5,18 @@ use crate::codec::command::{Enable, Tag};
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: &[Enable]) -> Next {
     let mut now = Vec::new();
-    for one in what {
+    // QRESYNC implies CONDSTORE, which must still be reported if it is named too.
+    let (qresync, others): (Vec<_>, Vec<_>) = what.iter().partition(|one| **one == Enable::QResync);
+    for one in others.into_iter().chain(qresync) {
         let (on, name) = match one {
             Enable::Imap4Rev2 => (std::mem::replace(&mut core.enabled.rev2, true), "IMAP4rev2"),
             Enable::Utf8Accept => (std::mem::replace(&mut core.enabled.utf8, true), "UTF8=ACCEPT"),
             Enable::CondStore => (!core.enable_condstore(), "CONDSTORE"),
-            Enable::QResync | Enable::Other(_) => continue,
+            Enable::QResync => {
+                core.enable_condstore();
+                (std::mem::replace(&mut core.enabled.qresync, true), "QRESYNC")
+            }
+            Enable::Other(_) => continue,
         };
         if !on {
             now.push(name);

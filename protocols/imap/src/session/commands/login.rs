@@ -45,8 +45,8 @@ pub(super) fn verify(
 impl LoggingIn {
     pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
         match response {
-            Response::LoggedIn { append_limit } => {
-                core.account = Some(Account { append_limit });
+            Response::LoggedIn { append_limit, jmap_access } => {
+                core.account = Some(Account { append_limit, jmap_access });
                 let code = Code::Capability(capability::names(core));
                 Outcome::ok("Logged in").with(code).of(self.tag)
             }

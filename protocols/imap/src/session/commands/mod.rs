@@ -9,20 +9,24 @@ mod authenticate;
 pub(super) mod capability;
 mod check;
 mod close;
+mod compress;
 mod copy;
 mod create;
 mod delete;
 mod enable;
 mod expunge;
-mod fetch;
+pub(super) mod fetch;
 mod id;
 pub(super) mod idle;
+mod jmap_access;
 mod list;
 mod login;
 mod logout;
 mod lsub;
+mod metadata;
 mod namespace;
 mod noop;
+mod order;
 mod quota;
 mod rename;
 mod search;
@@ -31,6 +35,7 @@ mod starttls;
 mod status;
 mod store;
 mod subscribe;
+mod unauthenticate;
 
 use super::core::{Core, Finished, Next, Outcome, refused};
 use super::request::Response;
@@ -59,6 +64,9 @@ fn required_state(body: &CommandBody) -> RequiredState {
         C::Rename { .. } | C::Subscribe(_) | C::Unsubscribe(_) | C::List(_) => RequiredState::Authenticated,
         C::Lsub { .. } | C::Namespace | C::Status { .. } | C::Append(_) => RequiredState::Authenticated,
         C::Idle | C::GetQuota(_) | C::GetQuotaRoot(_) | C::SetQuota { .. } => RequiredState::Authenticated,
+        C::GetMetadata(_) | C::SetMetadata(_) | C::Compress => RequiredState::Authenticated,
+        C::Unauthenticate | C::GetJmapAccess => RequiredState::Authenticated,
+        C::Order { .. } | C::Replace(_) => RequiredState::Selected,
         C::Check | C::Close | C::Unselect | C::Expunge(_) | C::Search { .. } => RequiredState::Selected,
         C::Fetch(_) | C::Store(_) | C::Copy { .. } | C::Move { .. } => RequiredState::Selected,
     }
@@ -108,6 +116,13 @@ fn start_authenticated(core: &mut Core, tag: Tag, body: CommandBody) -> Next {
         CommandBody::GetQuota(root) => quota::start(tag, &root),
         CommandBody::GetQuotaRoot(mailbox) => quota::start_root(tag, mailbox),
         CommandBody::SetQuota { .. } => quota::start_set(tag),
+        CommandBody::GetMetadata(what) => metadata::start_get(tag, what),
+        CommandBody::SetMetadata(what) => metadata::start_set(tag, what),
+        CommandBody::Compress => compress::start(core, tag),
+        CommandBody::Unauthenticate => unauthenticate::start(core, tag),
+        CommandBody::GetJmapAccess => jmap_access::start(core, tag),
+        CommandBody::Order { uid, order, key } => order::start(core, tag, uid, order, key),
+        CommandBody::Replace(what) => append::start_replace(core, tag, *what),
         CommandBody::Check => check::start(tag),
         CommandBody::Close => close::start(core, tag),
         CommandBody::Unselect => close::start_unselect(core, tag),
@@ -140,6 +155,8 @@ pub(crate) enum Pending {
     List(Box<list::Listing>),
     Login(login::LoggingIn),
     Lsub(lsub::Listing),
+    Metadata(Box<metadata::Reading>),
+    Order(order::Arranging),
     /// Spooling a part of a message whose command is still being read.
     Spool,
     Quota(quota::Reading),
@@ -152,6 +169,7 @@ pub(crate) enum Pending {
     Store(Box<store::Storing>),
     /// The flag says whether the request is a linearizable read.
     Sync(Sync, bool),
+    Unauthenticate(Tag),
     /// A command that only needs its completion response.
     Plain(Finished),
 }
@@ -170,6 +188,9 @@ impl Pending {
             Pending::List(open) => open.on_response(core, response),
             Pending::Login(open) => open.on_response(core, response),
             Pending::Lsub(open) => open.on_response(core, response),
+            Pending::Metadata(open) => open.on_response(core, response),
+            Pending::Order(open) => open.on_response(core, response),
+            Pending::Unauthenticate(tag) => unauthenticate::on_response(core, &tag, &response),
             Pending::Spool => append::on_spooled(core, response),
             Pending::Quota(open) => open.on_response(core, response),
             Pending::Recent(open) => open.on_recent(core, &response),

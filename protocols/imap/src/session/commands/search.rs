@@ -1,6 +1,6 @@
-//! SEARCH (RFC 9051 §6.4.4) with ESEARCH (RFC 4731), SEARCHRES (RFC 5182), WITHIN (RFC 5032) and
-//! MODSEQ (RFC 7162 §3.1.5). The backend evaluates the criteria; this module converts between
-//! sequence numbers and UIDs.
+//! SEARCH (RFC 9051 §6.4.4) with ESEARCH (RFC 4731), SEARCHRES (RFC 5182), WITHIN (RFC 5032),
+//! PARTIAL (RFC 9394) and MODSEQ (RFC 7162 §3.1.5). The backend evaluates the criteria; this module
+//! converts between sequence numbers and UIDs.
 
 use super::super::core::{Core, Next, Outcome, refused, sequence_numbers, uid_numbers};
 use super::super::criteria::{AddressField, Criterion, Folded};
@@ -41,7 +41,12 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> 
     }
     let modseq_scope = match search.returns {
         _ if !modseq => ModSeqScope::None,
-        Some(returns) if !returns.all && !returns.count && (returns.min || returns.max) => {
+        Some(returns)
+            if !returns.all
+                && !returns.count
+                && returns.partial.is_none()
+                && (returns.min || returns.max) =>
+        {
             ModSeqScope::Ends { first: returns.min, last: returns.max }
         }
         _ => ModSeqScope::All,
@@ -57,7 +62,11 @@ impl Searching {
         let Some(view) = &mut core.view else { return Outcome::bad("No mailbox selected").of(self.tag) };
         view.note(modseq);
         let uids = uids.intersection(view.uids());
-        let numbers = if self.by_uid { uid_numbers(&uids) } else { sequence_numbers(view, &uids) };
+        let numbered =
+            |uids: &UidSet| if self.by_uid { uid_numbers(uids) } else { sequence_numbers(view, uids) };
+        let numbers = numbered(&uids);
+        let partial = self.returns.and_then(|returns| returns.partial);
+        let partial = partial.map(|range| (range, numbered(&range.of(&uids))));
         let mod_seq = found_modseq.filter(|found| self.modseq && *found > ModSeq(0));
         if let Some(returns) = self.returns.filter(|returns| returns.save) {
             view.saved = saved(returns, uids);
@@ -68,8 +77,8 @@ impl Searching {
                 let all = SearchReturn { all: true, ..SearchReturn::default() };
                 let returns = returns.unwrap_or(all);
                 // SAVE alone produces no ESEARCH response (RFC 5182 §2.1).
-                if returns.min || returns.max || returns.all || returns.count {
-                    let found = summary(returns, numbers, mod_seq);
+                if returns.min || returns.max || returns.all || returns.count || partial.is_some() {
+                    let found = ESearch { partial, ..summary(returns, numbers, mod_seq) };
                     core.encoder.esearch(&self.tag, self.by_uid, &found);
                 }
             }
@@ -89,14 +98,15 @@ impl Searching {
     }
 }
 
-/// The new value of `$` (RFC 5182 §2.4).
+/// The new value of `$` (RFC 5182 §2.4, RFC 9394 §3.2).
 fn saved(returns: SearchReturn, uids: UidSet) -> UidSet {
-    if returns.all || returns.count || !(returns.min || returns.max) {
+    if returns.all || returns.count || !(returns.min || returns.max || returns.partial.is_some()) {
         return uids;
     }
     let first = uids.first().filter(|_| returns.min);
     let last = uids.last().filter(|_| returns.max);
-    first.into_iter().chain(last).collect()
+    let ends: UidSet = first.into_iter().chain(last).collect();
+    returns.partial.map(|range| range.of(&uids)).unwrap_or_default().union(&ends)
 }
 
 fn summary(returns: SearchReturn, numbers: NumberSet, mod_seq: Option<ModSeq>) -> ESearch {
@@ -105,12 +115,13 @@ fn summary(returns: SearchReturn, numbers: NumberSet, mod_seq: Option<ModSeq>) -
         max: numbers.last().filter(|_| returns.max),
         count: returns.count.then(|| numbers.len()),
         mod_seq,
+        partial: None,
         all: returns.all.then_some(numbers),
     }
 }
 
 /// The key with its sets resolved. Recursion is as deep as the parser lets keys nest.
-fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
+pub(super) fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
     let each =
         |keys: Vec<SearchKey>| keys.into_iter().map(|key| criterion(view, now, key)).collect::<Vec<_>>();
     let header =

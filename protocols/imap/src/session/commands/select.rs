@@ -1,11 +1,12 @@
-//! SELECT and EXAMINE (RFC 9051 §6.3.2, §6.3.3; RFC 3501 §6.3.1; CONDSTORE of RFC 7162 §3.1.8).
+//! SELECT and EXAMINE (RFC 9051 §6.3.2, §6.3.3; RFC 3501 §6.3.1; RFC 7162 §3.1.8, §3.2.5).
 
 use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
 use super::super::request::{Request, Response, Selected};
 use super::super::view::View;
-use super::{Pending, list};
-use crate::codec::command::{Mailbox, Select, Tag};
+use super::{Pending, fetch, list};
+use crate::codec::command::{Mailbox, QResync, Select, Tag};
 use crate::codec::response::{Code, Condition, ListEntry};
+use crate::codec::sequence::SequenceSet;
 use estafette_types::ModSeq;
 
 /// A pending SELECT or EXAMINE.
@@ -14,10 +15,11 @@ pub(crate) struct Selecting {
     tag: Tag,
     given: Mailbox,
     read_only: bool,
+    qresync: Option<Box<QResync>>,
 }
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Select, read_only: bool) -> Next {
-    if what.qresync.is_some() {
+    if what.qresync.is_some() && !core.enabled.qresync {
         return Outcome::bad("QRESYNC is not enabled").of(tag);
     }
     // The previous mailbox is closed even if the command fails.
@@ -31,7 +33,10 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Select, read_only: bool) ->
     // IMAP4rev2 has no `\Recent`, so its sessions leave the flag to IMAP4rev1 clients.
     let claim_recent = !read_only && !core.enabled.rev2;
     let request = Request::Select { name: given.normalized(), read_only, claim_recent };
-    Next::Request(request, Pending::Select(Selecting { tag, given, read_only }))
+    Next::Request(
+        request,
+        Pending::Select(Selecting { tag, given, read_only, qresync: what.qresync.map(Box::new) }),
+    )
 }
 
 impl Selecting {
@@ -46,7 +51,16 @@ impl Selecting {
         core.send_flags();
         send(core, &selected, self.given);
         let text = if self.read_only { "EXAMINE completed" } else { "SELECT completed" };
-        Outcome::ok(text).with(code).of(self.tag)
+        let outcome = Outcome::ok(text).with(code);
+        // With another UIDVALIDITY, the client's cache is void. Its message sequence match data is
+        // ignored, which can only make the VANISHED response longer (RFC 7162 §3.2.5.2).
+        match self.qresync.filter(|known| known.uid_validity == selected.uid_validity) {
+            Some(known) if known.mod_seq < selected.highest_modseq => {
+                let set = known.known_uids.unwrap_or_else(SequenceSet::all);
+                fetch::start_resync(core, self.tag, set, known.mod_seq, outcome)
+            }
+            _ => outcome.of(self.tag),
+        }
     }
 }
 

@@ -82,7 +82,7 @@ impl Storing {
         self.modified = self.modified.union(&modified);
         // With CONDSTORE, even a silent STORE reports the new MODSEQ (RFC 7162 §3.1.3).
         if !self.silent || core.enabled.condstore {
-            let uid = self.by_uid || core.enabled.rev2;
+            let uid = self.by_uid || core.enabled.rev2 || core.enabled.qresync;
             for message in &messages {
                 core.send_flag_update(message, uid, !self.silent);
             }

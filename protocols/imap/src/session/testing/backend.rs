@@ -31,26 +31,28 @@ pub(in crate::session) struct Mail {
 
 #[derive(Debug, Default)]
 pub(in crate::session) struct Folder {
-    id: u32,
-    modseq: u64,
-    next: u32,
+    pub(super) id: u32,
+    pub(super) modseq: u64,
+    pub(super) next: u32,
     /// The first unclaimed UID. While it is `None`, no message is `\Recent`.
     pub(in crate::session) first_recent: Option<u32>,
     pub(in crate::session) mails: BTreeMap<u32, Mail>,
+    pub(super) metadata: BTreeMap<String, Vec<u8>>,
     special_use: Vec<SpecialUse>,
     no_select: bool,
 }
 
 /// A spool.
 #[derive(Default)]
-struct Kept {
-    text: Vec<u8>,
+pub(super) struct Kept {
+    pub(super) text: Vec<u8>,
     alive: Option<Arc<()>>,
 }
 
 #[derive(Debug, Default)]
 pub(in crate::session) struct Backend {
     pub(in crate::session) folders: BTreeMap<String, Folder>,
+    pub(super) metadata: BTreeMap<String, Vec<u8>>,
     subscriptions: Vec<String>,
     ids: u32,
     emails: u64,
@@ -103,7 +105,7 @@ impl Folder {
     }
 }
 
-fn validity(id: u32) -> UidValidity {
+pub(super) fn validity(id: u32) -> UidValidity {
     UidValidity(NonZeroU32::new(1000 + id).unwrap())
 }
 
@@ -128,7 +130,7 @@ impl Backend {
         self.add(name, Flags::default(), DateTime::utc(1_000_000), Bytes::copy_from_slice(body))
     }
 
-    fn add(&mut self, name: &str, flags: Flags, date: DateTime, body: Bytes) -> Uid {
+    pub(super) fn add(&mut self, name: &str, flags: Flags, date: DateTime, body: Bytes) -> Uid {
         self.emails += 1;
         let email_id = EmailId(self.emails);
         let folder = self.folder(name);
@@ -141,7 +143,7 @@ impl Backend {
         uid(value)
     }
 
-    fn by_id(&mut self, id: MailboxId) -> &mut Folder {
+    pub(super) fn by_id(&mut self, id: MailboxId) -> &mut Folder {
         self.folders.values_mut().find(|folder| folder.id == id.0).unwrap()
     }
 
@@ -179,7 +181,8 @@ impl Backend {
                     spool_handle.map_or_else(Default::default, |kept| *kept.open::<Kept>().unwrap());
                 kept.text.extend_from_slice(&pieces.concat());
                 kept.alive.get_or_insert_with(|| Arc::clone(&self.alive));
-                assert!(pieces.concat().len() >= PART_BYTES && (kept.text.len() as u64) < size);
+                let spooled = kept.text.len() as u64;
+                assert!(spooled == size || (pieces.concat().len() >= PART_BYTES && spooled < size));
                 Response::Spooled(SpoolHandle::new(kept))
             }
             Request::Append { name, flags, date, spool_handle, mut body, .. } => {
@@ -194,11 +197,11 @@ impl Backend {
                 Response::Appended { uid_validity: validity(self.folder(name.as_str()).id), uid: added }
             }
             Request::Quota { .. } => Response::Quota(self.quota),
-            other => self.respond_selected(other),
+            other => self.respond_extension(other),
         }
     }
 
-    fn respond_selected(&mut self, request: Request) -> Response {
+    pub(super) fn respond_selected(&mut self, request: Request) -> Response {
         if let Request::Fetch { mailbox, .. }
         | Request::Store { mailbox, .. }
         | Request::Copy { mailbox, .. }
@@ -371,6 +374,7 @@ impl Backend {
                     thread_id: ThreadId(mail.email_id.0),
                     save_date: None,
                     structure: items.structure.then(|| mail.structure.clone()),
+                    preview: items.preview.then(|| format!("Préface {}", of.value())),
                     blob_key,
                     body: fits.then(|| vec![mail.body.clone()]),
                 });
@@ -485,7 +489,7 @@ fn login(user: &str, password: &Secret, authorization: &str) -> Response {
         return Response::Refused(Refusal::Authorization);
     }
     match (user, &password.0[..]) {
-        ("user", b"secret") => Response::LoggedIn { append_limit: 1_000_000 },
+        ("user", b"secret") => Response::LoggedIn { append_limit: 1_000_000, jmap_access: true },
         ("late", _) => Response::Failed(Failure::Unavailable),
         _ => Response::Refused(Refusal::Credentials),
     }

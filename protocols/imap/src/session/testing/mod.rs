@@ -3,6 +3,7 @@
 
 mod backend;
 mod client;
+mod extensions;
 mod subject;
 
 pub(super) use backend::Backend;

@@ -24,7 +24,10 @@ fn items_of_a_message() {
     assert!(output.contains("ENVELOPE (NIL \"Hi\" ((\"A\" NIL \"a\" \"example.org\"))"), "{output}");
     let output = client.run("a FETCH 1 BODYSTRUCTURE");
     assert!(output.contains("BODYSTRUCTURE (\"text\" \"plain\" "), "{output}");
-    assert!(client.run("a FETCH 1 PREVIEW").starts_with("a BAD"));
+    assert_eq!(
+        client.run("a FETCH 1 (PREVIEW (LAZY) UID)"),
+        "* 1 FETCH (PREVIEW {10}\r\nPréface 1 UID 1)\r\na OK FETCH completed\r\n"
+    );
     assert!(client.run("a FETCH 2 UID").starts_with("a BAD"));
     assert_eq!(client.run("a UID FETCH 2 UID"), "a OK FETCH completed\r\n");
     // Nothing so far has read the body.

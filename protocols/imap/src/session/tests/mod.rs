@@ -1,12 +1,18 @@
 //! Session transcripts against an in-memory backend.
 #![allow(clippy::cast_possible_truncation)]
 
+mod compose;
+mod compression;
+mod connection;
 mod fetch;
 mod input;
 mod login;
 mod mailboxes;
 mod messages;
+mod metadata;
+mod order;
 mod parts;
 mod random;
+mod resync;
 mod search;
 mod updates;

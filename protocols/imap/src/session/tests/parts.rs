@@ -93,14 +93,14 @@ fn faults_after_the_first_part_leave_nothing() {
     assert!(output.starts_with("a BAD NUL"), "{output}");
     assert_no_spool_leak(&world);
     assert!(parts_spooled(&world) > 0);
-    // Two messages: each in parts, and neither taken.
+    // Two messages: each in parts, and neither taken, because a third one is empty.
     let announced = |before: &str| format!("{before} {{{}+}}\r\n", text.len()).into_bytes();
     let half = vec![b'x'; 490_000];
     let first = format!("a APPEND INBOX {{{}+}}\r\n", half.len()).into_bytes();
     let second = format!(" {{{}+}}\r\n", half.len()).into_bytes();
-    let two = [&first[..], &half, &second, &half, b"\r\n"].concat();
+    let two = [&first[..], &half, &second, &half, b" {0+}\r\n\r\n"].concat();
     let output = send(&mut client, &two);
-    assert!(output.starts_with("a BAD MULTIAPPEND is not supported"), "{output}");
+    assert!(output.starts_with("a NO Cannot save a zero byte message"), "{output}");
     assert_no_spool_leak(&world);
     // The command has invalid syntax after the message.
     let odd = [&announced("a APPEND INBOX")[..], &text, b" odd\r\n"].concat();
@@ -137,4 +137,29 @@ fn a_disconnect_releases_the_spool() {
         assert!(client.closed);
         assert_no_spool_leak(&world);
     }
+}
+
+#[test]
+fn later_literals_of_a_large_command_are_spooled_whole() {
+    let world = world(&[]);
+    let mut client = selected(&world);
+    let (large, small) = (text(2), "Subject: small\r\n\r\n");
+    let literal = |text: &str| format!("{{{}+}}\r\n{text}", text.len());
+    let [one, two] = [&large[..], small].map(literal);
+    let input = format!("a APPEND INBOX {two} CATENATE (TEXT {one} TEXT {two}) {two}\r\n");
+    let output = send(&mut client, input.as_bytes());
+    assert!(output.contains("a OK [APPENDUID 1001 1:3]"), "{output}");
+    assert!(parts_spooled(&world) >= 4);
+    assert!(client.run("b FETCH 2 BODY.PEEK[]").contains(&format!("\r\n{large}{small})")));
+    assert!(client.run("b FETCH 3 BODY.PEEK[]").contains(&format!("\r\n{small})")));
+    world.borrow_mut().fail_next = Some(Failure::OverQuota);
+    let output = send(&mut client, format!("c APPEND INBOX {two} {two} {two}\r\nd NOOP\r\n").as_bytes());
+    assert!(
+        output.starts_with("c NO [OVERQUOTA] ") && output.ends_with("d OK NOOP completed\r\n"),
+        "{output}"
+    );
+    let before = parts_spooled(&world);
+    let output = send(&mut client, format!("e UID REPLACE 1 {{5+}}\r\nINBOX {one}\r\n").as_bytes());
+    assert!(output.ends_with("e OK REPLACE completed\r\n") && parts_spooled(&world) > before, "{output}");
+    assert_no_spool_leak(&world);
 }

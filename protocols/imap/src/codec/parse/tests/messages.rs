@@ -170,26 +170,18 @@ fn appends() {
         Ok(other) => panic!("{other:?}"),
         Err(fault) => Err(fault),
     };
-    let message = |bytes: &[u8]| AppendMessage {
+    let literal = |bytes: &[u8], utf8, binary| AppendMessage {
         flags: vec![],
         date: None,
-        message: bytes.into(),
-        parts: None,
-        utf8: false,
-        binary: false,
+        content: vec![AppendPart::Text(AppendText { message: bytes.into(), parts: None, utf8, binary })],
     };
+    let message = |bytes: &[u8]| literal(bytes, false, false);
     let one = append("saved-messages (\\Seen) \" 7-Feb-1994 21:52:25 -0800\" {5+}\r\nab\r\nc").unwrap();
     assert_eq!(one.mailbox, mailbox("saved-messages"));
     let date = DateTime::parse(" 7-Feb-1994 21:52:25 -0800");
     assert_eq!(one.messages, [AppendMessage { flags: vec![Flag::Seen], date, ..message(b"ab\r\nc") }]);
-    assert_eq!(
-        append("x ~{2}\r\n\0a").unwrap().messages,
-        [AppendMessage { binary: true, ..message(b"\0a") }]
-    );
-    assert_eq!(
-        append("x UTF8 (~{2}\r\nab)").unwrap().messages,
-        [AppendMessage { utf8: true, ..message(b"ab") }]
-    );
+    assert_eq!(append("x ~{2}\r\n\0a").unwrap().messages, [literal(b"\0a", false, true)]);
+    assert_eq!(append("x UTF8 (~{2}\r\nab)").unwrap().messages, [literal(b"ab", true, false)]);
     assert_eq!(append("x {1}\r\na (\\Draft) {1}\r\nb").unwrap().messages.len(), 2);
     assert_eq!(
         append("{5}\r\nInbox {0}\r\n").unwrap(),

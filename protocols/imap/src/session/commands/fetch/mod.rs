@@ -1,16 +1,16 @@
-//! FETCH (RFC 9051 §6.4.5) with CHANGEDSINCE (RFC 7162 §3.1.4), BINARY (RFC 3516), OBJECTID
-//! (RFC 8474) and SAVEDATE (RFC 8514).
+//! FETCH (RFC 9051 §6.4.5) with CHANGEDSINCE and VANISHED (RFC 7162), BINARY (RFC 3516), OBJECTID
+//! (RFC 8474), SAVEDATE (RFC 8514), PREVIEW (RFC 8970) and PARTIAL (RFC 9394).
 //!
 //! Messages are fetched in batches that are bounded by count and size. Only the requested byte
 //! ranges are read, and a section larger than a batch is streamed with backpressure. `\Seen` is set
 //! for each batch before that batch is sent.
 
 mod render;
-mod source;
+pub(in crate::session) mod source;
 
 use self::render::Piece;
 use self::source::Source;
-use super::super::core::{Core, Next, Outcome, refused};
+use super::super::core::{Core, Next, Outcome, refused, uid_numbers};
 use super::super::flags::{Flags, SystemFlags};
 use super::super::request::{BlobKey, Changed, FetchItems, Message, Request, Response};
 use super::Pending;
@@ -18,11 +18,13 @@ use crate::codec::command::{Fetch, StoreAction, Tag};
 use crate::codec::fetch::FetchAttribute;
 use crate::codec::fetch_encode::without_nul;
 use crate::codec::response::Code;
+use crate::codec::sequence::SequenceSet;
 use bytes::Bytes;
 use estafette_mime::Global;
-use estafette_types::{EmailId, ThreadId, Uid, UidSet};
+use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
+use std::sync::Arc;
 
 /// Formats an EMAILID (RFC 8474 §5.1).
 fn email_id(id: EmailId) -> String {
@@ -81,12 +83,16 @@ pub(crate) struct Fetching {
     missing: bool,
     /// A part could not be decoded.
     undecodable: bool,
+    /// The result of the SELECT, if this is its resynchronization.
+    selecting: Option<Outcome>,
 }
 
 /// The outstanding backend request.
 #[derive(Debug)]
 enum Outstanding {
     Nothing,
+    /// The changes among these UIDs, which need not exist.
+    Resync(UidSet),
     /// A batch of messages.
     Messages(UidSet),
     /// Setting `\Seen` in this batch.
@@ -100,16 +106,33 @@ enum Outstanding {
 }
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
+    begin(core, tag, what, None)
+}
+
+/// Sends the changes to `set` after `since`, and then completes a SELECT (RFC 7162 §3.2.5.1).
+pub(super) fn start_resync(
+    core: &mut Core,
+    tag: Tag,
+    set: SequenceSet,
+    since: ModSeq,
+    selecting: Outcome,
+) -> Next {
+    let attributes = vec![FetchAttribute::Flags];
+    let what =
+        Fetch { uid: true, set, attributes, changed_since: Some(since), vanished: true, partial: None };
+    begin(core, tag, what, Some(selecting))
+}
+
+fn begin(core: &mut Core, tag: Tag, what: Fetch, selecting: Option<Outcome>) -> Next {
     let Some(view) = &core.view else { return Outcome::bad("No mailbox selected").of(tag) };
-    if what.vanished {
+    if what.vanished && !core.enabled.qresync {
         return Outcome::bad("QRESYNC is not enabled").of(tag);
-    }
-    if what.attributes.iter().any(|one| matches!(one, FetchAttribute::Preview { .. })) {
-        return Outcome::bad("PREVIEW is not supported").of(tag);
     }
     let Ok(rest) = view.resolve(&what.set, what.uid) else {
         return Outcome::bad("Invalid message sequence number").of(tag);
     };
+    let rest = what.partial.map(|range| range.of(&rest)).unwrap_or(rest);
+    let mailbox = view.id;
     let mut attributes = what.attributes;
     if what.changed_since.is_some() && !attributes.contains(&FetchAttribute::ModSeq) {
         attributes.push(FetchAttribute::ModSeq);
@@ -119,6 +142,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
         items: FetchItems {
             structure: attributes.iter().any(source::needs_structure),
             body: attributes.iter().any(source::needs_body),
+            preview: attributes.iter().any(|one| matches!(one, FetchAttribute::Preview { .. })),
             changed_since: what.changed_since,
         },
         marks_seen: !view.read_only && attributes.iter().any(FetchAttribute::marks_seen),
@@ -130,7 +154,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
     if plan.attributes.contains(&FetchAttribute::ModSeq) {
         core.enable_condstore();
     }
-    let fetching = Fetching {
+    let mut fetching = Box::new(Fetching {
         tag,
         plan,
         rest,
@@ -139,8 +163,15 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
         outstanding: Outstanding::Nothing,
         missing: false,
         undecodable: false,
-    };
-    Box::new(fetching).resume(core)
+        selecting,
+    });
+    let Some(since) = what.changed_since.filter(|_| what.vanished) else { return fetching.resume(core) };
+    // Here `*` also covers the expunged UIDs above the last message (RFC 7162 §3.2.6).
+    let named = what.set.resolve(u32::MAX).unwrap_or_default();
+    let runs = named.ranges().iter().filter_map(|(from, to)| Some((Uid::new(*from)?, Uid::new(*to)?)));
+    fetching.outstanding = Outstanding::Resync(UidSet::from_runs(runs));
+    let among = Arc::new(std::mem::take(&mut fetching.rest));
+    Next::Request(Request::Resync { mailbox, among, since }, Pending::Fetch(fetching))
 }
 
 impl Fetching {
@@ -173,10 +204,20 @@ impl Fetching {
 
     pub(super) fn on_response(mut self: Box<Self>, core: &mut Core, response: Response) -> Next {
         match (std::mem::replace(&mut self.outstanding, Outstanding::Nothing), response) {
+            (Outstanding::Resync(named), Response::Resynced { vanished, changed, modseq }) => {
+                if let Some(view) = &mut core.view {
+                    view.note(modseq);
+                    // A message that still has a sequence number is reported without EARLIER.
+                    let earlier = vanished.intersection(&named).difference(view.uids());
+                    core.encoder.vanished(true, &uid_numbers(&earlier));
+                }
+                self.rest = changed;
+                self.resume(core)
+            }
             (Outstanding::Messages(requested), Response::Fetched { messages, through, modseq }) => {
                 let unhandled = requested.after(through);
                 if unhandled.len() == requested.len() {
-                    return refused(self.tag, &Response::Done);
+                    return self.fail(core, &Response::Done);
                 }
                 if let Some(view) = &mut core.view {
                     view.note(modseq);
@@ -197,8 +238,16 @@ impl Fetching {
             }
             // The length of the literal was already sent, so the response cannot be completed.
             (Outstanding::Stream { .. }, _) => Next::Abort,
-            (_, other) => refused(self.tag, &other),
+            (_, other) => self.fail(core, &other),
         }
+    }
+
+    fn fail(self, core: &mut Core, response: &Response) -> Next {
+        // A failed SELECT leaves no mailbox selected.
+        if self.selecting.is_some() {
+            core.view = None;
+        }
+        refused(self.tag, response)
     }
 
     fn mark_seen(mut self: Box<Self>, core: &mut Core, messages: Vec<Message>) -> Next {
@@ -306,7 +355,9 @@ impl Fetching {
     }
 
     fn complete(self) -> Next {
-        let outcome = if self.undecodable {
+        let outcome = if let Some(outcome) = self.selecting {
+            outcome
+        } else if self.undecodable {
             Outcome::no(
                 Some(Code::UnknownCte),
                 "Cannot decode a part: unknown Content-Transfer-Encoding or part too large",

@@ -45,10 +45,12 @@ pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_
         return Rest::default();
     };
     let (condstore, recent) = (core.enabled.condstore, core.is_recent(message.uid));
+    // With QRESYNC, a change of flags names the UID (RFC 7162 §3.2.4).
+    let with_uid = plan.by_uid || (newly_seen && core.enabled.qresync);
     let mut line = core.encoder.fetch(number);
     let mut streamed: Vec<Streamed> = Vec::new();
     let mut undecodable = false;
-    if plan.by_uid && !plan.attributes.contains(&FetchAttribute::Uid) {
+    if with_uid && !plan.attributes.contains(&FetchAttribute::Uid) {
         line.uid(message.uid);
     }
     if newly_seen && !plan.attributes.contains(&FetchAttribute::Flags) {
@@ -170,6 +172,7 @@ fn plain_item(
         FetchAttribute::EmailId => line.email_id(&email_id(message.email_id)),
         FetchAttribute::ThreadId => line.thread_id(Some(&thread_id(message.thread_id))),
         FetchAttribute::SaveDate => line.save_date(message.save_date.map(DateTime::utc)),
+        FetchAttribute::Preview { .. } => line.preview(Some(message.preview.as_deref().unwrap_or_default())),
         FetchAttribute::Envelope => message.structure.iter().for_each(|structure| line.envelope(structure)),
         FetchAttribute::Body => {
             message.structure.iter().for_each(|structure| line.body(structure, plan.global))

@@ -13,7 +13,7 @@ use std::ops::Range;
 
 /// The location of a section's content.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Located {
+pub(in crate::session) enum Located {
     /// There is no such part.
     Nothing,
     /// A range that is sent unchanged.
@@ -81,7 +81,11 @@ fn section(plan: &Plan, message: &Message, section: &Section) -> Located {
     structure.and_then(|structure| in_structure(structure, section, plan.global)).unwrap_or(Located::Nothing)
 }
 
-fn in_structure(structure: &Structure, section: &Section, global: Global) -> Option<Located> {
+pub(in crate::session) fn in_structure(
+    structure: &Structure,
+    section: &Section,
+    global: Global,
+) -> Option<Located> {
     let (part, implied) = find(structure, &section.part, global)?;
     let Some(text) = &section.text else { return Some(Located::Raw(part.body_range())) };
     // HEADER and TEXT are of the message itself, or of a part that is a message.
@@ -149,7 +153,7 @@ fn encoding(part: &MimePart) -> Option<Encoding> {
 }
 
 /// Applies a partial specifier to a range.
-pub(super) fn clip(range: &Range<u64>, partial: Option<Partial>) -> Range<u64> {
+pub(in crate::session) fn clip(range: &Range<u64>, partial: Option<Partial>) -> Range<u64> {
     let Some(partial) = partial else { return range.clone() };
     let start = range.start.saturating_add(partial.offset).min(range.end);
     start..start.saturating_add(partial.length).min(range.end)
