@@ -102,7 +102,7 @@ def test_a_proxied_session_can_compress_but_not_change_its_account(cluster):
     with Talk(without[0], timeout=60) as talk:
         _, end = talk.command(f'LOGIN {account["username"]} "{account["password"]}"')
         for capabilities in (end, talk.ok("CAPABILITY")[0]):
-            assert b" COMPRESS=DEFLATE" in capabilities and b"UNAUTHENTICATE" not in capabilities
+            assert b" JMAPACCESS" in capabilities and b"UNAUTHENTICATE" not in capabilities
         talk.bad("UNAUTHENTICATE")
         talk.compress()
         talk.append("Drafts", text("packed"))

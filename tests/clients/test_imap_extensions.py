@@ -272,3 +272,14 @@ def test_a_connection_changes_its_account(server, account, talk):
     talk.ok("NOOP")
     server.command("account", "disable", second["address"])
     assert talk.response().startswith(b"* BYE")
+
+
+def test_jmap_is_announced_to_passwords_that_it_accepts(server, account, talk):
+    (line,) = talk.ok("GETJMAPACCESS")
+    assert re.fullmatch(rb'\* JMAPACCESS "https://[^/]+/\.well-known/jmap"', line)
+    for protocols, is_announced in [("imap", False), ("imap,http", True)]:
+        made = server.command("account", "app-password", "create", account["address"], protocols.replace(",", "-"),
+                              "--protocols", protocols, "--json")
+        with Talk(server) as client:
+            _, end = client.command(login(account | {"password": json.loads(made.stdout)["password"]}))
+            assert end.startswith(b"OK") and (b"JMAPACCESS" in end) == is_announced

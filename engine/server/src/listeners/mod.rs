@@ -83,7 +83,7 @@ fn access(services: &Services, config: &Config) -> Access {
         imap: config.imap.clone(),
         pop3: config.pop3.clone(),
         managesieve: config.managesieve.clone(),
-        jmap_url: None,
+        jmap_url: services.public.url("/.well-known/jmap").filter(|_| !config.listen.https.is_empty()),
         hostname: Arc::clone(&services.hostname),
         spool_threshold: config.storage.spool_threshold.as_usize(),
         mail: Arc::clone(&services.mail),
