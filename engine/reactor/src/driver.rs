@@ -10,7 +10,7 @@ use crate::protocol::{Limits, Protocol, ProxyTarget, Service};
 use crate::relay::Relay;
 use crate::revocation::{REQUEST_GRACE, RevocationSignal, SESSION_GRACE, unless_revoked};
 use crate::stream::Stream;
-use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within};
+use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within, yield_now};
 use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Machine, Now};
 use std::collections::VecDeque;
@@ -19,7 +19,7 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio_rustls::TlsAcceptor;
 
 /// The size of a socket read while the session expects commands.
@@ -28,6 +28,9 @@ pub(crate) const READ_COMMAND_BYTES: usize = 4 * 1024;
 const BULK_FROM_BYTES: usize = 256 * 1024;
 /// Buffered output above this size is sent even if the session could continue.
 const OUTPUT_HIGH_BYTES: usize = 64 * 1024;
+/// A session that has worked for this long lets the others of its thread run. A little compressed
+/// input can hold seconds of work whose output never fills the socket.
+const TIME_SLICE: Duration = Duration::from_millis(2);
 
 /// The bytes that a connection has transferred, for metrics.
 #[derive(Default)]
@@ -44,6 +47,8 @@ pub(crate) struct Driver<P: Protocol> {
     limits: Limits,
     metrics: Arc<ListenerMetrics>,
     began: Instant,
+    /// When the session last resumed after a wait.
+    resumed: Instant,
     input: BytesMut,
     /// An event has occurred since the state machine last examined its input.
     input_pending: bool,
@@ -88,6 +93,7 @@ impl<P: Protocol> Driver<P> {
             limits,
             metrics,
             began: Instant::now(),
+            resumed: Instant::now(),
             input: BytesMut::new(),
             input_pending: false,
             output: VecDeque::new(),
@@ -170,7 +176,12 @@ impl<P: Protocol> Driver<P> {
 
     /// Performs actions and feeds input until all output is sent and the session needs a new event.
     async fn settle(&mut self) -> Result<(), Error> {
+        self.resumed = Instant::now();
         loop {
+            if self.resumed.elapsed() >= TIME_SLICE {
+                yield_now().await;
+                self.resumed = Instant::now();
+            }
             self.perform_actions().await?;
             if self.closing || self.proxy_target.is_some() || self.close_if_revoked() {
                 return Ok(());
@@ -305,7 +316,9 @@ impl<P: Protocol> Driver<P> {
             self.traffic.sent_bytes += sent as u64;
             self.drained = true;
         }
-        Ok(unless_revoked(signal, REQUEST_GRACE, answer).await)
+        let answer = unless_revoked(signal, REQUEST_GRACE, answer).await;
+        self.resumed = Instant::now();
+        Ok(answer)
     }
 
     async fn flush(&mut self) -> Result<(), Error> {

@@ -12,6 +12,7 @@ use estafette_reactor::{
 use estafette_types::{Network, Networks};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader, ReadBuf};
@@ -21,12 +22,17 @@ use tokio::sync::watch;
 /// The idle timeout, which exceeds the duration of any test under a sanitizer on a busy machine.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Whether a session has received `halt`.
+static HALTED: AtomicBool = AtomicBool::new(false);
+
 /// Echoes lines, except for commands: `ask X` makes a slow backend request, `tls` starts TLS,
-/// `idle` watches for a change, and `hurry` shortens the idle timeout.
+/// `idle` watches for a change, `hurry` shortens the idle timeout, and `work` keeps the session busy
+/// until any session receives `halt`.
 struct Echo {
     peer: Peer,
     asking: bool,
     watching: bool,
+    work_steps: u32,
 }
 
 fn say(out: &mut Actions<String>, text: &str) {
@@ -54,6 +60,11 @@ impl Machine for Echo {
                 "hurry" => out.push(Action::Arm(Duration::from_millis(400))),
                 "who" => say(out, &format!("{} at {}", self.peer.remote, self.peer.local)),
                 "much" => (0..64).for_each(|chunk| out.push(Action::Send(Bytes::from(vec![chunk; 100_000])))),
+                "work" => {
+                    self.work_steps = 10_000;
+                    say(out, "working");
+                }
+                "halt" => HALTED.store(true, Ordering::Relaxed),
                 "panic" => panic!("as it was told"),
                 "bye" => {
                     say(out, "bye");
@@ -91,6 +102,20 @@ impl Machine for Echo {
     fn revoked(&mut self, why: Revocation, out: &mut Actions<String>) {
         say(out, why.label());
         out.push(Action::Close);
+    }
+    fn drained(&mut self, _: Now, out: &mut Actions<String>) {
+        if self.work_steps == 0 {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(1));
+        self.work_steps -= 1;
+        let is_halted = HALTED.swap(false, Ordering::Relaxed);
+        if is_halted || self.work_steps == 0 {
+            say(out, if is_halted { "halted" } else { "exhausted" });
+            out.push(Action::Close);
+        } else {
+            say(out, "");
+        }
     }
     fn notified(&mut self, _: Now, out: &mut Actions<String>) {
         self.watching = false;
@@ -141,7 +166,7 @@ impl Protocol for EchoProtocol {
         "echo"
     }
     fn open(&self, peer: Peer) -> (Echo, Answers) {
-        (Echo { peer, asking: false, watching: false }, Answers::default())
+        (Echo { peer, asking: false, watching: false, work_steps: 0 }, Answers::default())
     }
     fn refusal(&self, why: Refusal) -> Bytes {
         Bytes::from(format!("refused {}\n", why.label()))
@@ -223,6 +248,17 @@ async fn a_session_that_panics_ends_alone(io: Io) {
         other.read_to_string(&mut text).await.unwrap();
         assert_eq!(text, "hello\nstill here\nbye\n");
     }
+}
+
+async fn a_busy_session_lets_the_others_of_its_thread_run(io: Io) {
+    let server = server_with(io, Setup { threads: 1, ..Setup::default() }).await;
+    let mut busy = TcpStream::connect(server.address).await.unwrap();
+    busy.write_all(b"work\n").await.unwrap();
+    busy.read_exact(&mut [0; "hello\nworking\n".len()]).await.unwrap();
+    assert_eq!(exchange(server.address, b"halt\nbye\n").await, "hello\nbye\n");
+    let mut text = String::new();
+    busy.read_to_string(&mut text).await.unwrap();
+    assert_eq!(text.trim(), "halted");
 }
 
 async fn lines_requests_and_close_keep_their_order(io: Io) {
@@ -528,6 +564,7 @@ on_both!(
     a_client_that_reads_late_gets_everything,
     unread_responses_apply_backpressure,
     a_session_that_panics_ends_alone,
+    a_busy_session_lets_the_others_of_its_thread_run,
     lines_requests_and_close_keep_their_order,
     a_revoked_session_finishes_or_abandons_its_request_and_starts_nothing,
     a_silent_client_is_timed_out_and_a_long_line_is_cut,

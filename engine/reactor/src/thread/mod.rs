@@ -20,7 +20,7 @@ mod uring;
 
 pub(crate) use socket::{Listening, Socket};
 pub(crate) use sockets::BULK_BYTES;
-pub(crate) use tasks::poll_once;
+pub(crate) use tasks::{poll_once, yield_now};
 
 use crate::Error;
 use crate::io::{Io, explain};

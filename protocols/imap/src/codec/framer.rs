@@ -366,8 +366,8 @@ impl Framer {
 }
 
 impl Draft {
-    /// Extracts the tag and detects APPEND and REPLACE in the first line. Only `limit` bytes are examined, so
-    /// the result does not depend on fragmentation.
+    /// Extracts the tag and detects APPEND and REPLACE in the first line. Only `limit` bytes are
+    /// examined, so the result does not depend on fragmentation.
     fn begin(&mut self, line: &[u8], limit: usize) {
         if std::mem::replace(&mut self.begun, true) {
             return;
@@ -388,11 +388,16 @@ impl Draft {
     }
 
     /// Whether the literal after `before` is message content. All literals of APPEND and REPLACE
-    /// are, except the mailbox name.
+    /// are, except the mailbox name and the URLs of CATENATE.
     fn is_message(&self, before: &[u8]) -> bool {
         let first = self.pieces.is_empty();
         let words = before.split(|b| *b == b' ').filter(|word| !word.is_empty()).count();
-        self.words_before_message.is_some_and(|least| !first || words >= least)
+        let is_url = before.last_chunk::<4>().is_some_and(|end| end.eq_ignore_ascii_case(b"URL "));
+        // Directly before the first message, that word is the name of the mailbox.
+        self.words_before_message.is_some_and(|least| match first && words <= least {
+            true => words == least,
+            false => !is_url,
+        })
     }
 
     fn refuse(&mut self, fault: Fault) {

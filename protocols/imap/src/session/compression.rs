@@ -7,6 +7,9 @@
 use bytes::{Buf, Bytes, BytesMut};
 use flate2::{Compress, Decompress, FlushCompress, FlushDecompress, Status};
 
+/// The input limit of a compressed session. It keeps the driver's reads small even during a large
+/// literal, because each of them can inflate a thousandfold.
+pub(crate) const INPUT_MAX_BYTES: usize = 128 * 1024;
 /// The number of bytes that one step reads or produces at most.
 const STEP_BYTES: usize = 8 * 1024;
 /// Output up to this size is not worth creating a compressor.
@@ -25,7 +28,7 @@ pub(crate) struct Corrupt;
 pub(crate) struct Compression {
     /// Inflated input that the framer has not consumed.
     pub(crate) plain: BytesMut,
-    /// Whether inflating waits for the client to read.
+    /// Whether further commands wait for the client to read.
     pub(crate) paused: bool,
     inflater: Decompress,
     ended: bool,

@@ -122,9 +122,10 @@ impl Session {
         std::mem::replace(&mut self.wait, Wait::Closed)
     }
 
-    /// Executes commands until the session must wait.
-    fn process(&mut self, input: &mut BytesMut, out: &mut Actions<Request>) {
-        let unsent_max = self.core.unsent.saturating_add(self.core.config.unsent_bytes_max.max(1));
+    /// Executes commands until the session must wait. The driver has accepted `allowed` bytes of the
+    /// unsent output, which therefore cause no backpressure.
+    fn process(&mut self, input: &mut BytesMut, allowed: usize, out: &mut Actions<Request>) {
+        let unsent_max = allowed.saturating_add(self.core.config.unsent_bytes_max.max(1));
         loop {
             let next = match self.core.compression {
                 Some(_) => self.read_compressed(input, unsent_max, out),
@@ -144,29 +145,30 @@ impl Session {
     /// Continues with the commands that are already inflated, which the driver cannot offer again.
     fn process_inflated(&mut self, out: &mut Actions<Request>) {
         if self.core.compression.is_some() {
-            self.process(&mut BytesMut::new(), out);
+            self.process(&mut BytesMut::new(), 0, out);
         }
     }
 
     /// Like [`Session::read`], but inflates the input as needed. A little input can hold very many
-    /// commands, so inflating pauses when the output reaches `unsent_max` bytes.
+    /// commands, so reading pauses when the output reaches `unsent_max` bytes.
     fn read_compressed(
         &mut self,
         input: &mut BytesMut,
         unsent_max: usize,
         out: &mut Actions<Request>,
     ) -> Option<Next> {
-        loop {
-            let mut plain = std::mem::take(&mut self.core.compression.as_mut()?.plain);
-            let next = self.read(&mut plain, out);
+        while matches!(self.wait, Wait::Command | Wait::Idle(_)) {
             let compression = self.core.compression.as_mut()?;
-            compression.plain = plain;
-            if next.is_some() || !matches!(self.wait, Wait::Command | Wait::Idle(_)) {
-                return next;
-            }
             if self.core.unsent >= unsent_max {
                 compression.paused = true;
                 return None;
+            }
+            let mut plain = std::mem::take(&mut compression.plain);
+            let next = self.read(&mut plain, out);
+            let compression = self.core.compression.as_mut()?;
+            compression.plain = plain;
+            if next.is_some() {
+                return next;
             }
             match compression.inflate(input) {
                 Ok(true) => {}
@@ -174,6 +176,7 @@ impl Session {
                 Err(Corrupt) => return Some(Next::Bye("Invalid compressed data")),
             }
         }
+        None
     }
 
     /// Reads the next command, or line; `None` when there is none yet.
@@ -449,7 +452,7 @@ impl Machine for Session {
 
     fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Request>) {
         self.step(now);
-        self.process(input, out);
+        self.process(input, self.core.unsent, out);
     }
 
     fn responded(&mut self, now: Now, response: Response, out: &mut Actions<Request>) {
@@ -592,7 +595,7 @@ impl Machine for Session {
     }
 
     fn input_limit(&self) -> usize {
-        self.framer.input_limit()
+        if self.core.compression.is_some() { compression::INPUT_MAX_BYTES } else { self.framer.input_limit() }
     }
 
     fn watching(&self) -> bool {

@@ -90,6 +90,18 @@ fn inflating_waits_for_a_client_that_does_not_read() {
 }
 
 #[test]
+fn inflated_commands_wait_for_a_client_that_does_not_read() {
+    let config = Config { login_without_tls: true, unsent_bytes_max: 1000, ..Config::default() };
+    let mut client = Compressing::new(Client::with(&world(&[]), config));
+    client.client.stuck = true;
+    let first = client.run(&"a LIST \"\" *\r\n".repeat(300), usize::MAX);
+    assert!(first.contains("a OK ") && first.len() < 3000, "{} bytes", first.len());
+    client.client.stuck = false;
+    let rest = client.run("b NOOP\r\n", usize::MAX);
+    assert_eq!([first, rest].concat().matches(" OK ").count(), 301);
+}
+
+#[test]
 fn unauthenticate_ends_compression_even_with_a_pipelined_login() {
     let mut client = Compressing::new(Client::new(&world(&[])));
     let input = [client.packed("a UNAUTHENTICATE\r\n"), b"b LOGIN user secret\r\n".to_vec()].concat();

@@ -163,3 +163,17 @@ fn later_literals_of_a_large_command_are_spooled_whole() {
     assert!(output.ends_with("e OK REPLACE completed\r\n") && parts_spooled(&world) > before, "{output}");
     assert_no_spool_leak(&world);
 }
+
+#[test]
+fn a_url_in_a_literal_is_not_spooled() {
+    let world = world(&[b"end"]);
+    let mut client = selected(&world);
+    let large = text(2);
+    let input =
+        format!("a APPEND INBOX CATENATE (TEXT {{{}+}}\r\n{large} url {{6+}}\r\n;UID=1)\r\n", large.len());
+    let output = send(&mut client, input.as_bytes());
+    assert!(output.contains("a OK [APPENDUID 1001 2]"), "{output}");
+    assert!(client.run("b FETCH 2 BODY.PEEK[]").contains(&format!("\r\n{large}end)")));
+    client.run("c CREATE URL");
+    assert!(client.run("d APPEND URL {1+}\r\n\0").starts_with("d OK "));
+}
