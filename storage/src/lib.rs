@@ -79,7 +79,7 @@ pub use key::{Key, prefix_range, successor};
 pub use new_blob::NewBlob;
 pub use observe::record_metrics;
 pub use open::FORMAT;
-pub use read::{Direction, Pinned, Read, Row, Scan};
+pub use read::{Direction, Pinned, Read, Row, Scan, rows_read};
 pub use references::Rebuilt;
 pub use row_cache::RowCache;
 pub use scrub::{Scrub, Scrubbed};

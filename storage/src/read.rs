@@ -1,5 +1,6 @@
 //! The read interface that the store, views and transactions share.
 
+use std::cell::Cell;
 use std::fmt;
 use std::ops::{Deref, Range};
 use std::sync::Arc;
@@ -12,6 +13,21 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::overlay::Merged;
+
+thread_local! {
+    static ROWS_READ: Cell<u64> = const { Cell::new(0) };
+}
+
+/// The number of rows that the calling thread has looked up or scanned in RocksDB. The difference
+/// between two calls is the cost of the work between them, whatever the load of the machine.
+#[must_use]
+pub fn rows_read() -> u64 {
+    ROWS_READ.get()
+}
+
+fn count_rows(rows: usize) {
+    ROWS_READ.set(ROWS_READ.get().wrapping_add(rows as u64));
+}
 
 /// Point lookups and range scans of rows.
 pub trait Read {
@@ -94,6 +110,7 @@ impl Pinned {
         key: &[u8],
         options: Option<&ReadOptions>,
     ) -> Result<Option<Pinned>, Error> {
+        count_rows(1);
         let found = PinnedRow::try_new(Arc::clone(database), |database| {
             let (db, handle) = (database.db(), database.handle(family));
             let slice = match options {
@@ -115,6 +132,7 @@ impl Pinned {
         keys: &[Vec<u8>],
         options: &ReadOptions,
     ) -> Result<Vec<Option<Pinned>>, Error> {
+        count_rows(keys.len());
         let rows = PinnedRows::try_new(Arc::clone(database), |database| {
             let sorted = keys.is_sorted();
             let rows = database.db().batched_multi_get_cf_opt(database.handle(family), keys, sorted, options);
@@ -262,6 +280,7 @@ impl<'a> Cursor<'a> {
     }
 
     pub(crate) fn advance(&mut self) {
+        count_rows(1);
         if let Some(rows) = &mut self.rows {
             match self.direction {
                 Direction::Forward => rows.next(),

@@ -277,7 +277,7 @@ def test_a_connection_changes_its_account(server, account, talk):
 def test_jmap_is_announced_to_passwords_that_it_accepts(server, account, talk):
     (line,) = talk.ok("GETJMAPACCESS")
     assert re.fullmatch(rb'\* JMAPACCESS "https://[^/]+/\.well-known/jmap"', line)
-    for protocols, is_announced in [("imap", False), ("imap,http", True)]:
+    for protocols, is_announced in [("imap", False), ("imap,http", False), ("imap,jmap", True)]:
         made = server.command("account", "app-password", "create", account["address"], protocols.replace(",", "-"),
                               "--protocols", protocols, "--json")
         with Talk(server) as client:

@@ -106,6 +106,8 @@ pub enum AppProtocol {
     /// ManageSieve, which can change the rules and therefore forward mail.
     #[serde(rename = "managesieve")]
     ManageSieve,
+    /// JMAP, which reads and sends mail.
+    Jmap,
 }
 
 impl AppProtocol {
@@ -117,6 +119,7 @@ impl AppProtocol {
             AppProtocol::Submission => "submission",
             AppProtocol::Http => "http",
             AppProtocol::ManageSieve => "managesieve",
+            AppProtocol::Jmap => "jmap",
         }
     }
 }

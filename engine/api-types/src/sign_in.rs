@@ -114,6 +114,8 @@ pub enum SignInProtocol {
     /// ManageSieve.
     #[serde(rename = "managesieve")]
     ManageSieve,
+    /// JMAP, with a password.
+    Jmap,
 }
 
 /// The result of an attempt to sign in.
@@ -173,6 +175,9 @@ pub enum TokenArea {
     Tickets,
     /// `/metrics`.
     Metrics,
+    /// JMAP, which reads and sends the mail of the token's own account. A token has this area only if
+    /// it lists it.
+    Jmap,
 }
 
 /// A request for an API token.
@@ -191,7 +196,7 @@ pub struct NewApiToken {
     /// Allows only `GET` and `HEAD`.
     #[serde(default)]
     pub read_only: bool,
-    /// The allowed areas, at least one. By default all are allowed.
+    /// The allowed areas, at least one. By default all but `jmap` are allowed.
     #[serde(default)]
     pub areas: Option<Vec<TokenArea>>,
     /// Restricts the token to this domain and its subdomains.
@@ -213,7 +218,7 @@ pub struct ApiToken {
     pub account: String,
     /// Whether only `GET` and `HEAD` are allowed.
     pub read_only: bool,
-    /// The allowed areas; absent for all.
+    /// The allowed areas; absent for all but `jmap`.
     pub areas: Option<Vec<TokenArea>>,
     /// The only domain that the token reaches. Empty if that domain has been deleted.
     pub domain: Option<String>,

@@ -49,6 +49,7 @@ fn protocol(listener: &str) -> Option<AppProtocol> {
         "submission" | "submissions" => Some(AppProtocol::Submission),
         "managesieve" => Some(AppProtocol::ManageSieve),
         "http" => Some(AppProtocol::Http),
+        "jmap" => Some(AppProtocol::Jmap),
         _ => None,
     }
 }

@@ -264,6 +264,11 @@ impl Authenticator {
         self.login_once("http", name, password, client).await
     }
 
+    /// Like [`Authenticator::login_basic`], for JMAP, which has its own app passwords.
+    pub async fn login_jmap(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
+        self.login_once("jmap", name, password, client).await
+    }
+
     async fn login_once(
         &self,
         listener: &'static str,

@@ -172,15 +172,15 @@ impl SessionLogin {
         Arc::clone(&self.signal)
     }
 
-    /// Whether the session has logged in with a password that HTTP Basic authentication accepts too.
-    pub fn is_valid_for_http(&self, directory: &Directory) -> bool {
+    /// Whether the session has logged in with a password that JMAP accepts too.
+    pub fn is_valid_for_jmap(&self, directory: &Directory) -> bool {
         let Some(key) = self.key else { return false };
         let proof = self.registry.0.lock().get(&key).map(|entry| entry.proof);
         proof.is_some_and(|proof| match proof {
             Proof::Password => true,
             Proof::AppPassword(id) => {
                 let mut all = directory.app_passwords(key.0).iter();
-                all.any(|known| known.id == id && known.protocols.contains(&AppProtocol::Http))
+                all.any(|known| known.id == id && known.protocols.contains(&AppProtocol::Jmap))
             }
         })
     }

@@ -117,6 +117,7 @@ pub enum Protocol {
     Http,
     #[value(name = "managesieve")]
     ManageSieve,
+    Jmap,
 }
 
 /// How the owner of a new account learns of it.
@@ -299,6 +300,7 @@ impl From<Protocol> for wire::AppProtocol {
             Protocol::Submission => wire::AppProtocol::Submission,
             Protocol::Http => wire::AppProtocol::Http,
             Protocol::ManageSieve => wire::AppProtocol::ManageSieve,
+            Protocol::Jmap => wire::AppProtocol::Jmap,
         }
     }
 }

@@ -26,7 +26,7 @@ pub enum TokenCommand {
         #[arg(long)]
         read_only: bool,
         /// Allow only these areas: accounts, aliases, domains, filter, logs, mail, queue, cluster,
-        /// tickets, metrics
+        /// tickets, metrics, jmap [default: all but jmap]
         #[arg(long, value_parser = area, value_delimiter = ',')]
         area: Vec<wire::TokenArea>,
         /// Allow only this domain and its subdomains

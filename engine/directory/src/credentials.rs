@@ -68,6 +68,8 @@ pub enum AppProtocol {
     Http,
     /// ManageSieve.
     ManageSieve,
+    /// JMAP.
+    Jmap,
 }
 
 /// A generated password for one application.

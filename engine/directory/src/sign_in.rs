@@ -42,6 +42,8 @@ pub enum TokenArea {
     Tickets,
     /// The Prometheus endpoint.
     Metrics,
+    /// JMAP, which reads and sends the mail of the token's own account.
+    Jmap,
 }
 
 /// The restrictions of a token, which apply in addition to the present rights of its account.
@@ -49,7 +51,7 @@ pub enum TokenArea {
 pub struct TokenScope {
     /// Whether only `GET` and `HEAD` are allowed.
     pub read_only: bool,
-    /// The allowed areas; `None` allows all.
+    /// The allowed areas; `None` allows all but [`TokenArea::Jmap`].
     pub areas: Option<BTreeSet<TokenArea>>,
     /// The only domain, with its subdomains, that the token reaches.
     pub domain: Option<DomainId>,

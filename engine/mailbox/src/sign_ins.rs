@@ -29,6 +29,8 @@ pub enum SignInProtocol {
     Smtp,
     /// ManageSieve.
     ManageSieve,
+    /// JMAP, with a password.
+    Jmap,
 }
 
 /// The result of an attempt. New variants go at the end.

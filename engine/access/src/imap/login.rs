@@ -43,7 +43,7 @@ impl ImapService {
         let Some(shard) = account.shard else { return Ok(Response::Refused(Refusal::Disabled)) };
         let at = AccountRef { shard, account: account.id };
         let mail = &self.access.mail;
-        let jmap_access = self.login.is_valid_for_http(&mail.peers().directory().read());
+        let jmap_access = self.login.is_valid_for_jmap(&mail.peers().directory().read());
         Ok(match mail.open_account(at).await? {
             Location::Local(at) => {
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));

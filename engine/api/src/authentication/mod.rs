@@ -164,14 +164,20 @@ async fn by_password(
     from: IpAddr,
 ) -> Result<Authenticated, ApiError> {
     let (name, password) = credentials(parts)?;
-    let (outcome, proof) = api.auth.login_basic(&name, &password, from).await;
+    let (outcome, proof) = match route.is_jmap() {
+        true => api.auth.login_jmap(&name, &password, from).await,
+        false => api.auth.login_basic(&name, &password, from).await,
+    };
     let (account, directory) = (accepted(outcome)?, api.directory());
     if let estafette_auth::Proof::AppPassword(_) = proof {
-        route.allow_app_password(&directory, account.id)?;
+        if !route.is_jmap() {
+            route.allow_app_password(&directory, account.id)?;
+        }
         return Ok((account.id, Credential::AppPassword, Proof::Password(account, proof)));
     }
+    // Like the other mail protocols, JMAP accepts a password that its owner has yet to change.
     let state = duty(&directory, account.id);
-    if !route.is_open_in(&directory, state, account.id) {
+    if !route.is_jmap() && !route.is_open_in(&directory, state, account.id) {
         return Err(incomplete(state, StatusCode::FORBIDDEN));
     }
     Ok((account.id, Credential::Password, Proof::Password(account, proof)))

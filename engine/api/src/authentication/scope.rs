@@ -36,7 +36,7 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Domains, &["domains", "plans", "srs"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
-    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "jmap"]),
+    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage"]),
     (TokenArea::Queue, &["queue", "senders", "sending"]),
     (
         TokenArea::Cluster,
@@ -128,6 +128,10 @@ impl Route {
         self.segments().rev().find_map(of)
     }
 
+    pub(crate) fn is_jmap(&self) -> bool {
+        self.template == JMAP
+    }
+
     /// Whether the route tells callers who they are.
     fn is_identity(&self) -> bool {
         self.is_read && matches!(self.template.as_str(), "/me" | "/me/access")
@@ -158,13 +162,16 @@ impl Route {
         account: AccountId,
     ) -> Result<(), ApiError> {
         let own = self.below(directory, account).is_some() && !self.manages_credentials();
-        let allowed = self.is_identity()
-            || self.template == JMAP
-            || (own && (self.is_read || self.area() == Some(TokenArea::Mail)));
+        let allowed = self.is_identity() || (own && (self.is_read || self.area() == Some(TokenArea::Mail)));
         if allowed { Ok(()) } else { Err(out_of_scope()) }
     }
 
     pub(crate) fn allow_token(&self, directory: &Directory, scope: &TokenScope) -> Result<(), ApiError> {
+        // A token for the management API must not send mail, even if it has all areas of that API.
+        if self.is_jmap() {
+            let is_listed = scope.areas.as_ref().is_some_and(|areas| areas.contains(&TokenArea::Jmap));
+            return if is_listed && scope.domain.is_none() { Ok(()) } else { Err(out_of_scope()) };
+        }
         let allowed = !self.template.is_empty()
             && !self.manages_credentials()
             && (self.is_read || !scope.read_only)

@@ -13,12 +13,13 @@ use estafette_directory::{AppPassword, AppProtocol, CredentialEdit, CredentialRe
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 5] = [
+const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 6] = [
     (AppProtocol::Imap, wire::AppProtocol::Imap),
     (AppProtocol::Pop3, wire::AppProtocol::Pop3),
     (AppProtocol::Submission, wire::AppProtocol::Submission),
     (AppProtocol::Http, wire::AppProtocol::Http),
     (AppProtocol::ManageSieve, wire::AppProtocol::ManageSieve),
+    (AppProtocol::Jmap, wire::AppProtocol::Jmap),
 ];
 
 const LIST: ShortList<wire::AppPassword> = ShortList {
@@ -86,7 +87,10 @@ async fn create(
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
     let wanted = |protocol: &wire::AppProtocol| match &input.protocols {
         Some(chosen) => chosen.contains(protocol),
-        None => !matches!(protocol, wire::AppProtocol::Http | wire::AppProtocol::ManageSieve),
+        None => matches!(
+            protocol,
+            wire::AppProtocol::Imap | wire::AppProtocol::Pop3 | wire::AppProtocol::Submission
+        ),
     };
     let protocols =
         PROTOCOLS.into_iter().filter(|(_, name)| wanted(name)).map(|(protocol, _)| protocol).collect();

@@ -24,6 +24,7 @@ fn to_wire(SignIn { attempt, first_ms, last_ms, count }: SignIn) -> wire::SignIn
         SignInProtocol::Pop3 => wire::SignInProtocol::Pop3,
         SignInProtocol::Smtp => wire::SignInProtocol::Smtp,
         SignInProtocol::ManageSieve => wire::SignInProtocol::ManageSieve,
+        SignInProtocol::Jmap => wire::SignInProtocol::Jmap,
     };
     let result = match attempt.result {
         SignInResult::Success => wire::SignInResult::Success,

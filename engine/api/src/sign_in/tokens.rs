@@ -21,7 +21,7 @@ const LISTED_MAX: usize = 10_000;
 /// The maximum length of a token's name, in characters.
 const NAME_MAX_CHARS: usize = 100;
 
-const AREAS: [(TokenArea, wire::TokenArea); 10] = [
+const AREAS: [(TokenArea, wire::TokenArea); 11] = [
     (TokenArea::Accounts, wire::TokenArea::Accounts),
     (TokenArea::Aliases, wire::TokenArea::Aliases),
     (TokenArea::Domains, wire::TokenArea::Domains),
@@ -32,6 +32,7 @@ const AREAS: [(TokenArea, wire::TokenArea); 10] = [
     (TokenArea::Cluster, wire::TokenArea::Cluster),
     (TokenArea::Tickets, wire::TokenArea::Tickets),
     (TokenArea::Metrics, wire::TokenArea::Metrics),
+    (TokenArea::Jmap, wire::TokenArea::Jmap),
 ];
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
@@ -126,7 +127,8 @@ fn scope(directory: &Directory, caller: Caller, input: &wire::NewApiToken) -> Re
     })
 }
 
-/// Creates a token that acts as the caller, who must be an operator, an administrator or a delegate.
+/// Creates a token that acts as the caller. Unless its only area is `jmap`, the caller must be an
+/// operator, an administrator or a delegate.
 #[utoipa::path(
     post, path = "/api-tokens", operation_id = "create_api_token", tag = "sign-in",
     request_body = wire::NewApiToken,

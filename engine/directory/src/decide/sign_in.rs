@@ -39,7 +39,9 @@ impl Draft<'_> {
         let mut record = self.sign_in_record(id);
         match change {
             SignInChange::CreateToken(token) => {
-                if self.directory.standing(account) == Standing::Owner {
+                // An owner needs a token only for a JMAP client that cannot send a password.
+                let is_for_jmap = token.scope.areas == Some([crate::TokenArea::Jmap].into());
+                if self.directory.standing(account) == Standing::Owner && !is_for_jmap {
                     return Err(Refusal::NotAllowed);
                 }
                 self.create_api_token(&mut record, token)?;
