@@ -316,6 +316,19 @@ impl Store {
         flushed.map_err(|error| self.0.shared.fail(&error.into()))
     }
 
+    /// Compacts a whole column family, and returns the size of its SST files in bytes. This call
+    /// blocks.
+    ///
+    /// # Errors
+    /// [`Error::Database`] if RocksDB does not report the size.
+    pub fn compact(&self, family: Family) -> Result<u64, Error> {
+        let database = self.database();
+        database.compact(family, &(Vec::new()..Vec::new()), true);
+        let size =
+            database.db().property_int_value_cf(database.handle(family), "rocksdb.live-sst-files-size");
+        Ok(size?.unwrap_or(0))
+    }
+
     pub(crate) fn commit_and_wait(&self, batch: Batch) -> Result<(), Error> {
         let (sender, receiver) = mpsc::channel();
         self.commit(batch, Vec::new(), move |result| {

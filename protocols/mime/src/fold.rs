@@ -9,8 +9,8 @@ use unicode_normalization::UnicodeNormalization;
 /// The versions of the Unicode tables that [`fold`] uses: those for case, and those for NFKD.
 pub const FOLD_TABLES: [(u8, u8, u8); 2] = [char::UNICODE_VERSION, unicode_normalization::UNICODE_VERSION];
 
-/// Needles up to this length use a naive search. Longer ones use a linear-time search.
-const PLAIN_MAX_BYTES: usize = 64;
+/// ASCII texts up to this length get a naive search. Longer ones are copied, for a linear-time search.
+const PLAIN_MAX_BYTES: usize = 128;
 
 /// The number of bytes of a display name that are searched in normalized form.
 const NAME_MAX_BYTES: usize = 1024;
@@ -40,10 +40,10 @@ impl Folded {
 
     /// Whether the unfolded `text` contains this one. The empty text always matches.
     pub fn is_in(&self, text: &str) -> bool {
-        if text.is_ascii() && self.0.len() <= PLAIN_MAX_BYTES {
+        if text.len() <= PLAIN_MAX_BYTES && text.is_ascii() {
             return self.is_in_ascii(text.as_bytes());
         }
-        self.0.is_empty() || fold(text).contains(&self.0)
+        self.0.is_empty() || memchr::memmem::find(fold(text).as_bytes(), self.0.as_bytes()).is_some()
     }
 
     /// Like [`Folded::is_in`], but a run of white space in `value` also matches a single space.
@@ -76,29 +76,45 @@ impl Folded {
 
 /// The folded form of a text.
 pub fn fold(text: &str) -> Cow<'_, str> {
-    if !text.is_ascii() {
-        let mut folded = String::with_capacity(text.len());
-        for c in text.nfkd() {
-            if c.is_ascii() {
-                folded.push(c.to_ascii_lowercase());
-            } else {
-                // Upper case merges letters that have several lower-case forms, such as sigma.
-                folded.extend(c.to_lowercase().flat_map(char::to_uppercase).flat_map(char::to_lowercase));
-            }
-        }
-        // The Turkish capital İ decomposes into I and a dot, but its lower case is a plain i.
-        return folded.replace("i\u{307}", "i").into();
+    if text.is_ascii() {
+        let has_upper_case = text.bytes().any(|byte| byte.is_ascii_uppercase());
+        return if has_upper_case { text.to_ascii_lowercase().into() } else { text.into() };
     }
-    if text.bytes().any(|byte| byte.is_ascii_uppercase()) {
-        text.to_ascii_lowercase().into()
-    } else {
-        text.into()
+    let (mut folded, mut rest) = (String::with_capacity(text.len()), text);
+    // Normalization is slow. It neither changes an ASCII character nor moves a mark past one.
+    while !rest.is_empty() {
+        let (ascii, after) = split_run(rest, true);
+        let (other, after) = split_run(after, false);
+        folded.push_str(ascii);
+        // Upper case merges letters that have several lower-case forms, such as sigma.
+        let upper_case = other.nfkd().flat_map(char::to_lowercase).flat_map(char::to_uppercase);
+        folded.extend(upper_case.flat_map(char::to_lowercase));
+        rest = after;
     }
+    folded.make_ascii_lowercase();
+    // The Turkish capital İ decomposes into I and a dot, but its lower case is a plain i.
+    if folded.contains("i\u{307}") { folded.replace("i\u{307}", "i").into() } else { folded.into() }
+}
+
+/// Splits a text after its leading ASCII characters, or after its leading other characters.
+fn split_run(text: &str, is_ascii: bool) -> (&str, &str) {
+    text.split_at(text.bytes().position(|byte| byte.is_ascii() != is_ascii).unwrap_or(text.len()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn folding_by_runs_equals_folding_the_whole(text in "[aIİ ßςéﬁ東\u{301}\u{307}\u{323}\u{212a}]{0,12}") {
+            let upper_case = text.as_str().nfkd().flat_map(char::to_lowercase).flat_map(char::to_uppercase);
+            let whole: String = upper_case.flat_map(char::to_lowercase).collect();
+            let expected = whole.replace("i\u{307}", "i");
+            prop_assert_eq!(fold(&text).into_owned(), expected);
+        }
+    }
 
     #[test]
     fn all_cases_of_a_letter_fold_alike() {
@@ -123,7 +139,7 @@ mod tests {
             ("b-1", "A B-1", true),
             ("@", "`", false),
             ("ä", "a", false),
-            (&"ab".repeat(40), &"AB".repeat(50), true),
+            (&"ab".repeat(40), &"AB".repeat(70), true),
             (&"ab".repeat(40), &"ab".repeat(39), false),
             ("K", "\u{212a}", true),
         ] {
