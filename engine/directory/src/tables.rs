@@ -218,13 +218,7 @@ impl Directory {
             Record::Settings(settings) => self.settings = settings,
             Record::Shards(shards) => self.shards = shards,
             Record::Plan(plan) => drop(self.plans.insert(plan.id, plan)),
-            Record::Prefix(record) => match self.prefixes.get_mut(&record.name) {
-                Some(entry) => entry.record = record,
-                None => {
-                    let entry = PrefixEntry { record, numbers: BTreeMap::new() };
-                    self.prefixes.insert(entry.record.name.clone(), entry);
-                }
-            },
+            Record::Prefix(record) => self.set_prefix(record),
             Record::Domain(domain) => self.set_domain(domain)?,
             Record::DomainAlias(DomainAlias { name, domain }) => {
                 self.entry(domain)?.domain_aliases.insert(name.clone());
@@ -283,6 +277,16 @@ impl Directory {
             Record::AccountSending(account, sending) => drop(self.account_sending.insert(account, sending)),
         }
         Ok(())
+    }
+
+    fn set_prefix(&mut self, record: Prefix) {
+        match self.prefixes.get_mut(&record.name) {
+            Some(entry) => entry.record = record,
+            None => {
+                let entry = PrefixEntry { record, numbers: BTreeMap::new() };
+                self.prefixes.insert(entry.record.name.clone(), entry);
+            }
+        }
     }
 
     /// Deletes a record from its row and from memory.
