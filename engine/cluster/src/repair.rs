@@ -91,7 +91,7 @@ async fn fetch(mail: &MailStore, mut missing: Vec<BlobHash>, throttle: &Throttle
     let mut fetched = fetch_small_blobs(mail, &mut missing, throttle).await;
     let pace = |bytes| throttle.after(bytes);
     let others = stream::iter(missing).map(|hash| mail.fetch_blob(hash, &pace)).buffer_unordered(FETCHES);
-    fetched.extend(others.filter_map(async |body| body).collect::<Vec<NewBlob>>().await);
+    fetched.extend(others.filter_map(std::future::ready).collect::<Vec<NewBlob>>().await);
     !fetched.is_empty() && mail.store_fetched(fetched).await
 }
 
