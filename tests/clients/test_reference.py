@@ -41,7 +41,9 @@ def test_the_document_is_served_without_a_login(server):
 
 def test_no_route_bypasses_the_document():
     """`routes!` adds a handler to the router and to the document. These methods would add it to the router alone."""
-    for path in (reference.ROOT / "engine/api/src").rglob("*.rs"):
+    sources = reference.ROOT / "engine/api/src"
+    # JMAP only shares the listener; RFC 8620 describes its routes.
+    for path in set(sources.rglob("*.rs")) - {sources / "jmap.rs"}:
         assert not re.search(r"\.(route|route_service|nest_service)\(", path.read_text()), path
 
 
