@@ -138,12 +138,7 @@ impl Lists {
         writeln!(std::io::stderr(), "created {accounts} accounts in {:.1?}", began.elapsed())?;
         let password = json!({"password": PASSWORD}).to_string();
         Client::local(&socket).request("PUT", "/accounts/admin@customer7.test/password", &password)?;
-        let login = BASE64_STANDARD.encode(format!("admin@customer7.test:{PASSWORD}"));
-        let administrator = Client {
-            target: Target::Network(server.listener("http").unwrap_or_default()),
-            headers: format!("authorization: Basic {login}\r\n"),
-            stream: None,
-        };
+        let administrator = Client::network(&server, &format!("admin@customer7.test:{PASSWORD}"));
         Ok(Subject { server, operator: Client::local(&socket), administrator })
     }
 }
@@ -192,14 +187,24 @@ enum Target {
 
 /// A minimal HTTP/1.1 client. It connects at its first request, because the server closes a
 /// connection that stays idle.
-struct Client {
+pub(crate) struct Client {
     target: Target,
     headers: String,
     stream: Option<BufReader<Box<dyn Stream>>>,
 }
 
 impl Client {
-    fn local(socket: &Path) -> Client {
+    /// A client of the `http` listener, with `login` as `user:password`.
+    pub(crate) fn network(server: &Estafette, login: &str) -> Client {
+        Client {
+            target: Target::Network(server.listener("http").unwrap_or_default()),
+            headers: format!("authorization: Basic {}\r\n", BASE64_STANDARD.encode(login)),
+            stream: None,
+        }
+    }
+
+    /// A client of the control socket.
+    pub(crate) fn local(socket: &Path) -> Client {
         Client { target: Target::Socket(socket.to_owned()), headers: String::new(), stream: None }
     }
 
@@ -207,15 +212,19 @@ impl Client {
         self.request("POST", path, &body.to_string())
     }
 
-    /// Makes a request that must succeed, and reads the whole response.
     fn request(&mut self, method: &str, path: &str, body: &str) -> Result<(), BenchError> {
+        self.send(method, &format!("/api/v1{path}"), body).map(drop)
+    }
+
+    /// Makes a request that must succeed, and returns the body of the response.
+    pub(crate) fn send(&mut self, method: &str, path: &str, body: &str) -> Result<Vec<u8>, BenchError> {
         let stream = match (&mut self.stream, &self.target) {
             (Some(stream), _) => stream,
             (none, Target::Socket(path)) => none.insert(BufReader::new(Box::new(UnixStream::connect(path)?))),
             (none, Target::Network(to)) => none.insert(BufReader::new(Box::new(TcpStream::connect(to)?))),
         };
         let request = format!(
-            "{method} /api/v1{path} HTTP/1.1\r\nhost: localhost\r\n{}content-type: application/json\r\n\
+            "{method} {path} HTTP/1.1\r\nhost: localhost\r\n{}content-type: application/json\r\n\
              content-length: {}\r\n\r\n{body}",
             self.headers,
             body.len()
@@ -226,7 +235,7 @@ impl Client {
         let mut content = Vec::new();
         stream.take(number_after(&head, "content-length:").unwrap_or(0)).read_to_end(&mut content)?;
         if head.starts_with("HTTP/1.1 2") {
-            return Ok(());
+            return Ok(content);
         }
         let answer = head + &String::from_utf8_lossy(&content);
         Err(BenchError::Answer { sent: format!("{method} {path}"), answer })

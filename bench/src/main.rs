@@ -73,6 +73,8 @@ enum What {
     Lists(lists::Lists),
     /// Compare SEARCH, SORT and THREAD in one large mailbox with Dovecot.
     Search(load::Search),
+    /// Compare the JMAP listing of the newest conversations in a small and a large mailbox.
+    Jmap(load::Jmap),
     /// Compare a three-node cluster with a single node.
     Cluster(cluster::Cluster),
     /// Measure the accuracy and speed of the spam filter on a corpus of real mail.
@@ -117,6 +119,7 @@ async fn run(what: What) -> Result<(), BenchError> {
         What::Backlog(backlog) => backlog.run().await,
         What::Lists(lists) => lists.run(),
         What::Search(search) => search.run().await,
+        What::Jmap(jmap) => jmap.run().await,
         What::Cluster(cluster) => cluster.run().await,
         What::Filter(filter) => filter.run(),
         What::Micro(micro) => micro.run(),

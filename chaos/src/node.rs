@@ -88,6 +88,7 @@ pub(crate) fn endpoints(address: Ipv4Addr) -> MailEndpoints {
         lmtp: at("lmtp"),
         pop3: at("pop3"),
         imap: at("imap"),
+        http: at("http"),
     }
 }
 
@@ -397,6 +398,7 @@ impl Node {
                 pop3: self.listener("pop3")?,
                 // The IMAP listener is optional.
                 imap: self.listener("imap").unwrap_or_default(),
+                http: self.listener("http").unwrap_or_default(),
             }]),
             patience: ANSWER_WAIT,
             logins: self.logins().into(),

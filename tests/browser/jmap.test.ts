@@ -14,7 +14,7 @@ afterAll(async () => {
 });
 
 async function connect({ username }: Login) {
-  const token = { name: 'jam', account: username, areas: ['mail'] };
+  const token = { name: 'jam', account: username, areas: ['jmap'] };
   const { secret } = await nodes[0].api<{ secret: string }>('POST', '/api-tokens', token);
   const sessionUrl = `http://127.0.0.1:${nodes[0].port('http')}/.well-known/jmap`;
   const jam = new JamClient({ sessionUrl, bearerToken: secret });

@@ -5,6 +5,8 @@ import http.client
 import json
 
 USING = [f"urn:ietf:params:jmap:{name}" for name in ("core", "mail", "submission", "vacationresponse", "quota")]
+CONFIG = ('[login]\nfailure_delay = "1ms"\nmax_failure_delay = "1ms"\nfailures_per_address = 1000\n'
+          '[smtp]\nmax_message_size = "8MiB"\n')
 
 
 def basic(account):
@@ -19,6 +21,13 @@ class Jmap:
         self.session = self.json("GET", "/.well-known/jmap")[1]
         (self.id,) = self.session["accounts"]
         self.limits = self.session["capabilities"][USING[0]]
+
+    @staticmethod
+    def is_served(node, account):
+        """Whether a node can read the account's mail now."""
+        connection = http.client.HTTPSConnection(*node.address("https"), context=node.tls(), timeout=60)
+        connection.request("POST", "/jmap/api", '{"using": [], "methodCalls": []}', basic(account) | {"content-type": "application/json"})
+        return connection.getresponse().status == 200
 
     def connect(self):
         return http.client.HTTPSConnection(*self.server.address("https"), context=self.server.tls(), timeout=60)

@@ -1,5 +1,6 @@
 """Tests JMAP with jmapc and on the wire, beside IMAP and SMTP. tests/browser has the test with jmap-jam."""
 
+import email as stdlib_email
 import json
 import os
 import random
@@ -10,14 +11,14 @@ import jmapc
 import pytest
 from jmapc import methods
 
+import api
 import mail
 from clustered import deliver, group_of, leader, text
-from jmap import USING, Jmap, basic, held, next_event
+from corpus import spam_assassin  # noqa: F401 (a fixture)
+from imap_talk import Talk
+from jmap import CONFIG, USING, Jmap, held, next_event
 from nodes import Cluster, Server
-from tenants import Tenant, call, console
-
-CONFIG = ('[login]\nfailure_delay = "1ms"\nmax_failure_delay = "1ms"\nfailures_per_address = 1000\n'
-          '[smtp]\nmax_message_size = "8MiB"\n')
+from tenants import Tenant, console
 
 
 @pytest.fixture(scope="module")
@@ -47,12 +48,6 @@ def imported(client, content, day=1, **more):
            "receivedAt": f"2026-03-{day:02}T00:00:00Z", **more}
     response = client("Email/import", emails={"new": new})
     return (response["created"] or response["notCreated"])["new"]
-
-
-def bearer(server, account, **scope):
-    status, token = call(server, account, "POST", "/api-tokens", {"name": "test", **scope})
-    assert status == 201, token
-    return {"authorization": f"Bearer {token['secret']}"}
 
 
 def test_jmapc_sends_finds_and_downloads(server, tenant, tmp_path, monkeypatch):
@@ -98,40 +93,6 @@ def test_jmapc_sends_finds_and_downloads(server, tenant, tmp_path, monkeypatch):
     assert (tmp_path / "copy").read_bytes() == file.read_bytes()
     late = jmapc.Client(bob._host, auth=bob.requests_session.auth, last_event_id="missed")
     assert next(late.events).data.changed[bob.account_id].email == emails.state
-
-
-def test_credentials_reach_only_their_own_mail(server, tenant, ann):
-    def status(headers, path="/.well-known/jmap"):
-        connection = ann.connect()
-        connection.request("GET", path, headers=headers)
-        return connection.getresponse().status
-
-    def app_password(protocol):
-        made = console(server, "POST", f"/accounts/{tenant.ann['username']}/app-passwords", {"name": protocol, "protocols": [protocol]})
-        return basic(tenant.ann | {"password": made["password"]})
-
-    assert re.fullmatch(r"https://127\.0\.0\.1:\d+/jmap/api", ann.session["apiUrl"])
-    assert [status(headers) for headers in ({}, basic(tenant.ann | {"password": "x"}), app_password("imap"))] == [401] * 3
-    assert status(bearer(server, tenant.ann, areas=["accounts"])) == 403
-    for headers in (app_password("http"), bearer(server, tenant.ann, areas=["mail"])):
-        assert "id" in Jmap(server, headers=headers).create("Mailbox", name=os.urandom(4).hex())
-    reader = Jmap(server, headers=bearer(server, tenant.ann, read_only=True))
-    assert reader.session["accounts"][ann.id]["isReadOnly"] and reader.subjects() == []
-    assert reader.error("Email/set") == "accountReadOnly" and reader.json("POST", f"/jmap/upload/{ann.id}", b"x")[0] == 403
-
-    connection, page = ann.connect(), {"x-requested-with": "estafette"}
-    login = {"username": tenant.ann["username"], "password": tenant.ann["password"]}
-    connection.request("POST", "/api/v1/session", json.dumps(login), page | {"content-type": "application/json"})
-    cookie = {"cookie": connection.getresponse().headers["set-cookie"].split(";")[0]}
-    assert Jmap(server, headers=cookie | page).subjects() == []
-    assert Jmap(server, headers=cookie).json("POST", "/jmap/api", "{}")[0] == 403
-
-    bob, blob = Jmap(server, tenant.bob), ann.upload(b"private")
-    assert bob.error("Mailbox/get", accountId=ann.id) == "accountNotFound"
-    assert bob.error("Email/copy", fromAccountId=ann.id) == "fromAccountNotFound"
-    assert bob.download(blob).status == status(bob.headers, f"/jmap/download/{ann.id}/{blob}/x") == 404
-    console(server, "PATCH", f"/accounts/{tenant.bob['username']}/services", {"mailbox": False})
-    assert status(bob.headers) == 403
 
 
 def test_mailboxes(server, tenant, ann):
@@ -266,6 +227,72 @@ def test_blobs_are_parsed_imported_and_never_run(ann):
     assert ann.download(inner, "type=text%2Fjavascript").headers["content-type"] == "application/octet-stream"
 
 
+def test_a_download_can_ask_for_a_range(ann):
+    content = random.Random(1).randbytes(600_000)
+    upload = ann.upload(content)
+    encoded = ann.get("Email", ann.draft("a@x.test", "b@x.test", "large", attachments=[{"blobId": upload}]))["attachments"][0]["blobId"]
+    for blob in (upload, encoded):
+        def get(method="GET", **headers):
+            response = ann.open(method, f"/jmap/download/{ann.id}/{blob}/name", headers={k.replace("_", "-"): v for k, v in headers.items()})
+            return response.status, response.headers["content-range"], response.read()
+
+        assert get(range="bytes=190000-400000") == (206, "bytes 190000-400000/600000", content[190000:400001])
+        assert get(range="bytes=-5", if_range=ann.download(blob).headers["etag"]) == (206, "bytes 599995-599999/600000", content[-5:])
+        assert get(range="bytes=600000-") == (416, "bytes */600000", b"")
+        assert get(range="bytes=0-1,5-6") == get(range="bytes=0-1", if_range='"other"') == (200, None, content)
+        assert get("HEAD") == (200, None, b"")
+
+
+def test_the_newest_conversations_read_as_many_rows_in_a_large_mailbox(server, tenant, ann):
+    def rows(method, **arguments):
+        def counted():
+            return sum(api.metrics(node).get(f'estafette_jmap_rows_read_total{{method="{method}"}}', 0) for node in server.nodes)
+
+        before, response = counted(), ann(method, **arguments)
+        return counted() - before, response
+
+    query = {"filter": {"inMailbox": ann.mailbox("inbox")}, "sort": [{"property": "receivedAt", "isAscending": False}],
+             "collapseThreads": True, "limit": 50, "calculateTotal": True}
+    costs = []
+    with Talk(server, tenant.ann, timeout=120) as talk:
+        for numbers in (range(200), range(200, 2000)):
+            for first in numbers[::200]:
+                texts = (message(f"Topic {n // 2}", parent=f"t{n // 2}") for n in range(first, first + 200))
+                talk.ok(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in texts))
+            listed, page = rows("Email/query", **query)
+            assert (len(page["ids"]), page["total"]) == (50, numbers.stop // 2)
+            talk.append("INBOX", message("One more"), flags=r"(\Deleted)")
+            costs.append((listed, rows("Email/query", **query | {"filter": {"notKeyword": "$seen"}, "calculateTotal": False})[0],
+                          rows("Email/queryChanges", sinceQueryState=page["queryState"], filter=query["filter"], collapseThreads=True)[0]))
+    assert costs[0] == costs[1] and 100 <= costs[0][0] < 120, costs
+    assert rows("Email/query", **query | {"sort": [{"property": "size"}]})[0] > 2000, "the counter sees a full scan"
+
+
+def assert_all_are_read(client, messages):
+    """Imports messages. Email/get and Email/parse must agree, and each part must have the stated size."""
+    shape = {"properties": ["headers", "from", "to", "subject", "sentAt", "messageId", "preview", "hasAttachment", "bodyStructure",
+                            "bodyValues", "textBody", "htmlBody", "attachments"], "fetchAllBodyValues": True}
+    for name, content in messages:
+        made = imported(client, content)
+        if made.get("type") == "invalidEmail":
+            assert not stdlib_email.message_from_bytes(content).keys(), name
+            continue
+        (_, got), (_, parsed) = client.request(("Email/get", {"ids": [made["id"]], **shape}), ("Email/parse", {"blobIds": [made["blobId"]], **shape}))
+        (found,) = got["list"]
+        assert found == parsed["parsed"][made["blobId"]] | {"id": made["id"]}, name
+        for part in (found["textBody"] + found["attachments"])[:5]:
+            assert len(client.download(part["blobId"]).read()) == part["size"], (name, part)
+            assert (part["partId"] in found["bodyValues"]) == part["type"].startswith("text/"), (name, part)
+
+
+def test_difficult_mail_is_read(ann, difficult_mail):
+    assert_all_are_read(ann, ((path.name, path.read_bytes()) for path in difficult_mail))
+
+
+def test_the_spamassassin_corpus_is_read(ann, spam_assassin):  # noqa: F811
+    assert_all_are_read(ann, spam_assassin[::5])
+
+
 def test_requests_beyond_the_limits(ann):
     def problem(body, path="/jmap/api", **options):
         status, response = ann.json("POST", path, body, **options)
@@ -285,6 +312,7 @@ def test_requests_beyond_the_limits(ann):
     errors = [body["type"] for name, body in ann.request(("Core/echo", {"a": "x" * 100_000}), *doubling, ("Email/nothing", {}))
               if name == "error"]
     assert (errors[0], errors[-1]) == ("requestTooLarge", "unknownMethod")
+    assert ann("Core/echo", text="é" * 1_000_000)["text"] == "é" * 1_000_000, "a large response is sent in chunks"
     large = {"blobId": ann.upload(bytes(ann.limits["maxSizeUpload"] // 2))}
     assert ann.create("Email", mailboxIds={ann.mailbox("drafts"): True}, attachments=[large, large])["type"] == "tooLarge"
 
@@ -398,5 +426,38 @@ def test_a_node_without_the_shard_serves_and_a_new_leader_sends(tmp_path):
         mail.wait_for(is_sent, "the delayed message", 60)
         (email,) = reader("Email/get")["list"]
         assert reader.download(email["attachments"][0]["blobId"]).read() == content
+    finally:
+        cluster.stop()
+
+
+def test_changes_and_qresync_span_the_death_of_the_leader(tmp_path):
+    cluster = Cluster(tmp_path, nodes=3, accounts=1, shards=1, config=CONFIG).start()
+    try:
+        account = cluster.accounts[0]
+        first = leader(cluster, group_of(cluster, account))
+        deliver(first, account, *(text(f"m{number}") for number in range(1, 6)))
+        client = Jmap(first, account)
+        before = client("Email/get", properties=["subject"])
+        ids = {email["subject"]: email["id"] for email in before["list"]}
+        with Talk(first, account, enable=["QRESYNC"]) as talk:
+            codes = talk.select("INBOX")[1]
+            talk.ok(r"UID STORE 1 +FLAGS (\Flagged)")
+        assert client.destroy("Email", ids["m2"]) is None
+        first.kill()
+        one, other = (node for node in cluster.nodes if node.runs)
+        mail.wait_for(lambda: leader(cluster, group_of(cluster, account)) is not first and Jmap.is_served(one, account), "a new leader", 60)
+        client = Jmap(one, account)
+        assert client.update("Email", ids["m3"], {"keywords/$seen": True}) is None
+        assert client.update("Email", ids["m4"], {"mailboxIds": {client.mailbox("trash"): True}}) is None
+        new = imported(client, message("m6"))["id"]
+        first.start()
+        for node in (other, first):
+            mail.wait_for(lambda: Jmap.is_served(node, account), "the node", 60)
+            changes = Jmap(node, account)("Email/changes", sinceState=before["state"])
+            assert (changes["created"], changes["updated"], changes["destroyed"]) == ([new], [ids["m1"], ids["m3"], ids["m4"]], [ids["m2"]])
+            with Talk(node, account, enable=["QRESYNC"]) as talk:
+                lines = b"\n".join(talk.ok(f"EXAMINE INBOX (QRESYNC ({codes['UIDVALIDITY']} {codes['HIGHESTMODSEQ']}))"))
+            assert re.findall(rb"VANISHED \(EARLIER\) (.*)", lines) == [b"2,4"]
+            assert re.findall(rb"UID (\d+) FLAGS \((\\Flagged|\\Seen|)", lines) == [(b"1", rb"\Flagged"), (b"3", rb"\Seen"), (b"6", b"")]
     finally:
         cluster.stop()

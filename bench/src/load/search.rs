@@ -88,7 +88,7 @@ impl Search {
         let (mut subjects, mut mail_bytes) = (Vec::new(), 0);
         for kind in std::iter::once(Kind::Estafette).chain(self.servers.iter().copied()) {
             let server = self.start(kind, "search", 1)?;
-            mail_bytes = self.fill(&mut login(&*server).await?, &letters).await?;
+            mail_bytes = fill(&mut login(&*server).await?, &letters, self.messages).await?;
             subjects.push((kind, server));
         }
         let index_bytes = self.wait_for_index("search").await?;
@@ -129,27 +129,6 @@ impl Search {
         keys.map(|(key, text)| format!("UID SEARCH {key} \"{text}\""))
             .chain(orders.map(str::to_owned))
             .collect()
-    }
-
-    /// Appends the messages, and returns their size in bytes.
-    async fn fill(&self, imap: &mut Connection, letters: &[corpus::Letter]) -> Result<usize, BenchError> {
-        let (bar, mut bytes) = (ProgressBar::new(self.messages as u64), 0);
-        for first in (0..self.messages).step_by(APPEND_MESSAGES) {
-            let command = imap.command();
-            command.extend_from_slice(b"a APPEND INBOX");
-            for number in first..self.messages.min(first + APPEND_MESSAGES) {
-                let message = search_mail::message(letters, number);
-                write!(command, " {{{}+}}\r\n", message.len())?;
-                command.extend_from_slice(&message);
-                bytes += message.len();
-            }
-            command.extend_from_slice(b"\r\n");
-            imap.flush().await?;
-            imap.imap_done().await?;
-            bar.set_position(first as u64);
-        }
-        bar.finish_and_clear();
-        Ok(bytes)
     }
 
     /// Waits until Estafette has nothing left to index, and returns the size of its index in bytes.
@@ -197,7 +176,28 @@ impl Search {
     }
 }
 
-async fn login(server: &dyn Server) -> Result<Connection, BenchError> {
+/// Appends so many messages to the inbox, and returns their size in bytes.
+pub(super) async fn fill(imap: &mut Connection, letters: &[corpus::Letter], messages: usize) -> Result<usize, BenchError> {
+    let (bar, mut bytes) = (ProgressBar::new(messages as u64), 0);
+    for first in (0..messages).step_by(APPEND_MESSAGES) {
+        let command = imap.command();
+        command.extend_from_slice(b"a APPEND INBOX");
+        for number in first..messages.min(first + APPEND_MESSAGES) {
+            let message = search_mail::message(letters, number);
+            write!(command, " {{{}+}}\r\n", message.len())?;
+            command.extend_from_slice(&message);
+            bytes += message.len();
+        }
+        command.extend_from_slice(b"\r\n");
+        imap.flush().await?;
+        imap.imap_done().await?;
+        bar.set_position(first as u64);
+    }
+    bar.finish_and_clear();
+    Ok(bytes)
+}
+
+pub(super) async fn login(server: &dyn Server) -> Result<Connection, BenchError> {
     let address = server.services().imap.as_deref().unwrap_or_default();
     let mut imap = Target::plain(address).dialer(false)?.imap().await?;
     imap.imap_login(&Login::of(&server.logins(), 0)).await?;

@@ -2,6 +2,7 @@
 
 mod eraser;
 mod flagger;
+mod resync;
 mod session;
 
 pub(crate) use session::Protocol;
@@ -12,6 +13,7 @@ use crate::random::Random;
 use crate::reader::Login;
 use eraser::Eraser;
 use flagger::{Flagged, Flagger};
+use resync::{Resynced, Resyncer};
 use session::Session;
 use std::collections::BTreeMap;
 use std::io;
@@ -51,6 +53,7 @@ pub(crate) struct MailEndpoints {
     pub(crate) lmtp: String,
     pub(crate) pop3: String,
     pub(crate) imap: String,
+    pub(crate) http: String,
 }
 
 /// The nodes and accounts that the load uses.
@@ -90,6 +93,7 @@ pub(crate) struct Load {
     sessions: JoinSet<Vec<Sent>>,
     eraser: JoinHandle<Vec<Erased>>,
     flagger: Option<JoinHandle<Flagged>>,
+    resyncer: Option<JoinHandle<Resynced>>,
 }
 
 /// The operations of the clients and their outcomes.
@@ -101,11 +105,13 @@ pub(crate) struct History {
     pub(crate) stored: Vec<Stored>,
     /// Changes that a session failed to see.
     pub(crate) unseen: Vec<Violation>,
+    /// The number of resynchronizations that were compared with a listing.
+    pub(crate) resynced: u64,
 }
 
 impl Load {
-    /// Starts `sessions` delivery sessions, half SMTP and half LMTP, plus one deleting and one
-    /// flagging client.
+    /// Starts `sessions` delivery sessions, half SMTP and half LMTP, plus one client each that
+    /// deletes, flags and resynchronizes.
     pub(crate) fn start(target: &Target, sessions: usize, random: &mut Random) -> Load {
         let shared = Arc::new(Shared::default());
         let mut set = JoinSet::new();
@@ -126,7 +132,9 @@ impl Load {
         let imap = target.endpoints.iter().all(|endpoint| !endpoint.imap.is_empty());
         let flagger = Flagger::new(target.clone(), Arc::clone(&shared), random.fork());
         let flagger = imap.then(|| tokio::spawn(flagger.run()));
-        Load { shared, sessions: set, eraser: tokio::spawn(eraser.run()), flagger }
+        let resyncer = Resyncer::new(target.clone(), Arc::clone(&shared), random.fork());
+        let resyncer = imap.then(|| tokio::spawn(resyncer.run()));
+        Load { shared, sessions: set, eraser: tokio::spawn(eraser.run()), flagger, resyncer }
     }
 
     /// Messages whose transactions begin from now on are marked.
@@ -152,11 +160,16 @@ impl Load {
             sent.extend(done.unwrap_or_default());
         }
         let erased = self.eraser.await.unwrap_or_default();
-        let Flagged { stored, unseen } = match self.flagger {
+        let Flagged { stored, mut unseen } = match self.flagger {
             Some(flagger) => flagger.await.unwrap_or_default(),
             None => Flagged::default(),
         };
-        History { sent, erased, stored, unseen }
+        let Resynced { count: resynced, unreported } = match self.resyncer {
+            Some(resyncer) => resyncer.await.unwrap_or_default(),
+            None => Resynced::default(),
+        };
+        unseen.extend(unreported);
+        History { sent, erased, stored, unseen, resynced }
     }
 }
 
@@ -173,13 +186,15 @@ pub(crate) struct Tally {
     pub(crate) erased: u64,
     /// Acknowledged STORE commands.
     pub(crate) stored: u64,
+    /// Resynchronizations by `Email/changes` or QRESYNC that were compared with a listing.
+    pub(crate) resynced: u64,
 }
 
 impl Tally {
     pub(crate) fn of(history: &History) -> Tally {
         let (messages, erased) = (history.sent.len() as u64, history.erased.len() as u64);
         let stored = history.stored.iter().filter(|stored| stored.sure).count() as u64;
-        let mut tally = Tally { messages, erased, stored, ..Tally::default() };
+        let mut tally = Tally { messages, erased, stored, resynced: history.resynced, ..Tally::default() };
         for (_, reported) in history.sent.iter().flat_map(|sent| &sent.reported) {
             match reported {
                 ClientOutcome::Acknowledged => tally.acknowledged += 1,
@@ -203,6 +218,7 @@ impl std::ops::AddAssign for Tally {
         self.unfinished += other.unfinished;
         self.erased += other.erased;
         self.stored += other.stored;
+        self.resynced += other.resynced;
     }
 }
 

@@ -60,6 +60,8 @@ pub(crate) enum Violation {
         "a session at node {asked} was told an older state of account {account} than one before it: {what}"
     )]
     WentBack { account: Account, asked: usize, what: String },
+    #[error("a resynchronization of account {account} at node {asked} has missed {what}")]
+    Unreported { account: Account, asked: usize, what: String },
     #[error("UID {uid} of account {account} cannot be read")]
     Unreadable { account: Account, uid: u32 },
     #[error("account {account} cannot be read: {reason}")]

@@ -253,7 +253,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access, jmap: Option<&Arc<
         .route_layer(middleware::from_fn(error::locate_field))
         .route_layer(middleware::map_response(forbid_caching));
     root.nest(wire::BASE_PATH, versioned)
-        .merge(jmap.map(jmap::routes).unwrap_or_default())
+        .merge(jmap.map(|jmap| jmap::routes(&api, jmap)).unwrap_or_default())
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))

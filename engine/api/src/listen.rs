@@ -32,7 +32,7 @@ use tokio::task::JoinSet;
 use tower_service::Service;
 
 /// The maximum number of concurrent connections on one listener.
-const CONNECTIONS_MAX: usize = 256;
+pub(crate) const CONNECTIONS_MAX: usize = 256;
 /// The timeout for receiving the header of the next request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum size of a request header.

@@ -65,6 +65,32 @@ impl Content {
         self.encoding.is_none().then(|| self.raw_size())
     }
 
+    /// The bytes that it keeps in memory.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        if let Origin::Memory(bytes) = &self.origin { bytes.len() } else { 0 }
+    }
+
+    /// Like [`Content::decoded`], for a range of the decoded bytes.
+    pub(crate) fn decoded_range(
+        mut self,
+        range: Range<u64>,
+    ) -> impl Iterator<Item = Result<Bytes, Error>> + Send + 'static {
+        let mut offset = 0;
+        if self.encoding.is_none() {
+            offset = range.start.min(self.raw_size());
+            self.range.start += offset;
+        }
+        let mut chunks = self.decoded();
+        std::iter::from_fn(move || {
+            let chunk = (offset < range.end).then(|| chunks.next()).flatten()?;
+            Some(chunk.and_then(|chunk| {
+                let wanted = range.start.saturating_sub(offset)..range.end - offset;
+                offset += chunk.len() as u64;
+                chunk.read(wanted)
+            }))
+        })
+    }
+
     /// Iterates over the decoded bytes. Each step blocks.
     pub(crate) fn decoded(self) -> impl Iterator<Item = Result<Bytes, Error>> + Send + 'static {
         let mut decoder = self.encoding.as_deref().map(|name| BodyDecoder::new(Some(name)));

@@ -73,7 +73,7 @@ impl Jmap {
             at,
             using: Vec::new(),
             created: CreatedIds::default(),
-            budget: Budget::default(),
+            budget: Budget::of(&self.responses),
             writes: Writes::none(),
             implicit: None,
             deadline: Instant::now() + REQUEST_TIMEOUT,

@@ -33,9 +33,10 @@ mod quota;
 mod submission;
 mod vacation;
 
-pub use http::{PATH_PREFIX, SESSION_PATH};
+pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
 
 use estafette_inbound::Inbound;
+use estafette_jmap::Pool;
 use estafette_mailstore::MailStore;
 use estafette_peers::StreamService;
 use estafette_reactor::Current;
@@ -50,6 +51,8 @@ use tokio::task::JoinSet;
 const WORKERS_MAX: usize = 32;
 /// The memory for the bodies of all API requests that are arriving or waiting, in bytes.
 const BODIES_MAX_BYTES: usize = 256 << 20;
+/// The memory for all large responses that are being built or sent, in bytes.
+const RESPONSES_MAX_BYTES: usize = 1 << 30;
 
 /// The JMAP service of a node.
 pub struct Jmap {
@@ -57,6 +60,7 @@ pub struct Jmap {
     inbound: Current<Inbound>,
     workers: Arc<Semaphore>,
     bodies: Arc<Semaphore>,
+    responses: Arc<Pool>,
     slots: Arc<http::Slots>,
 }
 
@@ -78,7 +82,7 @@ pub struct Login {
     /// Whether the client uses HTTPS, which decides the URLs in the session object.
     pub is_secure: bool,
     /// Tells whether the credential is still valid. It is called after a body has arrived, and while
-    /// events are pushed.
+    /// events or a blob are sent.
     pub is_valid: Arc<dyn Fn() -> bool + Send + Sync>,
 }
 
@@ -91,6 +95,7 @@ impl Jmap {
             inbound: inbound.clone(),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
             bodies: Arc::new(Semaphore::new(BODIES_MAX_BYTES)),
+            responses: Pool::new(RESPONSES_MAX_BYTES),
             slots: Arc::default(),
         });
         jmap.mail.peers().network().handlers().register_stream(StreamService::Jmap, &jmap);

@@ -8,6 +8,7 @@ use estafette_jmap::{
     Changes, Error, Fields, Get, Id, Invocation, Object, Request, Set, SetResponse, resolve_references,
 };
 use estafette_mailbox::{AccountView, ChangeSet, DataType};
+use estafette_storage::rows_read;
 use serde_json::Value;
 use std::time::Instant;
 
@@ -110,11 +111,15 @@ fn call(
     if has_account && arguments.require::<String>("accountId")? != account {
         return Err(Error::new("accountNotFound", "the session object lists the only account"));
     }
-    if context.user.is_read_only && ["/set", "/import", "/copy"].iter().any(|verb| name.ends_with(verb)) {
+    let is_change = has_account && ["/set", "/import", "/copy"].iter().any(|verb| name.ends_with(verb));
+    if context.user.is_read_only && is_change {
         return Err(Error::new("accountReadOnly", "the token allows no changes"));
     }
     context.writes = Writes::none();
+    let rows_before = rows_read();
     let result = handler(context, arguments);
+    let rows = rows_read().wrapping_sub(rows_before);
+    metrics::counter!("estafette_jmap_rows_read_total", "method" => name).increment(rows);
     metrics::histogram!("estafette_jmap_call_duration_seconds", "method" => name).record(began.elapsed());
     match result {
         Ok(mut body) => {
@@ -167,7 +172,12 @@ fn copy(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
 }
 
 fn get_subscriptions(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
-    let ids = Get::parse(&mut arguments, &context.created)?.ids.unwrap_or_default();
+    let Get { ids, properties } = Get::parse(&mut arguments, &context.created)?;
+    arguments.finish()?;
+    if properties.iter().flatten().any(|name| name == "url" || name == "keys") {
+        return Err(Error::new("forbidden", "url and keys are never returned"));
+    }
+    let ids = ids.unwrap_or_default();
     Ok(estafette_jmap::object(serde_json::json!({"list": [], "notFound": ids})))
 }
 

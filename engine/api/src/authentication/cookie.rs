@@ -2,7 +2,7 @@
 //!
 //! Three independent checks stop a forged request: the cookie is `SameSite=Strict`, the browser's
 //! `Sec-Fetch-Site` or `Origin` must name this site, and a request that changes something must have
-//! a header that another site cannot add, because the API answers no CORS preflight.
+//! a header that another site cannot add, because no CORS preflight allows it.
 
 use crate::{Access, Api, ApiError};
 use axum::http::request::Parts;

@@ -109,8 +109,13 @@ impl FromRequestParts<Api> for Caller {
             let credential = Credential::Console;
             return Ok(Caller { actor: Actor::Console, origin: Origin::LocalSocket, credential });
         }
-        cookie::reject_cross_site(parts)?;
         let (from, route) = (client(parts), Route::of(parts).await);
+        // JMAP is open to other sites, unless the browser may have supplied the credentials. A cookie
+        // is checked again below.
+        let is_explicit = authorization(parts, "bearer").is_some() || crate::jmap::needs_preflight(&parts.headers);
+        if !(route.is_jmap() && is_explicit) {
+            cookie::reject_cross_site(parts)?;
+        }
         let has_authorization = parts.headers.contains_key(header::AUTHORIZATION);
         let (account, credential, proof) = if let Some(text) = authorization(parts, "bearer") {
             by_token(api, &route, text, from).await?

@@ -201,6 +201,7 @@ const SESSIONS: &[Metric] = &[
         &[("method", &[]), ("result", &["success", "rejected", "failure"])],
         "JMAP method calls. A failure is one of the server.",
     ),
+    counter("estafette_jmap_rows_read_total", &[("method", &[])], "Rows that JMAP method calls have read."),
     histogram(
         "estafette_jmap_call_duration_seconds",
         &[("method", &[])],

@@ -5,7 +5,7 @@ mod push;
 mod session;
 mod transfer;
 
-use crate::error::{OrFail, problem};
+use crate::error::{OrFail, problem, unavailable};
 use crate::{Jmap, Login, User};
 use axum::body::Body;
 use axum::extract::Request;
@@ -13,11 +13,12 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use estafette_jmap::limits::{CONCURRENT_REQUESTS_MAX, CONCURRENT_UPLOADS_MAX, REQUEST_MAX_BYTES};
-use estafette_jmap::{Id, Problem};
+use estafette_jmap::{Budget, Error, Id, Problem};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::Location;
+use estafette_storage::CHUNK_BYTES;
 use estafette_types::AccountId;
-use futures_util::StreamExt;
+use futures_util::{Stream, StreamExt};
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use parking_lot::Mutex;
@@ -25,17 +26,21 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 /// The path of the session resource (RFC 8620 §2.2).
 pub const SESSION_PATH: &str = "/.well-known/jmap";
 /// The beginning of the paths of all other resources.
 pub const PATH_PREFIX: &str = "/jmap/";
+/// The path of the event source (RFC 8620 §7.3).
+pub const EVENTS_PATH: &str = "/jmap/events";
 
 /// The timeout for the next piece of a request body.
 const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for the whole body of an API request.
 const BODY_TIMEOUT: Duration = Duration::from_secs(120);
+/// The time in which a client must read the next chunk of a large response.
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
 /// The most event streams, and the most downloads, of one account on a node.
 const STREAMS_MAX: usize = 32;
 /// The interval at which the login of an event stream is checked.
@@ -64,7 +69,8 @@ impl Resource {
             Some("events") => (Resource::Events, Method::GET),
             _ => return Err(Problem::http(404, format!("no such resource; {SESSION_PATH} lists the URLs"))),
         };
-        if request.method() != method {
+        let is_head = resource == Resource::Download && request.method() == Method::HEAD;
+        if request.method() != method && !is_head {
             return Err(Problem::http(405, format!("use {method}")));
         }
         Ok(resource)
@@ -117,6 +123,28 @@ fn holding(response: Response, slot: Slot) -> Response {
             frame
         }))
     })
+}
+
+/// Makes a body whose chunks a task reads, so that their source is freed if the client stops reading.
+/// A failure breaks the connection, so that the client cannot take a part for the whole.
+fn paced(chunks: impl Stream<Item = Result<Bytes, Error>> + Send + 'static) -> Body {
+    let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
+    tokio::spawn(async move {
+        let mut chunks = std::pin::pin!(chunks);
+        while let Ok(Ok(permit)) = timeout(CHUNK_TIMEOUT, sender.reserve()).await {
+            let chunk = chunks.next().await;
+            let is_last = !matches!(chunk, Some(Ok(_)));
+            permit.send(chunk);
+            if is_last {
+                break;
+            }
+        }
+    });
+    let abandoned = || Some(Err(unavailable("the client reads too slowly")));
+    let received = futures_util::stream::poll_fn(move |context| {
+        receiver.poll_recv(context).map(|chunk| chunk.unwrap_or_else(abandoned))
+    });
+    Body::from_stream(received.fuse())
 }
 
 fn json(status: StatusCode, media_type: &'static str, body: impl Into<Body>) -> Response {
@@ -208,17 +236,28 @@ impl Jmap {
                 }
                 (Location::Deleted, _) => return Err(Problem::http(403, "the account is being deleted")),
             };
-        let Some(login) = login.filter(|_| resource == Resource::Events && response.status().is_success())
-        else {
-            return Ok(holding(response, slot));
+        let response = match login.filter(|_| response.status().is_success()) {
+            Some(login) => response.map(|body| self.until_revoked(login, resource, body)),
+            None => response,
         };
+        Ok(holding(response, slot))
+    }
+
+    /// Ends an event stream, or breaks a download off, once the login would no longer succeed.
+    fn until_revoked(self: &Arc<Self>, login: Login, resource: Resource, body: Body) -> Body {
         let jmap = Arc::clone(self);
-        let revoked = async move {
-            while (login.is_valid)() && jmap.account(user).is_ok() {
-                tokio::time::sleep(LOGIN_CHECK_INTERVAL).await;
-            }
-        };
-        Ok(holding(response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked))), slot))
+        let is_valid = move || (login.is_valid)() && jmap.account(login.user).is_ok();
+        match resource {
+            Resource::Api | Resource::Upload => body,
+            Resource::Download => Body::from_stream(body.into_data_stream().map(move |chunk| {
+                if is_valid() { chunk } else { Err(axum::Error::new("the login has been revoked")) }
+            })),
+            Resource::Events => Body::from_stream(body.into_data_stream().take_until(async move {
+                while is_valid() {
+                    tokio::time::sleep(LOGIN_CHECK_INTERVAL).await;
+                }
+            })),
+        }
     }
 
     /// Receives the body of an API request, and returns it with its share of the node's memory.
@@ -269,19 +308,29 @@ impl Jmap {
             drop((body, memory));
             let mut response = crate::methods::process(context, request);
             response.insert("sessionState".to_owned(), session_state.into());
-            Ok::<_, Problem>((serde_json::Value::from(response).to_string(), slot))
+            let text = serde_json::Value::from(response).to_string();
+            Ok::<_, Problem>(Counted { text, _held: (slot, std::mem::take(&mut context.budget)) })
         };
-        let (text, slot) = self.work(user, at, work).await.map_err(problem)??;
-        let is_large = text.len() >= HELD_RESPONSE_BYTES;
-        let body = Bytes::from_owner(Counted { text, _slot: is_large.then_some(slot) });
-        Ok(json(StatusCode::OK, "application/json", body))
+        let counted = self.work(user, at, work).await.map_err(problem)??;
+        if counted.text.len() < HELD_RESPONSE_BYTES {
+            return Ok(json(StatusCode::OK, "application/json", counted.text));
+        }
+        let mut rest = Bytes::from_owner(counted);
+        let length = [(header::CONTENT_LENGTH, HeaderValue::from(rest.len()))];
+        // The chunks are copies, so that one that waits in the connection does not keep the whole.
+        let chunks = std::iter::from_fn(move || {
+            let chunk = rest.split_to(rest.len().min(CHUNK_BYTES));
+            (!chunk.is_empty()).then(|| Ok(Bytes::copy_from_slice(&chunk)))
+        });
+        let body = paced(futures_util::stream::iter(chunks));
+        Ok((length, json(StatusCode::OK, "application/json", body)).into_response())
     }
 }
 
-/// A response that counts as a request in progress while it is in memory.
+/// A response that counts as a request in progress, and against its budget, while it is in memory.
 struct Counted {
     text: String,
-    _slot: Option<Slot>,
+    _held: (Slot, Budget),
 }
 
 impl AsRef<[u8]> for Counted {

@@ -1,18 +1,20 @@
 //! Upload and download of blobs (RFC 8620 §6.1 and §6.2). Only one chunk of a blob is in memory.
 
-use super::{declared_size, json, next_piece, parameter};
+use super::{declared_size, json, next_piece, paced, parameter};
+use crate::blob::Content;
+use crate::context::Context;
 use crate::error::{OrFail, failure, problem, refused};
 use crate::{Jmap, User};
 use axum::body::Body;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use estafette_jmap::{BlobId, BlobRoot, Error, Id, Problem};
+use estafette_jmap::{BlobId, BlobRoot, Budget, Error, Id, Problem, byte_range};
 use estafette_mailbox::{AccountRef, Edit, HeldBlob, Object, ObjectKind, Outcome};
 use estafette_mailstore::{Error as StoreError, Spool};
 use estafette_storage::{CHUNK_BYTES, now_ms};
 use estafette_types::Size;
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::spawn_blocking;
@@ -23,14 +25,18 @@ const UPLOAD_RETENTION_MS: u64 = 6 * 3600 * 1000;
 /// The timeout for the whole body of an upload.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(570);
 const OCTET_STREAM: &str = "application/octet-stream";
+/// The characters that are encoded in a file name (RFC 8187 §3.2.1).
+const NAME_ESCAPES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
 
 /// A download comes from the origin of the web pages, and its content from anyone who can send mail.
-/// A browser must therefore never run it or show it as a page of this site.
-const DOWNLOAD_HEADERS: [(&str, &str); 4] = [
+/// A browser must therefore never run it or show it as a page of this site. Nor may it keep a copy,
+/// which would outlive a sign-out.
+const DOWNLOAD_HEADERS: [(&str, &str); 5] = [
+    ("accept-ranges", "bytes"),
     ("content-security-policy", "sandbox; default-src 'none'"),
     ("x-content-type-options", "nosniff"),
     ("cross-origin-resource-policy", "same-origin"),
-    ("cache-control", "private, immutable, max-age=31536000"),
+    ("cache-control", "no-store"),
 ];
 
 async fn blocking<T: Send + 'static>(
@@ -122,26 +128,62 @@ impl Jmap {
         let mut segments = head.uri.path().splitn(6, '/').skip(4);
         let (id, name) =
             (segments.next().unwrap_or_default().to_owned(), segments.next().unwrap_or_default());
-        let find = move |context: &mut crate::context::Context| {
-            context.content_named(&context.view()?, &id)?.ok_or_else(Error::not_found)
+        // The content of a blob never changes, so its ID is a strong validator.
+        let tag = format!("\"{id}\"");
+        let is_current = head.headers.get(header::IF_RANGE).is_none_or(|known| *known == tag);
+        let range = head.headers.get(header::RANGE).filter(|_| is_current && head.method == Method::GET);
+        let range = range.and_then(|value| value.to_str().ok());
+        let needs_size = range.is_some();
+        let found = self.work(user, at, move |context| find(context, &id, needs_size)).await;
+        let (content, size, budget) = found.and_then(|found| found).map_err(problem)?;
+        let mut headers = download_headers(name, parameter(&head.uri, "type"));
+        let mut set = |name: HeaderName, text: String| {
+            headers.extend(HeaderValue::try_from(text).ok().map(|value| (name, value)));
         };
-        let content = self.work(user, at, find).await.and_then(|found| found).map_err(problem)?;
-        let mut headers = HeaderMap::new();
-        headers.extend(content.size().map(|size| (header::CONTENT_LENGTH, HeaderValue::from(size))));
-        headers.insert(header::CONTENT_TYPE, download_type(parameter(&head.uri, "type")));
-        let name = percent_decode_str(name).decode_utf8_lossy();
-        let disposition =
-            format!("attachment; filename*=UTF-8''{}", utf8_percent_encode(&name, NON_ALPHANUMERIC));
-        headers.extend(
-            HeaderValue::try_from(disposition).ok().map(|value| (header::CONTENT_DISPOSITION, value)),
-        );
-        // A failure breaks the connection, so that the client cannot take a part for the whole.
-        let chunks = futures_util::stream::try_unfold(Box::new(content.decoded()), |mut chunks| async move {
+        set(header::ETAG, tag);
+        let part = range.zip(size).and_then(|(range, size)| Some((byte_range(range, size)?, size)));
+        let (status, range) = match part {
+            Some((range, size)) if range.is_empty() => {
+                let unsatisfied = [(header::CONTENT_RANGE, format!("bytes */{size}"))];
+                return Ok((StatusCode::RANGE_NOT_SATISFIABLE, unsatisfied).into_response());
+            }
+            Some((range, size)) => {
+                set(header::CONTENT_RANGE, format!("bytes {}-{}/{size}", range.start, range.end - 1));
+                (StatusCode::PARTIAL_CONTENT, range)
+            }
+            None => (StatusCode::OK, 0..size.unwrap_or(u64::MAX)),
+        };
+        if size.is_some() {
+            set(header::CONTENT_LENGTH, (range.end - range.start).to_string());
+        }
+        let unread = Box::new((content.decoded_range(range), budget));
+        let chunks = futures_util::stream::try_unfold(unread, |mut unread| async move {
             let read = spawn_blocking(move || {
-                chunks.next().transpose().map(|chunk| chunk.map(|chunk| (chunk, chunks)))
+                unread.0.next().transpose().map(|chunk| chunk.map(|chunk| (chunk, unread)))
             });
             read.await.unwrap_or_else(|_| Err(failure(StoreError::Unexpected)))
         });
-        Ok((DOWNLOAD_HEADERS, headers, Body::from_stream(chunks)).into_response())
+        Ok((status, DOWNLOAD_HEADERS, headers, paced(chunks)).into_response())
     }
+}
+
+/// Opens a blob. Returns it with its size, if that is known or needed, and with the budget that pays
+/// for its memory.
+fn find(context: &mut Context, id: &str, needs_size: bool) -> Result<(Content, Option<u64>, Budget), Error> {
+    let content = context.content_named(&context.view()?, id)?.ok_or_else(Error::not_found)?;
+    context.budget.spend(content.memory_bytes())?;
+    let mut size = content.size();
+    if size.is_none() && needs_size {
+        let lengths = content.clone().decoded().map(|chunk| chunk.map(|chunk| chunk.len() as u64));
+        size = Some(lengths.sum::<Result<u64, Error>>()?);
+    }
+    Ok((content, size, std::mem::take(&mut context.budget)))
+}
+
+fn download_headers(encoded_name: &str, media_type: Option<String>) -> HeaderMap {
+    let name = percent_decode_str(encoded_name).decode_utf8_lossy();
+    let disposition = format!("attachment; filename*=UTF-8''{}", utf8_percent_encode(&name, NAME_ESCAPES));
+    let disposition = HeaderValue::try_from(disposition).unwrap_or(HeaderValue::from_static("attachment"));
+    let media_type = download_type(media_type);
+    HeaderMap::from_iter([(header::CONTENT_TYPE, media_type), (header::CONTENT_DISPOSITION, disposition)])
 }

@@ -1,12 +1,12 @@
 //! Parses a JMAP request, and reads each call as every method would, with each earlier call standing
 //! for its own response. A message that is composed from it has only CRLF line endings and lines of at
-//! most 998 bytes in its header, and can be read back.
+//! most 998 bytes in its header, and can be read back. The input is also read as a `Range` header.
 
 use estafette_jmap::email::{Condition, Draft, Piece, Placement, SORT_PROPERTIES, Shape, Update};
 use estafette_jmap::submission::Envelope;
 use estafette_jmap::{
     BlobId, Budget, Changes, Comparator, CreatedIds, Fields, Filter, Get, Id, Object, QueryChanges, Request,
-    Set, Window, patched, resolve_references,
+    Set, Window, byte_range, patched, resolve_references,
 };
 
 fn create(properties: &Object, ids: &CreatedIds) {
@@ -50,6 +50,8 @@ fn read(arguments: &Object, ids: &CreatedIds) {
 }
 
 pub(super) fn run(data: &[u8]) {
+    let range = byte_range(&format!("bytes={}", String::from_utf8_lossy(data)), 100);
+    assert!(range.is_none_or(|range| range.start <= range.end && range.end <= 100));
     let Ok(request) = Request::parse(data) else { return };
     let (ids, budget, mut responses) =
         (request.created_ids.unwrap_or_default(), Budget::new(1 << 20), Vec::new());

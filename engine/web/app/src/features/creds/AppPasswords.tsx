@@ -29,6 +29,7 @@ const PROTOCOLS: Record<Protocol, string> = {
   imap: 'IMAP',
   submission: 'SMTP',
   pop3: 'POP3',
+  jmap: 'JMAP',
   managesieve: 'ManageSieve',
   http: 'HTTP',
 };

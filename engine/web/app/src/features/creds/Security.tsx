@@ -2,6 +2,7 @@ import { useGet } from '@/api';
 import { useAccess, useAccount, useIsOwner } from '@/app';
 import HistoryPanel from '@/features/session/HistoryPanel';
 import SessionsPanel from '@/features/session/SessionsPanel';
+import TokensPanel from '@/features/session/TokensPanel';
 import { useT } from '@/i18n';
 import { Alert, Button, Loaded, Page, Stack, Tabs } from '@/ui';
 import { AppPasswords } from './AppPasswords';
@@ -37,6 +38,10 @@ function OwnSignIn({ account }: AccountProps) {
 
 export default function Security() {
   const [t, account, own] = [useT(), useAccount(), useIsOwner()];
+  const { operator, domains } = useAccess();
+  // Operators, administrators and delegates have a screen for their tokens.
+  const tokens = { id: 'tokens', label: t('tokens-title'), content: <TokensPanel jmapOnly /> };
+  const hasTokens = own && !operator && domains.length === 0;
   const signIn = own ? <OwnSignIn account={account} /> : <PasswordPanel account={account} />;
   return (
     <Page
@@ -52,6 +57,7 @@ export default function Security() {
             label: t('creds-app-title'),
             content: <AppPasswords account={account} own={own} />,
           },
+          ...(hasTokens ? [tokens] : []),
           {
             id: 'sessions',
             label: t('creds-tab-sessions'),

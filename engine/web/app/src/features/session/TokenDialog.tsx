@@ -34,9 +34,10 @@ const AREAS: Area[] = [
 const OPERATOR_AREAS: Area[] = ['cluster', 'metrics'];
 const DAY_MS = 86400000;
 
-export function TokenDialog({ onClose }: { onClose: () => void }) {
+/** With `jmapOnly`, it offers the only token that the owner of a mailbox can create. */
+export function TokenDialog({ jmapOnly, onClose }: { jmapOnly: boolean; onClose: () => void }) {
   const t = useT();
-  const { operator } = useAccess();
+  const { operator, address } = useAccess();
   const [secret, setSecret] = useState<string>();
   const form = useForm({
     initial: {
@@ -44,7 +45,7 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
       days: '90',
       read_only: false,
       reach: 'some',
-      areas: [] as string[],
+      areas: jmapOnly ? ['jmap'] : [],
       domain: '',
       current_password: '',
     },
@@ -65,11 +66,12 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
     onDone: (created) => setSecret(created.secret),
   });
   if (secret) {
+    const path = jmapOnly ? '/.well-known/jmap' : '/api/v1/me';
     return (
       <Dialog title={t('tokens-created')} onClose={onClose}>
         <Secret label={t('tokens-secret')} value={secret} />
         <Muted>{t('tokens-usage')}</Muted>
-        <Pre>{`curl -H "Authorization: Bearer $TOKEN" ${location.origin}/api/v1/me`}</Pre>
+        <Pre>{`curl -H "Authorization: Bearer $TOKEN" ${location.origin}${path}`}</Pre>
         <Row>
           <Button variant="primary" onPress={onClose}>
             {t('done')}
@@ -82,7 +84,7 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
     value: `${count}`,
     label: t('tokens-days', { count }),
   }));
-  const areas = [...AREAS, ...(operator ? OPERATOR_AREAS : [])];
+  const areas = [...AREAS, ...(operator ? OPERATOR_AREAS : []), ...(address ? ['jmap'] : [])];
   return (
     <Dialog title={t('tokens-create')} onClose={onClose}>
       <Form form={form} submit={t('create')} onCancel={onClose}>
@@ -98,15 +100,15 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
           label={t('tokens-expires')}
           options={[...lifetimes, { value: 'never', label: t('never') }]}
         />
-        <RadioGroup
+        {!jmapOnly && (<RadioGroup
           {...form.field('reach')}
           label={t('tokens-scope')}
           options={[
             { value: 'all', label: t('tokens-reach-all') },
             { value: 'some', label: t('tokens-reach-some') },
           ]}
-        />
-        {form.values.reach === 'some' && (
+        />)}
+        {!jmapOnly && form.values.reach === 'some' && (
           <CheckboxGroup
             {...form.field('areas')}
             label={t('tokens-areas')}
@@ -118,12 +120,12 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
           label={t('tokens-read-only')}
           help={t('tokens-read-only-help')}
         />
-        <TextField
+        {!jmapOnly && (<TextField
           {...form.field('domain')}
           label={t('tokens-domain')}
           help={t('tokens-domain-help')}
           autoComplete="off"
-        />
+        />)}
         <CurrentPassword form={form} />
       </Form>
     </Dialog>

@@ -102,7 +102,7 @@ function TokenTable({ rows }: { rows: Token[] }) {
 }
 
 /** The tokens of all accounts that the user manages. A new one acts as the user. */
-export default function TokensPanel() {
+export default function TokensPanel({ jmapOnly = false }: { jmapOnly?: boolean }) {
   const t = useT();
   const [creating, setCreating] = useState(false);
   const query = useGet('/api-tokens');
@@ -110,7 +110,7 @@ export default function TokensPanel() {
     <>
       <Card
         flush
-        description={t('tokens-rights')}
+        description={t(jmapOnly ? 'tokens-rights-owner' : 'tokens-rights')}
         actions={
           <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
             {t('tokens-create')}
@@ -119,7 +119,7 @@ export default function TokensPanel() {
       >
         <Loaded query={query}>{({ items }) => <TokenTable rows={items} />}</Loaded>
       </Card>
-      {creating && <TokenDialog onClose={() => setCreating(false)} />}
+      {creating && <TokenDialog jmapOnly={jmapOnly} onClose={() => setCreating(false)} />}
     </>
   );
 }
