@@ -97,8 +97,8 @@ impl Report {
         let (reported, compared) = (self.reported, self.compared);
         writeln!(
             f,
-            "{} rounds in {}, seed {}; {} acknowledged, {} put off, {} unanswered, {} removed, {} flags stored; \
-             last comparison: {} acknowledged, {} unsure there, {} unsure not there",
+            "{} rounds in {}, seed {}; {} acknowledged, {} put off, {} unanswered, {} removed, {} flags stored, \
+             {} resynchronized; last comparison: {} acknowledged, {} unsure there, {} unsure not there",
             self.rounds,
             self.duration(),
             self.seed,
@@ -107,6 +107,7 @@ impl Report {
             reported.unanswered,
             reported.erased,
             reported.stored,
+            reported.resynced,
             compared.acknowledged,
             compared.unsure_there,
             compared.unsure_absent

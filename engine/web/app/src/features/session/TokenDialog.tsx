@@ -100,14 +100,16 @@ export function TokenDialog({ jmapOnly, onClose }: { jmapOnly: boolean; onClose:
           label={t('tokens-expires')}
           options={[...lifetimes, { value: 'never', label: t('never') }]}
         />
-        {!jmapOnly && (<RadioGroup
-          {...form.field('reach')}
-          label={t('tokens-scope')}
-          options={[
-            { value: 'all', label: t('tokens-reach-all') },
-            { value: 'some', label: t('tokens-reach-some') },
-          ]}
-        />)}
+        {!jmapOnly && (
+          <RadioGroup
+            {...form.field('reach')}
+            label={t('tokens-scope')}
+            options={[
+              { value: 'all', label: t('tokens-reach-all') },
+              { value: 'some', label: t('tokens-reach-some') },
+            ]}
+          />
+        )}
         {!jmapOnly && form.values.reach === 'some' && (
           <CheckboxGroup
             {...form.field('areas')}
@@ -120,12 +122,14 @@ export function TokenDialog({ jmapOnly, onClose }: { jmapOnly: boolean; onClose:
           label={t('tokens-read-only')}
           help={t('tokens-read-only-help')}
         />
-        {!jmapOnly && (<TextField
-          {...form.field('domain')}
-          label={t('tokens-domain')}
-          help={t('tokens-domain-help')}
-          autoComplete="off"
-        />)}
+        {!jmapOnly && (
+          <TextField
+            {...form.field('domain')}
+            label={t('tokens-domain')}
+            help={t('tokens-domain-help')}
+            autoComplete="off"
+          />
+        )}
         <CurrentPassword form={form} />
       </Form>
     </Dialog>
