@@ -104,7 +104,10 @@ def test_mailboxes(server, tenant, ann):
     added = ann("Mailbox/queryChanges", sinceQueryState=listed["queryState"], **tree)["added"]
     assert added == [{"id": parent, "index": 0}, {"id": child, "index": 1}]
     assert ann.error("Mailbox/set", ifInState=state, destroy=[child]) == "stateMismatch"
-    for new, property in [({"name": "Archive"}, "name"), ({"name": "a/b"}, "name"), ({"name": "x", "role": "sent"}, "role"),
+    twin = ann.create("Mailbox", name="Archive")
+    assert (twin["type"], twin["existingId"]) == ("alreadyExists", parent)
+    assert ann.update("Mailbox", child, {"name": "inbox", "parentId": None}) == "alreadyExists"
+    for new, property in [({"name": "a/b"}, "name"), ({"name": "x", "role": "sent"}, "role"),
                           ({"name": "x", "parentId": "F999"}, "parentId"), ({"name": "x", "totalEmails": 1}, "totalEmails")]:
         assert ann.create("Mailbox", **new)["properties"] == [property]
     assert ann.update("Mailbox", parent, {"parentId": child}) == "invalidProperties"
@@ -371,7 +374,7 @@ def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
     assert ann("EmailSubmission/query", filter={"undoStatus": "pending"})["ids"] == [cancelled["id"]]
     assert ann.update("EmailSubmission", cancelled["id"], {"undoStatus": "canceled"}) is None
     failed = ann.submit(drafts[1], envelope=held(own, gone["address"], 3))["id"]
-    console(server, "DELETE", f"/accounts/{gone['username']}")
+    console(server, "DELETE", f"/accounts/{gone['username']}?confirm={gone['username']}")
     sent = ann.submit(drafts[2], envelope=held(own, bob, 3))["id"]
     assert ann.destroy("Email", drafts[2]) is None and Jmap(server, tenant.bob).subjects() == []
 

@@ -72,7 +72,7 @@ def test_a_credential_needs_the_scope_jmap_and_gets_no_other_with_it(server, ten
 def test_nobody_reaches_the_mail_of_another_account(server, tenant):
     ann = Jmap(server, tenant.ann)
     blob, email = ann.upload(b"private"), ann.draft("a@x.test", "b@x.test", "private")
-    name = f"root{os.urandom(4).hex()}"
+    name = "chief"
     operator = {"username": name, "password": console(server, "POST", "/operators", {"username": name})["password"]}
     assert ask(server, basic(operator | {"address": name}), path=f"/jmap/download/{ann.id}/{blob}/x").status in (403, 404)
     for account in (tenant.bob, tenant.admin | {"address": tenant.admin["username"]}):

@@ -12,7 +12,8 @@ pub(crate) fn unavailable(reason: impl std::fmt::Display) -> Error {
 pub(crate) fn refused(refusal: Refusal, mailbox_property: &str) -> Error {
     let kind = match refusal {
         Refusal::NoMailbox | Refusal::NoMailboxes => return Error::property(mailbox_property, refusal),
-        Refusal::Exists | Refusal::BadName => return Error::property("name", refusal),
+        Refusal::BadName => return Error::property("name", refusal),
+        Refusal::Exists => "alreadyExists",
         Refusal::UseTaken => return Error::property("role", refusal),
         Refusal::OverQuota | Refusal::TooManyMailboxes | Refusal::TooManyObjects | Refusal::MailboxFull => {
             "overQuota"

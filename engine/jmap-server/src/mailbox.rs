@@ -217,16 +217,33 @@ fn unexpected(context: &Context, id: MailboxId, expected: &Object) -> Result<Obj
     Ok(properties)
 }
 
+/// Commits the edit that gives a mailbox its name and parent, and names the sibling that is in its way.
+fn place(context: &mut Context, edit: Edit, parent: Option<MailboxId>, wanted: &str) -> Result<Outcome, Error> {
+    match context.edit_one(None, edit) {
+        Err(error) if error.kind == "alreadyExists" => {
+            let (all, key) = (context.view()?.mailboxes().or_fail()?, collation_key(wanted));
+            // The store normalizes names, and ignores the case of the inbox's.
+            let alike = all.iter().filter(|one| one.parent == parent && collation_key(name(one)) == key);
+            Err(match alike.max_by_key(|one| one.name == wanted) {
+                Some(sibling) => error.with("existingId", Id::Mailbox.of(sibling.id.0)),
+                None => Error::property("name", error.description),
+            })
+        }
+        result => result,
+    }
+}
+
 fn create(context: &mut Context, properties: &Object) -> Result<Object, Error> {
     let wanted = Wanted::parse(context, &context.view()?.mailboxes().or_fail()?, properties.clone())?;
+    let name = wanted.name.ok_or_else(|| Error::property("name", "a value is required"))?;
     let edit = Edit::CreateMailbox {
         parent: wanted.parent.flatten(),
-        name: wanted.name.ok_or_else(|| Error::property("name", "a value is required"))?,
+        name: name.clone(),
         special_use: wanted.special_use.flatten(),
         subscribed: wanted.subscribed.unwrap_or(true),
         sort_order: wanted.sort_order.unwrap_or(0),
     };
-    let Outcome::Mailbox(id) = context.edit_one(None, edit)? else {
+    let Outcome::Mailbox(id) = place(context, edit, wanted.parent.flatten(), &name)? else {
         return Err(estafette_mailstore::Error::Unexpected).or_fail();
     };
     let mut created = unexpected(context, id, properties)?;
@@ -247,10 +264,9 @@ fn update(context: &mut Context, id: &str, patch: Object) -> Result<Object, Erro
     if all.iter().any(|one| Some(one.id) == parent.flatten() && is_inside(one)) {
         return Err(Error::property("parentId", "a mailbox cannot be moved into itself"));
     }
-    context.edit_one(
-        None,
-        Edit::UpdateMailbox { id: mailbox.id, parent, name, special_use, subscribed, sort_order },
-    )?;
+    let new_name = name.clone().unwrap_or_else(|| mailbox.name.clone());
+    let edit = Edit::UpdateMailbox { id: mailbox.id, parent, name, special_use, subscribed, sort_order };
+    place(context, edit, parent.unwrap_or(mailbox.parent), &new_name)?;
     // The store normalizes names.
     let mut others = unexpected(context, mailbox.id, &changed)?;
     others.retain(|name, _| name == "name" && changed.contains_key(name));
