@@ -51,7 +51,10 @@ test('jmap-jam sends a message with an attachment, and reads it', async () => {
 
   const reader = await connect(bob);
   const [{ emails }] = await reader.jam.requestMany((calls) => {
-    const found = calls.Email.query({ accountId: reader.accountId, filter: { subject: 'figures' } });
+    const found = calls.Email.query({
+      accountId: reader.accountId,
+      filter: { subject: 'figures' },
+    });
     const emails = calls.Email.get({ accountId: reader.accountId, ids: found.$ref('/ids') });
     return { found, emails };
   });

@@ -58,9 +58,16 @@ impl Jmap {
                     times.push(began.elapsed());
                 }
             }
-            for ((subject, messages), (before, times)) in subjects.iter().zip([self.small, self.large]).zip(results) {
+            for ((subject, messages), (before, times)) in
+                subjects.iter().zip([self.small, self.large]).zip(results)
+            {
                 let rows = subject.rows_read()?.saturating_sub(before) / self.requests;
-                table.add_row([name.to_owned(), messages.to_string(), format!("{:.2}", median(times)), rows.to_string()]);
+                table.add_row([
+                    name.to_owned(),
+                    messages.to_string(),
+                    format!("{:.2}", median(times)),
+                    rows.to_string(),
+                ]);
             }
         }
         Ok(writeln!(std::io::stdout(), "{table}")?)
@@ -85,14 +92,16 @@ struct Subject {
 }
 
 fn member(value: &Value, pointer: &str) -> Result<Value, BenchError> {
-    let missing = || BenchError::Answer { sent: format!("a request for {pointer}"), answer: value.to_string() };
+    let missing =
+        || BenchError::Answer { sent: format!("a request for {pointer}"), answer: value.to_string() };
     value.pointer(pointer).cloned().ok_or_else(missing)
 }
 
 /// Makes method calls, and returns their responses.
 fn call(client: &mut Client, calls: &[Value]) -> Result<Value, BenchError> {
     let using = ["urn:ietf:params:jmap:core", "urn:ietf:params:jmap:mail"];
-    let body = client.send("POST", "/jmap/api", &json!({"using": using, "methodCalls": calls}).to_string())?;
+    let body =
+        client.send("POST", "/jmap/api", &json!({"using": using, "methodCalls": calls}).to_string())?;
     Ok(serde_json::from_slice(&body)?)
 }
 
@@ -118,8 +127,11 @@ impl Subject {
         if has_emails {
             let emails = json!({"resultOf": "0", "name": "Email/query", "path": "/ids"});
             let threads = json!({"resultOf": "1", "name": "Email/get", "path": "/list/*/threadId"});
-            let properties = ["threadId", "keywords", "from", "subject", "receivedAt", "hasAttachment", "preview"];
-            calls.push(json!(["Email/get", {"accountId": account, "#ids": emails, "properties": properties}, "1"]));
+            let properties =
+                ["threadId", "keywords", "from", "subject", "receivedAt", "hasAttachment", "preview"];
+            calls.push(
+                json!(["Email/get", {"accountId": account, "#ids": emails, "properties": properties}, "1"]),
+            );
             calls.push(json!(["Thread/get", {"accountId": account, "#ids": threads}, "2"]));
             last = format!("/methodResponses/2/1/list/{}", PAGE_THREADS - 1);
         }
@@ -129,7 +141,9 @@ impl Subject {
     /// The rows that all JMAP calls have read so far.
     fn rows_read(&self) -> Result<u64, BenchError> {
         let metrics = Client::local(&self.socket).send("GET", "/metrics", "")?;
-        let rows = |line: &str| line.strip_prefix("estafette_jmap_rows_read_total")?.rsplit_once(' ')?.1.parse::<u64>().ok();
+        let rows = |line: &str| {
+            line.strip_prefix("estafette_jmap_rows_read_total")?.rsplit_once(' ')?.1.parse::<u64>().ok()
+        };
         Ok(String::from_utf8_lossy(&metrics).lines().filter_map(rows).sum())
     }
 }

@@ -177,7 +177,11 @@ impl Search {
 }
 
 /// Appends so many messages to the inbox, and returns their size in bytes.
-pub(super) async fn fill(imap: &mut Connection, letters: &[corpus::Letter], messages: usize) -> Result<usize, BenchError> {
+pub(super) async fn fill(
+    imap: &mut Connection,
+    letters: &[corpus::Letter],
+    messages: usize,
+) -> Result<usize, BenchError> {
     let (bar, mut bytes) = (ProgressBar::new(messages as u64), 0);
     for first in (0..messages).step_by(APPEND_MESSAGES) {
         let command = imap.command();

@@ -67,9 +67,11 @@ fn ids(list: Option<&Value>) -> BTreeSet<String> {
 impl Emails {
     /// The first email for which the response of `Email/changes` does not lead here from `old`.
     fn unreported(&self, old: &Emails, changes: &Value) -> Option<String> {
-        let [created, updated, destroyed] = ["created", "updated", "destroyed"].map(|name| ids(changes.get(name)));
+        let [created, updated, destroyed] =
+            ["created", "updated", "destroyed"].map(|name| ids(changes.get(name)));
         let expected = &(&old.ids | &created) - &destroyed;
-        let differs = |id: &&String| old.keywords.get(*id).is_some_and(|old| self.keywords.get(*id) != Some(old));
+        let differs =
+            |id: &&String| old.keywords.get(*id).is_some_and(|old| self.keywords.get(*id) != Some(old));
         let changed = self.keywords.keys().filter(differs).filter(|id| !updated.contains(*id));
         expected.symmetric_difference(&self.ids).chain(changed).next().cloned()
     }
@@ -140,7 +142,9 @@ impl Resyncer {
         let (asked, endpoint) = self.target.numbered_door(&mut self.random)?;
         let server = (endpoint.http.as_str(), login, self.target.patience);
         let session = request(server, "GET /.well-known/jmap", "").await?;
-        let id = session.pointer("/primaryAccounts/urn:ietf:params:jmap:mail").ok_or(io::ErrorKind::InvalidData)?;
+        let id = session
+            .pointer("/primaryAccounts/urn:ietf:params:jmap:mail")
+            .ok_or(io::ErrorKind::InvalidData)?;
         let old = self.emails.get(&account);
         let first = match old {
             Some(old) => json!(["Email/changes", {"accountId": id, "sinceState": old.state}, "0"]),
@@ -157,7 +161,8 @@ impl Resyncer {
         let response = request(server, "POST /jmap/api", &body.to_string()).await?;
         let at = |pointer: &str| response.pointer(&format!("/methodResponses/{pointer}"));
         if at("0/1/type").is_some_and(|kind| kind == "cannotCalculateChanges") {
-            let what = self.emails.remove(&account).map(|old| format!("everything after state {}", old.state));
+            let what =
+                self.emails.remove(&account).map(|old| format!("everything after state {}", old.state));
             self.record(account, asked, what);
             return Ok(());
         }
@@ -192,7 +197,11 @@ fn uids(set: &str) -> impl Iterator<Item = u32> {
 }
 
 /// Makes an HTTP request, and returns the JSON of its response.
-async fn request((address, login, patience): (&str, &Login, Duration), line: &str, body: &str) -> io::Result<Value> {
+async fn request(
+    (address, login, patience): (&str, &Login, Duration),
+    line: &str,
+    body: &str,
+) -> io::Result<Value> {
     let credentials = BASE64_STANDARD.encode(format!("{}:{}", login.username, login.password));
     let text = format!(
         "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nAuthorization: Basic {credentials}\r\n\
@@ -211,9 +220,13 @@ mod tests {
 
     #[test]
     fn a_difference_that_qresync_omits_is_found() {
-        let listing = |flags: [(u32, u64); 3]| Messages { modseq: 1, flags: flags.map(|(uid, bits)| (uid, Flags::from_bits(bits))).into() };
+        let listing = |flags: [(u32, u64); 3]| Messages {
+            modseq: 1,
+            flags: flags.map(|(uid, bits)| (uid, Flags::from_bits(bits))).into(),
+        };
         let (old, new) = (listing([(1, 0), (2, 0), (3, 0)]), listing([(1, 0), (2, 1), (4, 0)]));
-        let find = |changed, vanished| new.unreported(&old, &uids(changed).collect(), &uids(vanished).collect());
+        let find =
+            |changed, vanished| new.unreported(&old, &uids(changed).collect(), &uids(vanished).collect());
         assert_eq!([find("2,4", "3"), find("2", "3:4")], [None, None]);
         assert_eq!([find("4", "3"), find("2:4", ""), find("2", "3")], [Some(2), Some(3), Some(4)]);
     }

@@ -218,7 +218,12 @@ fn unexpected(context: &Context, id: MailboxId, expected: &Object) -> Result<Obj
 }
 
 /// Commits the edit that gives a mailbox its name and parent, and names the sibling that is in its way.
-fn place(context: &mut Context, edit: Edit, parent: Option<MailboxId>, wanted: &str) -> Result<Outcome, Error> {
+fn place(
+    context: &mut Context,
+    edit: Edit,
+    parent: Option<MailboxId>,
+    wanted: &str,
+) -> Result<Outcome, Error> {
     match context.edit_one(None, edit) {
         Err(error) if error.kind == "alreadyExists" => {
             let (all, key) = (context.view()?.mailboxes().or_fail()?, collation_key(wanted));

@@ -112,7 +112,8 @@ impl FromRequestParts<Api> for Caller {
         let (from, route) = (client(parts), Route::of(parts).await);
         // JMAP is open to other sites, unless the browser may have supplied the credentials. A cookie
         // is checked again below.
-        let is_explicit = authorization(parts, "bearer").is_some() || crate::jmap::needs_preflight(&parts.headers);
+        let is_explicit =
+            authorization(parts, "bearer").is_some() || crate::jmap::needs_preflight(&parts.headers);
         if !(route.is_jmap() && is_explicit) {
             cookie::reject_cross_site(parts)?;
         }

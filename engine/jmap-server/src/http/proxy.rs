@@ -29,8 +29,13 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(590);
 /// The timeout for the header of a request, which follows the head at once.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The request headers that are passed on. Credentials are not among them.
-const PASSED_ON: [HeaderName; 5] =
-    [header::CONTENT_TYPE, header::CONTENT_LENGTH, header::RANGE, header::IF_RANGE, HeaderName::from_static("last-event-id")];
+const PASSED_ON: [HeaderName; 5] = [
+    header::CONTENT_TYPE,
+    header::CONTENT_LENGTH,
+    header::RANGE,
+    header::IF_RANGE,
+    HeaderName::from_static("last-event-id"),
+];
 
 impl Jmap {
     pub(super) async fn forward(
