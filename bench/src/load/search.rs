@@ -1,7 +1,7 @@
 //! Compares SEARCH, SORT and THREAD in one large mailbox, and measures what the search index costs.
 //!
 //! All servers hold the same messages, run at the same time and are asked in turn. The first run of
-//! a command is not measured, because it fills Dovecot's caches and builds its full-text index.
+//! a command is reported apart, because it fills the caches and builds Dovecot's full-text index.
 
 use super::connection::Connection;
 use super::curve::median;
@@ -16,8 +16,10 @@ use crate::process::Meter;
 use crate::report::text;
 use crate::servers::{Kind, Server};
 use clap::Args;
+use estafette_storage::{Family, Settings, Store};
 use indicatif::ProgressBar;
 use serde_json::Value;
+use std::collections::HashSet;
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -53,9 +55,9 @@ pub(crate) struct Search {
     /// Number of measured runs of each command. The median is reported.
     #[arg(long, default_value_t = 7)]
     rounds: usize,
-    /// The word to find in bodies.
-    #[arg(long, default_value = WORD)]
-    word: String,
+    /// The words to find in bodies, one at a time.
+    #[arg(long, value_delimiter = ',', default_value = WORD)]
+    words: Vec<String>,
     /// The phrase to find in bodies.
     #[arg(long, default_value = PHRASE)]
     phrase: String,
@@ -83,6 +85,11 @@ impl Search {
         kind.start(&self.program, &folder, accounts)
     }
 
+    /// The data directory of the server that has an index.
+    fn data(&self, purpose: &str) -> PathBuf {
+        self.folder.join(format!("{purpose}-{}/data", Kind::Estafette.name()))
+    }
+
     async fn commands(&self) -> Result<(), BenchError> {
         let letters = self.corpus.as_deref().map(corpus::read).transpose()?.unwrap_or_default();
         let (mut subjects, mut mail_bytes) = (Vec::new(), 0);
@@ -92,38 +99,66 @@ impl Search {
             subjects.push((kind, server));
         }
         let index_bytes = self.wait_for_index("search").await?;
-        let mut table = text::table(&["command", "server", "messages", "ms", "times Estafette's"], 2..5);
+        let header = ["command", "server", "messages", "first ms", "ms", "times Estafette's", "result"];
+        let mut table = text::table(&header, 2..6);
         for command in self.command_list() {
-            let mut results = Vec::new();
-            for (kind, server) in &subjects {
-                // A new session, because one that waits for a slow server would time out.
-                let mut imap = login(&**server).await?;
-                imap.select().await?;
-                let found = count_results(&mut imap, &command).await?;
-                results.push((kind, imap, found, Vec::new()));
-            }
-            for _ in 0..self.rounds {
-                for (_, imap, _, times) in &mut results {
-                    let began = Instant::now();
-                    imap.imap(&command).await?;
-                    times.push(began.elapsed());
-                }
-            }
-            let mut own = None;
-            for (kind, _, found, times) in results {
-                let ms = median(times);
-                let [ms, ratio] = [ms, ms / *own.get_or_insert(ms)].map(|figure| format!("{figure:.2}"));
-                table.add_row([command.clone(), kind.name().to_owned(), found.to_string(), ms, ratio]);
+            for row in self.measure(&command, &subjects).await? {
+                table.add_row(row);
             }
         }
-        let percent = 100.0 * index_bytes as f64 / mail_bytes as f64;
-        let size = format!("index before compression: {index_bytes} bytes, {percent:.1} % of the mail");
-        Ok(writeln!(std::io::stdout(), "{table}\n{size}")?)
+        writeln!(std::io::stdout(), "{table}\nmail: {} messages, {mail_bytes} bytes", self.messages)?;
+        drop(subjects);
+        let store = Store::open(&self.data("search").join("store"), Settings::default());
+        let compacted = store.and_then(|store| store.compact(Family::Search)).map_err(std::io::Error::other)?;
+        for (state, bytes) in [("before compression", index_bytes), ("on disk, compacted", compacted)] {
+            let percent = 100.0 * bytes as f64 / mail_bytes as f64;
+            writeln!(std::io::stdout(), "index {state}: {bytes} bytes, {percent:.1} % of the mail")?;
+        }
+        Ok(())
+    }
+
+    /// Runs a command on all servers, and returns their rows of the table. Estafette comes first.
+    async fn measure(
+        &self,
+        command: &str,
+        subjects: &[(Kind, Box<dyn Server>)],
+    ) -> Result<Vec<[String; 7]>, BenchError> {
+        let mut results = Vec::new();
+        for (kind, server) in subjects {
+            let mut imap = select(&**server).await?;
+            let began = Instant::now();
+            let response = response_to(&mut imap, command).await?;
+            results.push((kind, response, began.elapsed(), Vec::new()));
+        }
+        // New sessions, because one that has waited for a slow first run may have timed out.
+        let mut sessions = Vec::new();
+        for (_, server) in subjects {
+            let mut imap = select(&**server).await?;
+            imap.imap(command).await?;
+            sessions.push(imap);
+        }
+        for _ in 0..self.rounds {
+            for (imap, (_, _, _, times)) in sessions.iter_mut().zip(&mut results) {
+                let began = Instant::now();
+                imap.imap(command).await?;
+                times.push(began.elapsed());
+            }
+        }
+        let (mut own, mut rows) = (None, Vec::new());
+        for (kind, response, first, times) in results {
+            let ms = median(times);
+            let (own_ms, own_response) = own.get_or_insert_with(|| (ms, response.clone()));
+            let [first, ms, ratio] =
+                [first.as_secs_f64() * 1000.0, ms, ms / *own_ms].map(|figure| format!("{figure:.2}"));
+            let (found, result) = (uids(&response).len().to_string(), difference(own_response, &response));
+            rows.push([command.to_owned(), kind.name().to_owned(), found, first, ms, ratio, result]);
+        }
+        Ok(rows)
     }
 
     fn command_list(&self) -> Vec<String> {
-        let texts = [self.word.as_str(), self.phrase.as_str(), "qwzxjvk"];
-        let keys = ["BODY", "TEXT"].into_iter().flat_map(|key| texts.map(|text| (key, text)));
+        let texts = || self.words.iter().map(String::as_str).chain([self.phrase.as_str(), "qwzxjvk"]);
+        let keys = ["BODY", "TEXT"].into_iter().flat_map(|key| texts().map(move |text| (key, text)));
         let keys = keys.chain([("SUBJECT", self.subject.as_str()), ("FROM", self.from.as_str())]);
         let orders = ["UID SORT (DATE) UTF-8 ALL", "UID THREAD REFERENCES UTF-8 ALL"];
         keys.map(|(key, text)| format!("UID SEARCH {key} \"{text}\""))
@@ -133,7 +168,7 @@ impl Search {
 
     /// Waits until Estafette has nothing left to index, and returns the size of its index in bytes.
     async fn wait_for_index(&self, purpose: &str) -> Result<u64, BenchError> {
-        let data = self.folder.join(format!("{purpose}-{}/data", Kind::Estafette.name()));
+        let data = self.data(purpose);
         for _ in 0..INDEXING_SECONDS_MAX {
             let mut command = tokio::process::Command::new(&self.program);
             let output =
@@ -152,7 +187,7 @@ impl Search {
         let start = |kind| self.start(kind, "delivery", DELIVERY_ACCOUNTS);
         let servers = [start(Kind::Estafette)?, start(Kind::EstafetteUnindexed)?];
         for _ in 0..DELIVERY_ROUNDS {
-            let mut rates = [0.0; 2];
+            let (mut rates, mut backlog) = ([0.0; 2], Duration::ZERO);
             for (server, rate) in servers.iter().zip(&mut rates) {
                 let mail = Mail {
                     protocol: Protocol::Lmtp,
@@ -165,12 +200,15 @@ impl Search {
                 let load = Ingest { corpus: self.corpus.clone(), ..Ingest::of(mail, DELIVERY_SESSIONS) };
                 *rate = load.run().await?.per_second;
                 // A backlog must not slow the other server down.
+                let began = Instant::now();
                 self.wait_for_index("delivery").await?;
+                backlog = backlog.max(began.elapsed());
             }
             let [with, without] = rates;
             let cost = 100.0 * (1.0 - with / without);
             let line = format!("{with:.0} with the index, {without:.0} without; it costs {cost:.0} %");
-            writeln!(std::io::stdout(), "deliveries per second: {line}")?;
+            let backlog = format!("the indexer needed {:.0} s more", backlog.as_secs_f64());
+            writeln!(std::io::stdout(), "deliveries per second: {line}; {backlog}")?;
         }
         Ok(())
     }
@@ -208,8 +246,14 @@ pub(super) async fn login(server: &dyn Server) -> Result<Connection, BenchError>
     Ok(imap)
 }
 
-/// Runs a command, and returns the number of UIDs in its response.
-async fn count_results(imap: &mut Connection, command: &str) -> Result<usize, BenchError> {
+async fn select(server: &dyn Server) -> Result<Connection, BenchError> {
+    let mut imap = login(server).await?;
+    imap.select().await?;
+    Ok(imap)
+}
+
+/// Runs a command, and returns the line with its result.
+async fn response_to(imap: &mut Connection, command: &str) -> Result<String, BenchError> {
     imap.send(format!("a {command}\r\n").as_bytes()).await?;
     loop {
         imap.read_line().await?;
@@ -218,8 +262,34 @@ async fn count_results(imap: &mut Connection, command: &str) -> Result<usize, Be
             return Err(imap.unexpected());
         }
         if [&b"* SEARCH"[..], b"* SORT", b"* THREAD"].iter().any(|name| line.starts_with(name)) {
-            let count = line.split(|byte| !byte.is_ascii_digit()).filter(|uid| !uid.is_empty()).count();
-            return imap.imap_done().await.map(|()| count);
+            let response = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
+            return imap.imap_done().await.map(|()| response);
         }
+    }
+}
+
+fn uids(response: &str) -> HashSet<&str> {
+    response.split(|c: char| !c.is_ascii_digit()).filter(|uid| !uid.is_empty()).collect()
+}
+
+/// Says how the response of another server differs from Estafette's.
+fn difference(own: &str, other: &str) -> String {
+    let (own_uids, other_uids) = (uids(own), uids(other));
+    match (own_uids.difference(&other_uids).count(), other_uids.difference(&own_uids).count()) {
+        _ if own == other => "same".to_owned(),
+        (0, 0) => "other order".to_owned(),
+        (lacking, further) => format!("lacks {lacking}, adds {further}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn responses_are_compared_by_their_messages_and_their_order() {
+        assert_eq!(difference("* SORT 1 2", "* SORT 1 2"), "same");
+        assert_eq!(difference("* THREAD (1 2)", "* THREAD (1)(2)"), "other order");
+        assert_eq!(difference("* SEARCH 1 2 3", "* SEARCH 3 12"), "lacks 2, adds 1");
     }
 }

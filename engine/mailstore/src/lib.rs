@@ -64,7 +64,7 @@ pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIP
 pub use remote_query::{AccountActivity, MailboxInfo, Usage};
 pub use session::{
     AccountSession, AppendBatch, BATCH_MESSAGES, Candidate, Changes, Copied, CopyOptions, Counts, Depth,
-    Detail, Expunged, FetchOptions, Fetched, FetchedMessage, Folder, Fragment, Matches, Query, Quota,
+    Detail, Expunged, FetchOptions, Fetched, FetchedMessage, Folder, Fragment, Listed, Matches, Query, Quota,
     Replaced, Selection, Snapshot, Stored,
 };
 pub use settings::Settings;

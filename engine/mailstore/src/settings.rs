@@ -19,6 +19,8 @@ pub struct Settings {
     pub uid_cache_size: Size,
     /// The size of the cache of POP3 maildrop listings.
     pub maildrop_cache_size: Size,
+    /// The size of the cache of the message lists that IMAP SORT and THREAD read.
+    pub sort_cache_size: Size,
     /// The free disk space below which new mail is deferred with a 452 reply. In addition, half of
     /// this amount is reserved in the data directory, so that mail can still be deleted after other
     /// programs have filled the disk. Minimum: 128MiB.
@@ -47,6 +49,7 @@ impl Default for Settings {
             structure_cache_size: Size::from_bytes(estafette_mailbox::STRUCTURES_BYTES),
             uid_cache_size: Size::from_bytes(estafette_mailbox::UID_MAPS_BYTES),
             maildrop_cache_size: Size::from_bytes(estafette_mailbox::MAILDROPS_BYTES),
+            sort_cache_size: Size::from_bytes(crate::session::LISTINGS_BYTES),
             min_free_space: Size::mib(256),
             gc_grace: TimeSpan::hours(1),
             spool_threshold: Size::mib(1),

@@ -22,6 +22,7 @@ pub struct MailStore {
     pub(crate) watchers: Arc<Watchers>,
     pub(crate) uid_maps: UidMaps,
     pub(crate) maildrops: Maildrops,
+    pub(crate) listings: crate::session::Listings,
     pub(crate) structures: Structures,
     pub(crate) quarantines: Arc<crate::quarantine::Index>,
     pub(crate) indexer: Arc<crate::indexer::Indexer>,
@@ -85,6 +86,7 @@ impl MailStore {
             watchers: Arc::default(),
             uid_maps: UidMaps::new(settings.uid_cache_size.bytes()),
             maildrops: Maildrops::new(settings.maildrop_cache_size.bytes()),
+            listings: crate::session::Listings::new(settings.sort_cache_size.bytes()),
             structures: Structures::new(settings.structure_cache_size.bytes()),
             quarantines: Arc::default(),
             indexer: crate::indexer::Indexer::new(settings.search_index),
@@ -277,6 +279,7 @@ impl MailStore {
             ("structures", self.structures.bytes()),
             ("uid_maps", self.uid_maps.bytes()),
             ("maildrops", self.maildrops.bytes()),
+            ("sort", self.listings.bytes()),
         ];
         for (kind, bytes) in caches {
             metrics::gauge!("estafette_cache_bytes", "cache" => kind).set(bytes as f64);

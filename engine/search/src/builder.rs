@@ -59,7 +59,7 @@ impl Builder {
     pub(crate) fn add(&mut self, email: EmailId, mut content: Content<'_>) {
         self.email_limits = (self.memory + EMAIL_MEMORY_MAX_BYTES, self.text_bytes + EMAIL_TEXT_MAX_BYTES);
         let records = self.add_content(&mut content).unwrap_or_else(|_| {
-            Field::ALL.into_iter().for_each(|field| self.post(field, b"", self.next_ordinal()));
+            Field::ALL.into_iter().for_each(|field| self.post(field, b"", &[self.next_ordinal()]));
             self.unreadable = self.unreadable.or(Some(email));
             vec![Vec::new(); Column::ALL.len()]
         });
@@ -101,29 +101,28 @@ impl Builder {
             && words::pieces(&fold(text)).filter(|word| !word.is_empty()).all(|word| {
                 let fits = self.memory + word.len() <= memory_max;
                 if fits {
-                    self.post(field, word, ordinal);
+                    self.post(field, word, &[ordinal]);
                 }
                 fits
             });
         if !is_whole {
-            self.post(field, b"", ordinal);
+            self.post(field, b"", &[ordinal]);
         }
         !is_whole
     }
 
-    fn post(&mut self, field: Field, word: &[u8], ordinal: u16) {
-        let Some(words) = self.words.get_mut(field as usize) else { return };
+    /// Adds ascending ordinals to a word, unless it has them already.
+    fn post(&mut self, field: Field, word: &[u8], new: &[u16]) {
+        let (Some(words), Some(first)) = (self.words.get_mut(field as usize), new.first()) else { return };
         match words.get_mut(word) {
-            Some(ordinals) if ordinals.last() >= Some(&ordinal) => {}
-            Some(ordinals) => {
-                ordinals.push(ordinal);
-                self.memory += POSTING_BYTES;
-            }
+            Some(ordinals) if ordinals.last() >= Some(first) => return,
+            Some(ordinals) => ordinals.extend_from_slice(new),
             None => {
-                words.insert(word.into(), vec![ordinal]);
+                words.insert(word.into(), new.to_vec());
                 self.memory += WORD_BYTES + word.len();
             }
         }
+        self.memory += POSTING_BYTES * new.len();
     }
 
     fn add_record(&mut self, column: Column, record: &[u8]) {
@@ -147,14 +146,17 @@ impl Builder {
         }
         for field in Field::ALL {
             let (list, row) = (from.read(Part::Words(field))?, from.read(Part::Postings(field))?);
-            let mut postings = Postings::new(&row)?;
+            let (mut postings, mut kept) = (Postings::new(&row)?, Vec::new());
             for (number, word) in words::listed(&list).enumerate() {
+                kept.clear();
                 postings.read(number, |old| {
-                    if let Some(ordinal) = ordinals.get(old).ok_or(Damaged)? {
-                        self.post(field, word, *ordinal);
-                    }
+                    kept.extend(*ordinals.get(old).ok_or(Damaged)?);
                     Ok(())
                 })?;
+                if !kept.is_sorted_by(|one: &u16, next: &u16| one < next) {
+                    return Err(Damaged);
+                }
+                self.post(field, word, &kept);
             }
         }
         for column in Column::ALL {

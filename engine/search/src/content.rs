@@ -9,7 +9,7 @@ use crate::html::visible_text;
 use bytes::Bytes;
 use estafette_mailbox::Structures;
 use estafette_mime::{Field, HeaderBlock, Kind, Part, PartRef, Structure, decode_text, decode_words, fields};
-use estafette_storage::{Blob, BlobHash, Store};
+use estafette_storage::{Blob, BlobHash, CHUNK_BYTES, Store};
 use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
@@ -43,8 +43,8 @@ pub struct Content<'a> {
     hash: BlobHash,
     structure: Option<Arc<Structure>>,
     blob: Option<Blob>,
-    /// The whole message, if it was preloaded.
-    whole: Option<Bytes>,
+    /// The chunks that were read last, with their offset. Thousands of parts can lie in one chunk.
+    window: (u64, Bytes),
     bytes_read: u64,
 }
 
@@ -52,7 +52,7 @@ pub struct Content<'a> {
 impl<'a> Content<'a> {
     /// Refers to a message without reading it.
     pub fn new(source: Source<'a>, hash: BlobHash) -> Content<'a> {
-        Content { source, hash, structure: None, blob: None, whole: None, bytes_read: 0 }
+        Content { source, hash, structure: None, blob: None, window: (0, Bytes::new()), bytes_read: 0 }
     }
 
     /// The bytes that were read for it.
@@ -73,7 +73,7 @@ impl<'a> Content<'a> {
         if blob.len() <= READ_BYTES {
             let whole = joined(blob.all()?);
             self.structure = Some(Arc::new(Structure::of([&whole])));
-            self.whole = Some(whole);
+            self.window = (0, whole);
         }
         Ok(())
     }
@@ -170,13 +170,18 @@ impl<'a> Content<'a> {
     }
 
     fn bytes(&mut self, range: Range<u64>) -> Result<Bytes, Error> {
-        let bytes = match &self.whole {
-            Some(whole) => {
-                let offset = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(whole.len());
-                whole.slice(offset(range.start.min(range.end))..offset(range.end))
-            }
-            None => joined(self.open()?.read(range)?),
-        };
+        const CHUNK: u64 = CHUNK_BYTES as u64;
+        if range.is_empty() {
+            return Ok(Bytes::new());
+        }
+        if range.start < self.window.0 || range.end > self.window.0 + self.window.1.len() as u64 {
+            let start = range.start - range.start % CHUNK;
+            let end = range.end.div_ceil(CHUNK).saturating_mul(CHUNK);
+            self.window = (start, joined(self.open()?.read(start..end)?));
+        }
+        let (start, window) = &self.window;
+        let offset = |at: u64| usize::try_from(at - start).unwrap_or(usize::MAX).min(window.len());
+        let bytes = window.slice(offset(range.start)..offset(range.end));
         Ok(self.counted(bytes))
     }
 

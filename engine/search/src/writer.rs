@@ -18,6 +18,8 @@ use std::ops::Range;
 const MEMORY_MAX_BYTES: usize = 48 << 20;
 /// The text that one step splits into words, in bytes.
 const STEP_TEXT_BYTES: usize = 16 << 20;
+/// The size of the messages that one step reads, in bytes. Attachments are parsed but yield no text.
+const STEP_MAIL_BYTES: u64 = 256 << 20;
 /// The changes that one step reads.
 const STEP_CHANGES: usize = 32_768;
 /// The changes that may stay unread while there is nothing else to do.
@@ -201,13 +203,15 @@ impl<'a> Writer<'a> {
     }
 
     fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
-        let mut builder = Builder::default();
+        let (mut builder, mut mail_bytes) = (Builder::default(), 0_u64);
         for email in self.emails(&range)? {
             let (id, row) = email?;
+            mail_bytes = mail_bytes.saturating_add(row.size);
             builder.add(id, Content::new(self.source, row.blob));
             if builder.len() >= limits.step_emails.into()
                 || builder.memory >= MEMORY_MAX_BYTES
                 || builder.text_bytes >= STEP_TEXT_BYTES
+                || mail_bytes >= STEP_MAIL_BYTES
             {
                 range.end = id.0 + 1;
                 break;
@@ -258,16 +262,22 @@ fn count_damage() {
     metrics::counter!("estafette_search_index_corruptions_total").increment(1);
 }
 
-/// How many of the first `segments` are to be replaced by one, if any. A segment grows at least
-/// fourfold in a merge, so an email is rewritten only a few times.
+/// How many of the first `segments` are to be replaced by one, if any. A segment grows fourfold in
+/// a merge, or twofold if it is full then, so an email is rewritten only a few times.
 fn merge_length(segments: &[Segment], limits: Limits, now_ms: u64) -> Option<usize> {
     let first = segments.first().filter(|first| !first.is_stale)?;
     let live = |segment: &Segment| usize::from(segment.emails.saturating_sub(segment.dropped));
     let (mut later, mut memory, mut end) = (0, first.memory as usize, first.range.end);
     for (length, next) in (2..).zip(segments.iter().skip(1)) {
+        if next.is_stale || next.range.start != end {
+            break;
+        }
+        let has_doubled = length > 2 && later >= live(first);
         (later, memory) = (later + live(next), memory + next.memory as usize);
-        let fits = live(first) + later <= limits.segment_emails.into() && memory <= MEMORY_MAX_BYTES;
-        if next.is_stale || next.range.start != end || !fits {
+        if live(first) + later > limits.segment_emails.into() || memory > MEMORY_MAX_BYTES {
+            if has_doubled {
+                return Some(length - 1);
+            }
             break;
         }
         if later >= MERGE_RATIO * live(first) {

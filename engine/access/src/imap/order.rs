@@ -4,8 +4,7 @@ use super::search::ImapQuery;
 use estafette_imap::codec::order::{Order, SortKey};
 use estafette_imap::session::order::{FirstAddress, OrderKeys};
 use estafette_imap::session::{Criterion, Response};
-use estafette_mailbox::read::Message;
-use estafette_mailstore::{AccountSession, Error, SortAddress, SortFields, SortKeys};
+use estafette_mailstore::{AccountSession, Error, Listed, SortAddress, SortFields, SortKeys};
 use estafette_types::{MailboxId, UidSet};
 use std::sync::Arc;
 
@@ -32,7 +31,7 @@ pub(super) async fn arrange(
     };
     let summarizer = order.clone();
     let summarize =
-        move |message: &Message, keys: &SortKeys<'_>| summarizer.summarize(&order_keys(message, keys));
+        move |message: &Listed, keys: &SortKeys<'_>| summarizer.summarize(&order_keys(message, keys));
     let summaries = session.sort_keys(mailbox, matches.uids, wanted, summarize).await?;
     let messages = if summaries.len() <= INLINE_MESSAGES_MAX {
         order.arrange(summaries)
@@ -43,13 +42,13 @@ pub(super) async fn arrange(
     Ok(Response::Arranged { messages, found_modseq, modseq: matches.mailbox_modseq })
 }
 
-fn order_keys<'a>(message: &Message, keys: &SortKeys<'a>) -> OrderKeys<'a> {
+fn order_keys<'a>(message: &Listed, keys: &SortKeys<'a>) -> OrderKeys<'a> {
     let address = |of: &SortAddress<'a>| FirstAddress { name: of.name, local: of.local, domain: of.domain };
     OrderKeys {
         uid: message.uid,
-        arrival: message.row.internal_date_ms.div_euclid(1000),
+        arrival: message.internal_date_ms.div_euclid(1000),
         sent: keys.sent,
-        size_bytes: message.row.size,
+        size_bytes: message.size,
         subject: keys.subject,
         from: address(&keys.from),
         to: address(&keys.to),

@@ -218,8 +218,8 @@ const SESSIONS: &[Metric] = &[
     gauge("estafette_search_pending_accounts", &[], "Accounts that wait for the indexer."),
     gauge(
         "estafette_cache_bytes",
-        &[("cache", &["structures", "uid_maps", "maildrops"])],
-        "Memory used by the caches of MIME structures, UID maps and POP3 maildrops.",
+        &[("cache", &["structures", "uid_maps", "maildrops", "sort"])],
+        "Memory used by the caches of MIME structures, UID maps, POP3 maildrops and SORT lists.",
     ),
     counter(
         "estafette_zero_copy_sends_total",

@@ -13,7 +13,7 @@ use estafette_search::{Candidates, Filter};
 use estafette_storage::View;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 use std::sync::Arc;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Concurrent searches on blocking threads. Further ones wait.
 const SEARCHES_MAX: usize = 8;
@@ -114,8 +114,8 @@ impl AccountSession {
             }
             // Start again, so that no snapshot is held while waiting for a permit.
         }
-        let _permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
-        let mut search = blocking(move || begin()?.consult_index()).await?;
+        let permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
+        let mut search = blocking(move || Search { _permit: Some(permit), ..begin()? }.consult_index()).await?;
         while !search.rest.is_empty() {
             search = blocking(move || search.slice(Thread::Blocking)).await?;
         }
@@ -143,6 +143,8 @@ struct Search<Q> {
     /// The emails that the index proposes, if they were too many to look up their UIDs.
     proposed: Option<Candidates>,
     matches: Matches,
+    /// A step on a blocking thread goes on if the session ends, so the permit travels with it.
+    _permit: Option<SemaphorePermit<'static>>,
 }
 
 impl<Q: Query> Search<Q> {
@@ -164,7 +166,7 @@ impl<Q: Query> Search<Q> {
         let matches =
             Matches { uids, first_modseq: None, last_modseq: None, highest_modseq: None, mailbox_modseq };
         let view = snapshot.view;
-        Ok(Search { mail, view, at, keywords, query, rest, proposed: None, matches })
+        Ok(Search { mail, view, at, keywords, query, rest, proposed: None, matches, _permit: None })
     }
 
     /// Removes the candidates that the search index rules out.

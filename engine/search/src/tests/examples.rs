@@ -127,6 +127,36 @@ fn new_mail_is_a_candidate_until_it_is_indexed_and_segments_merge() {
 }
 
 #[test]
+fn segments_merge_even_if_four_of_them_do_not_fit() {
+    let fixture = Fixture::new();
+    fixture.add(&numbered(1..=20));
+    fixture.settle(Limits { step_emails: 5, ..SMALL }, NOW_MS);
+    assert_eq!(fixture.segments(), [15, 5]);
+    assert_eq!(fixture.candidates(&body("word15x")), [15]);
+}
+
+#[test]
+fn parts_are_read_across_the_chunks_of_a_blob() {
+    let fixture = Fixture::new();
+    let filler = format!("{}\r\n", "f".repeat(98)).repeat(20);
+    let part = |number: usize| format!("--b\r\nX-Part: name{number}x\r\n\r\nword{number}x {filler}\r\n");
+    let parts: String = (0..600).map(part).collect();
+    let head = "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b";
+    fixture.add(&[format!("{head}\r\n\r\n{parts}--b--\r\n")]);
+    fixture.settle(EAGER, NOW_MS);
+    let mut number = 0;
+    let check = &mut |text: &str| {
+        assert_eq!(text, format!("word{number}x {filler}"));
+        number += 1;
+        false
+    };
+    Content::new(fixture.source(), emails(&fixture.view())[0].1).body(check).unwrap();
+    assert_eq!(number, 600);
+    assert_eq!(fixture.candidates(&Search::Text("name599x word599x".to_owned())), [1]);
+    assert_eq!(fixture.candidates(&body("name599x")), [0; 0]);
+}
+
+#[test]
 fn the_words_of_deleted_mail_are_removed() {
     let fixture = Fixture::new();
     fixture.add(&numbered(1..=12));

@@ -13,7 +13,7 @@ use estafette_mailbox::{
 use estafette_mime::Folded;
 use estafette_storage::{Batch, BlobHash, Direction, Family, NewBlob, Read, Row, Settings, Store};
 use estafette_types::{AccountId, EmailId, ShardId};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
@@ -94,8 +94,13 @@ impl Fixture {
         Fixture { store, structures: Structures::default(), folder }
     }
 
-    /// Opens a copy of the files, as they are if the process is killed now.
-    fn crashed(&self) -> Fixture {
+    /// The length of the write-ahead log in bytes.
+    fn wal_bytes(&self) -> u64 {
+        newest_wal(self.folder.path()).metadata().unwrap().len()
+    }
+
+    /// Opens a copy of the files after a power loss that has kept `wal_bytes` of the write-ahead log.
+    fn crashed(&self, wal_bytes: u64) -> Fixture {
         fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
             std::fs::create_dir_all(to)?;
             for entry in std::fs::read_dir(from)? {
@@ -107,6 +112,8 @@ impl Fixture {
         }
         let folder = tempfile::tempdir().unwrap();
         copy(self.folder.path(), folder.path()).unwrap();
+        let wal = std::fs::File::options().write(true).open(newest_wal(folder.path())).unwrap();
+        wal.set_len(wal_bytes).unwrap();
         Fixture::open(folder)
     }
 
@@ -218,6 +225,11 @@ impl Fixture {
         assert_eq!(keys(|email| *email), keys(|email| (EmailId(0), email.1)));
         ruled_out
     }
+}
+
+fn newest_wal(folder: &Path) -> PathBuf {
+    let files = std::fs::read_dir(folder.join("db")).unwrap().map(|entry| entry.unwrap().path());
+    files.filter(|path| path.extension().is_some_and(|ending| ending == "log")).max().unwrap()
 }
 
 fn emails(view: &AccountView) -> Vec<(EmailId, BlobHash)> {

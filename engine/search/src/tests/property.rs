@@ -1,5 +1,6 @@
 //! Indexed and scanned results are equal while mail changes, the writer runs, rows are damaged and
-//! the process crashes.
+//! the power fails. A power failure cuts the write-ahead log at any byte, so it can undo mail that was
+//! indexed, and other mail then gets the same IDs.
 
 use super::*;
 use proptest::collection::vec;
@@ -47,11 +48,13 @@ fn search() -> impl Strategy<Value = Search> {
     })
 }
 
-/// Searches for pieces of a message, because random texts seldom match.
-fn excerpts(message: &str, at: Index) -> Vec<Search> {
+/// A search for a piece of a message, because random texts seldom match. The piece lies around a
+/// character that is not ASCII, if there is one, because the rest is mostly the same in all messages.
+fn excerpt(message: &str, at: Index) -> Search {
     let chars: Vec<char> = message.chars().collect();
-    let excerpt = |start: usize| chars.iter().skip(start).take(2 + start % 7).collect::<String>();
-    (at.index(5)..chars.len()).step_by(5).map(|start| Search::Text(excerpt(start))).collect()
+    let unusual: Vec<usize> = (0..chars.len()).filter(|place| !chars[*place].is_ascii()).collect();
+    let middle = if unusual.is_empty() { at.index(chars.len()) } else { *at.get(&unusual) };
+    Search::Text(chars.iter().skip(middle.saturating_sub(middle % 4)).take(2 + middle % 7).collect())
 }
 
 #[derive(Clone, Debug)]
@@ -80,11 +83,20 @@ fn damage(fixture: &Fixture, row: Index, how: u8, at: Index) {
     let Row { key, value } = row.get(&rows);
     let mut flipped = value.to_vec();
     *at.get_mut(&mut flipped) ^= 4;
-    fixture.put(key, [Some(&flipped[..]), None, Some(&at.get(&rows).value[..])][usize::from(how)]);
+    let other = Some(at.get(&rows)).filter(|other| other.key != *key).map(|other| &other.value[..]);
+    fixture.put(key, [Some(&flipped[..]), None, other][usize::from(how)]);
 }
 
-/// Plays the events while another thread runs the writer, and compares after each. Returns the number
-/// of emails that the index ruled out. The writer is stopped wherever it is.
+fn added(events: &[Event]) -> Vec<String> {
+    let messages = events.iter().map(|event| match event {
+        Event::Add(messages) => messages.as_slice(),
+        _ => &[],
+    });
+    messages.flatten().cloned().collect()
+}
+
+/// Plays the events while another thread runs the writer. Both threads compare after each of their
+/// changes. Returns the number of emails that the index ruled out. The blobs must be stored already.
 fn play(fixture: &Fixture, events: &[Event], searches: &[Search]) -> usize {
     /// Stops the writer even if a comparison fails.
     struct Stop<'a>(&'a AtomicBool);
@@ -100,7 +112,9 @@ fn play(fixture: &Fixture, events: &[Event], searches: &[Search]) -> usize {
             while !stopped.load(Ordering::Relaxed) {
                 if let Ok(review) = requested.try_recv() {
                     fixture.review(review);
-                } else if !fixture.step(SMALL, NOW_MS) {
+                } else if fixture.step(SMALL, NOW_MS) {
+                    fixture.compare(searches);
+                } else {
                     std::thread::sleep(std::time::Duration::from_millis(1));
                 }
             }
@@ -109,7 +123,7 @@ fn play(fixture: &Fixture, events: &[Event], searches: &[Search]) -> usize {
         for event in events {
             let existing = emails(&fixture.view());
             match event {
-                Event::Add(messages) => fixture.add(messages),
+                Event::Add(messages) => fixture.add_rows(messages, NOW_MS),
                 Event::Destroy(_) if existing.is_empty() => {}
                 Event::Destroy(which) => fixture.destroy(which.get(&existing).0.0),
                 Event::Review(review) => reviews.send(*review).unwrap(),
@@ -127,30 +141,30 @@ fn the_index_never_rules_out_a_match() {
     let cases = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(8);
     let config =
         ProptestConfig { cases, max_shrink_iters: 50, failure_persistence: None, ..Default::default() };
-    let input = (vec(vec(event(), 4..12), 2), vec(search(), 12), any::<Index>());
-    let test = |(lives, mut searches): (Vec<Vec<Event>>, Vec<Search>), at: Index| {
+    let lives = vec((vec(event(), 6..14), any::<Index>()), 2);
+    let input = (lives, vec(search(), 8), any::<Index>());
+    let mut runner = proptest::test_runner::TestRunner::new(config);
+    let result = runner.run(&input, |(lives, mut searches, at)| {
         let mut fixture = Fixture::new();
-        for events in &lives {
+        for (events, lost) in &lives {
+            // Only this write is synced, so the power failure can undo any of the later ones.
+            let messages = added(events);
+            fixture.store_blobs(&messages);
+            searches.extend(messages.iter().map(|message| excerpt(message, at)));
+            let synced = fixture.wal_bytes();
             ruled_out.fetch_add(play(&fixture, events, &searches), Ordering::Relaxed);
-            fixture = fixture.crashed();
-            fixture.compare(&searches);
+            let written = fixture.wal_bytes();
+            let unsynced = usize::try_from(written - synced).unwrap();
+            fixture = fixture.crashed(written - lost.index(unsynced + 1) as u64);
+            ruled_out.fetch_add(fixture.compare(&searches), Ordering::Relaxed);
         }
         fixture.review(Review::Verify);
         fixture.settle(Limits { batch_emails: 1, ..SMALL }, NOW_MS);
         assert_eq!(Reader::open(&fixture.view()).status().unindexed, 0);
         assert_eq!(fixture.candidates(&body("absent")), [0; 0]);
-        let added = lives.iter().flatten().filter_map(|event| match event {
-            Event::Add(messages) => messages.first(),
-            _ => None,
-        });
-        searches.extend(added.take(2).flat_map(|message| excerpts(message, at)));
         ruled_out.fetch_add(fixture.compare(&searches), Ordering::Relaxed);
-    };
-    let mut runner = proptest::test_runner::TestRunner::new(config);
-    let result = runner.run(&input, |(lives, searches, at)| {
-        test((lives, searches), at);
         Ok(())
     });
     result.unwrap();
-    assert!(ruled_out.into_inner() > 1000);
+    assert!(ruled_out.into_inner() > 200);
 }
