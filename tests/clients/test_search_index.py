@@ -25,7 +25,7 @@ SPECIAL = ('From: "Zo\\e" <zoe(home)@example.org>\r\nSubject: =?utf-8?q?=C3=9Cbe
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    made = Server(tmp_path_factory.mktemp("search"), accounts=1, shards=1).start()
+    made = Server(tmp_path_factory.mktemp("search"), accounts=2, shards=1).start()
     yield made
     made.stop()
 
@@ -99,6 +99,31 @@ def test_searches_read_only_candidates_and_the_index_is_rebuilt(server):
     assert total(server, "indexed") - before == BATCH + 1
     assert "indexed messages" in node.command("search-index", "status").stdout
     assert node.command("search-index", "rebuild", "--account", "nobody", check=False).returncode == 1
+
+
+def test_sorting_follows_changes_of_the_mailbox(server):
+    client, days = imap(server, server.accounts[2]), {}
+
+    def add(*new):
+        append(client, [b"Date: %d Jan 2020 00:00 +0000\r\n\r\n" % day for day in new])
+        days.update(enumerate(new, max(days, default=0) + 1))
+        client.noop()
+
+    def check(last=1000):
+        found = client.uid("SORT", "(DATE)", "UTF-8", f"UID 1:{last}")[1][0].split()
+        assert [int(uid) for uid in found] == sorted((uid for uid in days if uid <= last), key=days.get)
+
+    client.select()
+    add(*random.Random(3).sample(range(2, 28), 12))
+    check()
+    client.uid("STORE", "2,5", "+FLAGS.SILENT", r"\Deleted")
+    client.expunge()
+    del days[2], days[5]
+    add(28, 1)
+    check()
+    # A part of the mailbox is read from the cached list, and a very small part from its rows.
+    check(9)
+    check(1)
 
 
 def test_results_are_exact_under_changes_and_crashes(tmp_path):
