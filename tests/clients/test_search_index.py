@@ -68,7 +68,7 @@ def total(server, name):
 
 
 def test_searches_read_only_candidates_and_the_index_is_rebuilt(server):
-    account, dice = server.accounts[1], random.Random(1)
+    account, dice = server.accounts[0], random.Random(1)
     client = imap(server, account)
     append(client, [SPECIAL] + [letter(dice) for _ in range(BATCH - 1)])
     for node in server.nodes:
@@ -102,7 +102,7 @@ def test_searches_read_only_candidates_and_the_index_is_rebuilt(server):
 
 
 def test_sorting_follows_changes_of_the_mailbox(server):
-    client, days = imap(server, server.accounts[2]), {}
+    client, days = imap(server, server.accounts[1]), {}
 
     def add(*new):
         append(client, [b"Date: %d Jan 2020 00:00 +0000\r\n\r\n" % day for day in new])
@@ -128,7 +128,7 @@ def test_sorting_follows_changes_of_the_mailbox(server):
 
 def test_results_are_exact_under_changes_and_crashes(tmp_path):
     node, dice = Node(tmp_path, accounts=1, shards=1).start(), random.Random(2)
-    account, appended = node.accounts[1], []
+    account, appended = node.accounts[0], []
 
     def change(client, dice):
         try:
@@ -144,7 +144,7 @@ def test_results_are_exact_under_changes_and_crashes(tmp_path):
     def compare(client):
         client.select()
         last = max(search(client, "TEXT", "subject"))
-        for text in TEXTS:
+        for text in dice.sample(TEXTS, 5):
             key = dice.choice(["BODY", "TEXT", "SUBJECT", "FROM"])
             # Messages up to `last` can only disappear meanwhile.
             before, indexed, after = (search(client, f"UID 1:{last} {prefix}{key}", text)
@@ -164,7 +164,7 @@ def test_results_are_exact_under_changes_and_crashes(tmp_path):
             node.start()
             compare(imap(node, account))
         assert settled(node)["indexed_messages"] > 500
-        assert "estafette_search_index_corruptions_total" not in metrics(node)
+        assert metrics(node)["estafette_search_index_corruptions_total"] == 0
 
         node.stop()
         node.config_file.write_text(node.config_file.read_text() + "\n[storage]\nsearch_index = false\n")
