@@ -24,8 +24,8 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// The messages in one APPEND command (RFC 3502).
-const APPEND_MESSAGES: usize = 200;
+/// The messages in one APPEND command (RFC 3502). Estafette accepts no more.
+const APPEND_MESSAGES: usize = 100;
 /// The accounts, sessions and rounds of the delivery load.
 const DELIVERY_ACCOUNTS: usize = 20;
 const DELIVERY_SESSIONS: usize = 20;
