@@ -109,7 +109,8 @@ impl Search {
         writeln!(std::io::stdout(), "{table}\nmail: {} messages, {mail_bytes} bytes", self.messages)?;
         drop(subjects);
         let store = Store::open(&self.data("search").join("store"), Settings::default());
-        let compacted = store.and_then(|store| store.compact(Family::Search)).map_err(std::io::Error::other)?;
+        let compacted =
+            store.and_then(|store| store.compact(Family::Search)).map_err(std::io::Error::other)?;
         for (state, bytes) in [("before compression", index_bytes), ("on disk, compacted", compacted)] {
             let percent = 100.0 * bytes as f64 / mail_bytes as f64;
             writeln!(std::io::stdout(), "index {state}: {bytes} bytes, {percent:.1} % of the mail")?;

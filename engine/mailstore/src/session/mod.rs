@@ -31,9 +31,9 @@ pub use mailboxes::{Counts, Detail, Folder, Quota};
 pub use search::{Depth, Matches, Query};
 pub use selected::{Changes, Selection};
 pub use snapshot::Snapshot;
+pub(crate) use snapshot::require_present;
 pub use sort::Listed;
 pub(crate) use sort::{LISTINGS_BYTES, Listings};
-pub(crate) use snapshot::require_present;
 pub use write::{Expunged, Stored};
 
 use crate::{Error, MailStore};

@@ -115,7 +115,8 @@ impl AccountSession {
             // Start again, so that no snapshot is held while waiting for a permit.
         }
         let permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
-        let mut search = blocking(move || Search { _permit: Some(permit), ..begin()? }.consult_index()).await?;
+        let mut search =
+            blocking(move || Search { _permit: Some(permit), ..begin()? }.consult_index()).await?;
         while !search.rest.is_empty() {
             search = blocking(move || search.slice(Thread::Blocking)).await?;
         }

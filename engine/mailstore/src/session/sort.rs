@@ -36,7 +36,13 @@ pub struct Listed {
 
 impl Listed {
     fn of(Message { uid, row }: Message) -> Listed {
-        Listed { uid, internal_date_ms: row.internal_date_ms, size: row.size, email: row.email, blob: row.blob }
+        Listed {
+            uid,
+            internal_date_ms: row.internal_date_ms,
+            size: row.size,
+            email: row.email,
+            blob: row.blob,
+        }
     }
 }
 
