@@ -6,7 +6,6 @@ import base64
 import json
 import random
 import re
-import subprocess
 
 import pytest
 
@@ -19,35 +18,6 @@ APPEND_MAX_BYTES = 8 * 1024 * 1024
 ORDERS = [f"SORT ({keys})" for keys in (
     "ARRIVAL", "DATE", "REVERSE DATE", "SIZE", "SUBJECT", "FROM", "TO", "CC", "DISPLAYFROM", "DISPLAYTO",
     "SUBJECT REVERSE FROM DATE")] + ["THREAD ORDEREDSUBJECT", "THREAD REFERENCES"]
-ROUNDCUBE = """
-[, $library, $port, $ca, $user, $password] = $argv;
-foreach (['imap_generic', 'result_index', 'result_thread'] as $name) {
-    require "$library/rcube_$name.php";
-}
-// The rest of Roundcube's bootstrap.php is not needed.
-if (!function_exists('array_first')) {
-    function array_first($array) { return reset($array); }
-}
-$imap = new rcube_imap_generic();
-$options = ['port' => $port, 'ssl_mode' => 'ssl', 'socket_options' => ['ssl' => ['cafile' => $ca]]];
-$imap->connect('localhost', $user, $password, $options) or exit($imap->error);
-$imap->enable('QRESYNC');
-$seen = ['threads' => $imap->thread('INBOX', 'REFERENCES', 'UNDELETED', true)->get_tree()];
-foreach (['DATE', 'SUBJECT', 'DISPLAYFROM'] as $key) {
-    $seen[$key] = array_map('intval', $imap->sort('INBOX', $key, 'UNDELETED', true)->get());
-}
-$imap->setMetadata('INBOX', ['/private/comment' => "two\\r\\nlines"]);
-$seen['metadata'] = $imap->getMetadata('INBOX', '/private', ['DEPTH' => 'infinity']);
-$seen['part'] = $imap->handlePartBody('INBOX', 1, true, '1', 'base64');
-$known = [$imap->data['UIDVALIDITY'], $imap->data['HIGHESTMODSEQ'], '1:3'];
-$imap->flag('INBOX', 2, 'DELETED');
-$imap->flag('INBOX', 3, 'SEEN');
-$imap->expunge('INBOX');
-$imap->close();
-$imap->select('INBOX', $known);
-$seen['resync'] = [$imap->data['VANISHED'], array_keys($imap->data['QRESYNC'])];
-echo json_encode($seen);
-"""
 
 
 @pytest.fixture(scope="module")
@@ -121,28 +91,6 @@ def test_orders_agree_with_dovecot(server, account):
     ours = orders(server, account, messages, criteria)
     assert len(ours["SORT (DATE) ALL"]) == 2 + len(messages)
     assert [command for command in theirs if ours[command] != theirs[command]] == []
-
-
-@pytest.fixture
-def roundcube(tmp_path):
-    """The library of Debian's Roundcube. Installing the package would set up a database and timers."""
-    subprocess.run(["apt-get", "download", "-qq", "roundcube-core"], cwd=tmp_path, check=True, timeout=120)
-    subprocess.run(["dpkg-deb", "-x", *tmp_path.glob("*.deb"), tmp_path], check=True, timeout=120)
-    return tmp_path / "usr/share/roundcube/program/lib/Roundcube"
-
-
-@needs("php", "apt-get", "dpkg-deb")
-def test_roundcube_sorts_threads_and_resynchronizes(server, account, talk, roundcube):
-    for subject, sender, day, more in [("b", "Zoe", 2, "Content-Transfer-Encoding: base64\r\nMessage-ID: <1@x>"),
-                                       ("a", "Max", 1, "Message-ID: <2@x>"), ("Re: b", "Ann", 3, "In-Reply-To: <1@x>")]:
-        header = f"Subject: {subject}\r\nFrom: {sender} <x@example.org>\r\nDate: {day} Mar 2026 10:00 +0000\r\n{more}"
-        talk.append("INBOX", f"MIME-Version: 1.0\r\n{header}\r\n\r\n".encode() + base64.b64encode(b"decoded"))
-    arguments = [roundcube, str(server.address("imaps")[1]), server.ca, account["username"], account["password"]]
-    done = subprocess.run(["php", "-r", ROUNDCUBE, "--", *arguments], capture_output=True, text=True, timeout=120)
-    assert done.returncode == 0 and done.stdout.startswith("{"), done
-    assert json.loads(done.stdout) == {
-        "threads": {"2": [], "1": {"3": []}}, "DATE": [2, 1, 3], "SUBJECT": [2, 1, 3], "DISPLAYFROM": [3, 2, 1],
-        "metadata": {"INBOX": {"/private/comment": "two\r\nlines"}}, "part": "decoded", "resync": ["2", [3]]}
 
 
 def test_a_client_resynchronizes_at_any_node(server, account, talk):

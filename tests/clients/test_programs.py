@@ -121,10 +121,11 @@ def test_mbsync_both_ways_with_flags_and_strange_names(server, account, tmp_path
         for word in ("TLSType", "SSLType"):
             config.write_text(MBSYNC.format(host="localhost", port=port, user=account["username"], password=account["password"],
                                             ca=server.ca, folder=folder, tls=word))
-            done = subprocess.run(["mbsync", "-c", config, "-a"], capture_output=True, text=True, timeout=120)
+            done = subprocess.run(["mbsync", "-Dn", "-c", config, "-a"], capture_output=True, text=True, timeout=120)
             if f"'{word}' is not recognized" not in done.stderr:
                 break
         assert done.returncode == 0, done.stderr
+        assert "OK DEFLATE active" in done.stdout
 
     sync()
     inbox = [path for part in ("new", "cur") for path in (folder / "INBOX" / part).iterdir()]
@@ -185,6 +186,39 @@ set message_cachedir = ""
     assert b"Subject: from neomutt" in sent
     client.select("INBOX")
     assert b"\\Flagged" in client.fetch("1", "(FLAGS)")[1][0]
+
+
+@needs("neomutt", "script")
+def test_neomutt_resynchronizes_its_cache_over_a_compressed_connection(server, account, tmp_path):
+    client = mail.imap(server, account)
+    for number in range(4):
+        client.append("INBOX", None, None, b"Subject: number %d\r\n\r\nA line\r\n" % number)
+    config = tmp_path / "muttrc"
+    config.write_text(f"""
+set folder = "imaps://{account['username']}@{server_at(server.address('imaps'))}"
+set imap_pass = "{account['password']}"
+set certificate_file = "{server.ca}"
+set ssl_verify_host = no
+set confirmappend = no
+set header_cache = "{tmp_path}/headers"
+set imap_condstore = yes
+set imap_qresync = yes
+set imap_deflate = yes
+""")
+
+    def neomutt(keys):
+        run("script", "-q", "-e", "-c", f"neomutt -n -d 2 -l {tmp_path}/log -F {config} -f =INBOX -e 'push \"{keys}<quit>\"'",
+            "/dev/null", environment={"HOME": str(tmp_path), "TERM": "xterm"})
+        return (tmp_path / "log0").read_text(errors="replace")
+
+    neomutt("")
+    client.select("INBOX")
+    client.store("1,4", "+FLAGS", r"(\Deleted)")
+    client.store("3", "+FLAGS", r"(\Flagged)")
+    client.expunge()
+    log = neomutt("<tag-pattern>~F<enter><tag-prefix><copy-message>=Sent<enter>")
+    assert "OK DEFLATE active" in log and "* VANISHED (EARLIER) 1,4" in log
+    assert mail.bodies(client, "Sent") == [b"Subject: number 2\r\n\r\nA line\r\n"]
 
 
 @needs("getmail")
