@@ -155,6 +155,18 @@ def test_a_draft_is_replaced_once(server, account, talk):
     assert talk.values("1", "BODY[]") == [TEXT + b"More\r\n"]
 
 
+def test_the_quota_covers_all_messages_of_a_command_and_the_growth_of_a_replacement(server, account, talk):
+    server.command("account", "quota", account["username"], "100K")
+    third, half, whole = (b"Subject: x\r\n\r\n" + numbered_lines(count, b"q") for count in (600, 900, 1700))
+    talk.no(b"APPEND INBOX " + b" ".join([literal(third)] * 3), b"[OVERQUOTA]")
+    talk.append("INBOX", half)
+    talk.no("APPEND INBOX CATENATE (URL /INBOX/;UID=1)", b"[OVERQUOTA]")
+    assert talk.select("INBOX")[0] == 1
+    talk.no(b"REPLACE 1 INBOX " + literal(whole), b"[OVERQUOTA]")
+    talk.ok(b"REPLACE 1 INBOX " + literal(half + b"More\r\n"))
+    assert talk.values("1:*", "BODY[]") == [half + b"More\r\n"]
+
+
 def test_previews_and_windows_of_a_list(talk):
     page = "<style>p {}</style><p>Caf<b>é</b> &amp; thé</p>".encode()
     html = b"MIME-Version: 1.0\r\nContent-Type: text/html; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n"
@@ -213,6 +225,8 @@ def test_a_connection_changes_its_account(server, account, talk):
     talk.bad("FETCH 1 BODY[]")
     talk.ok(login(second))
     assert talk.select("INBOX")[0] == 0
+    for url in ("/INBOX/;UID=1", f"imap://{account['username']}@localhost/INBOX/;UID=1"):
+        talk.no(f'APPEND INBOX CATENATE (URL "{url}")', b"[BADURL")
     # The first account no longer has a session that could be revoked.
     with Talk(server, account) as first:
         server.command("account", "disable", account["address"])
