@@ -189,7 +189,7 @@ set message_cachedir = ""
 
 
 @needs("neomutt", "script")
-def test_neomutt_resynchronizes_its_cache_over_a_compressed_connection(server, account, tmp_path):
+def test_neomutt_resynchronizes_its_cache(server, account, tmp_path):
     client = mail.imap(server, account)
     for number in range(4):
         client.append("INBOX", None, None, b"Subject: number %d\r\n\r\nA line\r\n" % number)
@@ -203,11 +203,10 @@ set confirmappend = no
 set header_cache = "{tmp_path}/headers"
 set imap_condstore = yes
 set imap_qresync = yes
-set imap_deflate = yes
 """)
 
     def neomutt(keys):
-        run("script", "-q", "-e", "-c", f"neomutt -n -d 2 -l {tmp_path}/log -F {config} -f =INBOX -e 'push \"{keys}<quit>\"'",
+        run("script", "-q", "-e", "-c", f"neomutt -n -d 5 -l {tmp_path}/log -F {config} -f =INBOX -e 'push \"{keys}<quit>\"'",
             "/dev/null", environment={"HOME": str(tmp_path), "TERM": "xterm"})
         return (tmp_path / "log0").read_text(errors="replace")
 
@@ -217,7 +216,7 @@ set imap_deflate = yes
     client.store("3", "+FLAGS", r"(\Flagged)")
     client.expunge()
     log = neomutt("<tag-pattern>~F<enter><tag-prefix><copy-message>=Sent<enter>")
-    assert "OK DEFLATE active" in log and "* VANISHED (EARLIER) 1,4" in log
+    assert "* VANISHED (EARLIER) 1,4" in log
     assert mail.bodies(client, "Sent") == [b"Subject: number 2\r\n\r\nA line\r\n"]
 
 

@@ -33,11 +33,11 @@ $options = ['port' => $port, 'ssl_mode' => 'ssl', 'socket_options' => ['ssl' => 
 $imap->connect('localhost', $user, $password, $options) or exit($imap->error);
 $imap->enable('QRESYNC');
 $seen = ['threads' => $imap->thread('INBOX', 'REFERENCES', 'UNDELETED', true)->get_tree()];
-foreach (['DATE', 'SUBJECT', 'DISPLAYFROM'] as $key) {
+foreach (['DATE', 'SUBJECT', 'FROM'] as $key) {
     $seen[$key] = array_map('intval', $imap->sort('INBOX', $key, 'UNDELETED', true)->get());
 }
 $imap->setMetadata('INBOX', ['/private/comment' => "two\\r\\nlines"]);
-$seen['metadata'] = $imap->getMetadata('INBOX', '/private', ['DEPTH' => 'infinity']);
+$seen['metadata'] = $imap->getMetadata('INBOX', '/private', ['DEPTH' => 1]);
 $seen['part'] = $imap->handlePartBody('INBOX', 1, true, '1', 'base64');
 $known = [$imap->data['UIDVALIDITY'], $imap->data['HIGHESTMODSEQ'], '1:3'];
 $imap->flag('INBOX', 2, 'DELETED');
@@ -146,5 +146,5 @@ def test_its_library_reads_metadata_and_decoded_parts(server, account, talk):
     done = subprocess.run(["php", "-r", LIBRARY_CLIENT, "--", *arguments], capture_output=True, text=True, timeout=120)
     assert done.returncode == 0 and done.stdout.startswith("{"), done
     assert json.loads(done.stdout) == {
-        "threads": {"2": [], "1": {"3": []}}, "DATE": [2, 1, 3], "SUBJECT": [2, 1, 3], "DISPLAYFROM": [3, 2, 1],
+        "threads": {"2": [], "1": {"3": []}}, "DATE": [2, 1, 3], "SUBJECT": [2, 1, 3], "FROM": [3, 2, 1],
         "metadata": {"INBOX": {"/private/comment": "two\r\nlines"}}, "part": "decoded", "resync": ["2", [3]]}

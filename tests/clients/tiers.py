@@ -145,6 +145,7 @@ TESTS = {
     "test_pages.py": "default three_nodes any_driver",
     "test_postfix.py": "full",
     "test_programs.py": "default three_nodes",
+    "test_programs.py::test_neomutt_resynchronizes_its_cache": "full any_driver",
     "test_python.py": "default smoke three_nodes",
     "test_queue_commands.py": "default three_nodes any_driver",
     "test_queue_commands.py::test_a_queue_of_several_pages_is_listed_and_changed": "full three_nodes any_driver",

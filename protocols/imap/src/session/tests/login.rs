@@ -169,7 +169,9 @@ fn the_small_commands() {
         client.run("a NAMESPACE"),
         "* NAMESPACE ((\"\" \"/\")) NIL NIL\r\na OK NAMESPACE completed\r\n"
     );
-    assert!(client.run("a CAPABILITY").contains(" APPENDLIMIT=1000000\r\na OK"));
+    assert!(
+        client.run("a CAPABILITY").contains(" APPENDLIMIT=1000000 COMPRESS=DEFLATE UNAUTHENTICATE\r\na OK")
+    );
     assert!(client.run("a CHECK").starts_with("a BAD No mailbox selected"));
     assert!(client.run("a SETQUOTA \"\" (STORAGE 1)").starts_with("a NO [NOPERM]"));
     assert!(client.run("a GETQUOTA x").starts_with("a NO [NONEXISTENT]"));
@@ -189,7 +191,10 @@ fn a_proxied_session_starts_authenticated() {
     assert_eq!(client.text(), "", "its client has been greeted");
     assert_eq!(client.timer, Some(Duration::from_secs(30 * 60)));
     let output = client.run("a CAPABILITY");
-    assert!(output.contains(" IDLE ") && output.contains(" APPENDLIMIT=1000\r\n"), "{output}");
+    assert!(
+        output.contains(" IDLE ") && output.contains(" APPENDLIMIT=1000 COMPRESS=DEFLATE\r\n"),
+        "{output}"
+    );
     assert!(!output.contains("STARTTLS") && !output.contains("AUTH="), "{output}");
     assert!(client.run("b LOGIN user secret").starts_with("b BAD Already"));
     assert!(client.run("c STARTTLS").starts_with("c BAD"));

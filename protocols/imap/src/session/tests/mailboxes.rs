@@ -244,7 +244,7 @@ fn append_adds() {
     assert!(client.run("d APPEND INBOX {0+}\r\n").starts_with("d NO "));
     assert!(client.run("d APPEND Drafts ~{3+}\r\na\0b").starts_with("d OK [APPENDUID"));
     assert!(client.run("d APPEND INBOX UTF8 (~{1+}\r\nx)").starts_with("d BAD"));
-    assert!(client.run("d APPEND INBOX {1+}\r\nx {1+}\r\ny").starts_with("d BAD"));
+    assert!(client.run("d APPEND Drafts {1+}\r\nx {1+}\r\ny").starts_with("d OK [APPENDUID 1002 3:4]"));
     assert!(client.run("d APPEND INBOX {2000000}").starts_with("d NO [TOOBIG]"));
     client.world.borrow_mut().fail_next = Some(crate::session::request::Failure::OverQuota);
     assert!(client.run("d APPEND INBOX {1+}\r\nx").starts_with("d NO [OVERQUOTA]"));
