@@ -47,6 +47,8 @@ REASONS = {
         ["LIST a /b"],
     "LSUB with an empty pattern gives the hierarchy delimiter, as LIST does.":
         ['LSUB "" ""'],
+    "Estafette always offers the namespace of other users.":
+        ["NAMESPACE"],
     "ENABLED is sent even if nothing was enabled (RFC 5161 §3.2).":
         ["ENABLE NONSENSE"],
 }

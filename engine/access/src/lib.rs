@@ -29,7 +29,7 @@ use estafette_mesh::BoxFuture;
 use estafette_peers::StreamService;
 use estafette_reactor::{Current, Listener, Reloading, Sessions};
 use futures_util::future::join_all;
-use imap::ImapProtocol;
+use imap::{GuestAcceptor, ImapProtocol};
 use managesieve::ManageSieveProtocol;
 use pop3::Pop3Protocol;
 use proxy::ProxyAcceptor;
@@ -84,6 +84,7 @@ impl Access {
     }
 
     /// Accepts the sessions that other nodes proxy here, until the node stops and they have drained.
+    /// For as long, it serves shared mailboxes to the sessions of other nodes.
     pub fn serve_proxied(access: &Current<Access>, sessions: &Sessions) -> BoxFuture<'static, ()> {
         let (imap, imap_drained): (Vec<_>, Vec<_>) =
             [false, true].map(|tls| sessions.injector(reloading_imap(access, tls))).into_iter().unzip();
@@ -91,9 +92,10 @@ impl Access {
             [false, true].map(|tls| sessions.injector(reloading_pop3(access, tls))).into_iter().unzip();
         let acceptor = Arc::new(ProxyAcceptor { access: access.clone(), imap, pop3 });
         access.get().mail.peers().network().handlers().register_stream(StreamService::MailSession, &acceptor);
+        let guests = GuestAcceptor::register(&access.get().mail);
         Box::pin(async move {
             tokio::join!(join_all(imap_drained), join_all(pop3_drained));
-            drop(acceptor);
+            drop((acceptor, guests));
         })
     }
 

@@ -23,6 +23,7 @@
 mod access;
 mod account;
 pub mod account_import;
+mod acl;
 mod activity;
 mod alias;
 mod audit;
@@ -72,6 +73,7 @@ pub use account::{
     ServicesUpdate,
 };
 pub use account_import::{AccountImport, AccountImportResult, AccountImportRow};
+pub use acl::{MailboxGrant, MailboxGrantQuery, NewMailboxGrant};
 pub use activity::{
     ClusterActivity, ClusterActivityQuery, LoadSample, NodeActivity, QueueGroup, QueueSummary,
 };

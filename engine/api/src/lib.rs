@@ -24,6 +24,7 @@
 mod access;
 mod account_imports;
 mod accounts;
+mod acl;
 mod activity;
 mod address_test;
 mod addresses;
@@ -318,6 +319,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(import::routes())
         .merge(lists::routes())
         .merge(mailboxes::routes())
+        .merge(acl::routes())
         .merge(operators::routes())
         .merge(own_account::routes())
         .merge(plans::routes())

@@ -1,6 +1,7 @@
 //! `estafette account`: creates, shows, changes and deletes accounts.
 
 use crate::account_settings::{AddressCommand, Forward, Members, Services};
+use crate::acl::AclCommand;
 use crate::client::{Client, escape, with_query};
 use crate::credentials::{CredentialCommand, OnboardingOptions, onboarding_lines};
 use crate::lists::{AccountState, ListOptions, accounts_path};
@@ -134,6 +135,9 @@ pub enum AccountCommand {
     /// Manage the addresses that an account may send as besides its own
     #[command(subcommand)]
     SendAs(SendAsCommand),
+    /// Share the folders of an account with other accounts of its domain
+    #[command(subcommand)]
+    Acl(AclCommand),
     /// Manage the files that auto-replies can attach
     #[command(subcommand)]
     File(FileCommand),
@@ -297,6 +301,7 @@ impl AccountCommand {
             AccountCommand::Bcc(bcc) => bcc.run(context, client).await,
             AccountCommand::AutoReply(command) => command.run(context, client).await,
             AccountCommand::SendAs(command) => command.run(context, client).await,
+            AccountCommand::Acl(command) => command.run(context, client).await,
             AccountCommand::Sieve(sieve) => sieve.run(context, client).await,
             AccountCommand::SieveScript(command) => command.run(context, client).await,
             AccountCommand::Own(command) => command.run(context, client).await,

@@ -19,6 +19,7 @@ mod access;
 mod account;
 mod account_import;
 mod account_settings;
+mod acl;
 mod activity;
 mod alias;
 mod audit;

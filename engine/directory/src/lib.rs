@@ -27,6 +27,7 @@
 #![forbid(unsafe_code)]
 
 mod access;
+mod acl;
 mod audit;
 mod certificates;
 mod closed;
@@ -68,6 +69,7 @@ pub use access::{
     AccessChange, Activity, Delegation, Denial, OWN_ALIASES_MAX, Permission, PermissionChoices,
     PermissionScope, Permissions, Right, STAFF_MAX,
 };
+pub use acl::{ACL_ENTRIES_MAX, AclChange, Grantee};
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
 pub use certificates::{
     CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText,

@@ -6,6 +6,7 @@
 //!   alias rejects mail exactly when the record is disabled or expired, so routing needs no clock.
 //! - An account has an active forward or a paused one, never both.
 
+use crate::acl::AclChange;
 use crate::model::{Alias, AliasId, Destination, Forwarding};
 use crate::scripts::{ScriptChange, ScriptLibrary};
 use crate::sending::Language;
@@ -127,6 +128,8 @@ pub enum OwnerChange {
     },
     /// Changes the named Sieve scripts.
     Script(ScriptChange),
+    /// Changes the grants on the account's mailboxes.
+    Acl(AclChange),
 }
 
 impl OwnerChange {
@@ -139,6 +142,8 @@ impl OwnerChange {
             OwnerChange::ExpireDisposable { .. } => "account.disposable.expire",
             OwnerChange::PauseForwarding(_) => "account.redirection",
             OwnerChange::ReplaceSieve { .. } | OwnerChange::Script(_) => "account.rules",
+            OwnerChange::Acl(AclChange::Edit { .. }) => "account.acl",
+            OwnerChange::Acl(_) => "account.acl.follow",
         }
     }
 }

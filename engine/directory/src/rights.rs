@@ -85,6 +85,11 @@ impl Directory {
         if let Change::Hosting(change) = change {
             return self.allowed_hosting(actor, change);
         }
+        if let Change::Owner { account: owner, change: OwnerChange::Acl(change) } = change
+            && self.holds_acl_right(actor, *owner, change)
+        {
+            return Ok(());
+        }
         let own = account_of(change) == Some(actor);
         if !own && matches!(change, Change::SignIn { change, .. } if change.adds_credential()) {
             return Err(Refusal::NotAllowed);
@@ -171,7 +176,7 @@ impl Directory {
         }
     }
 
-    /// Whether a change gives a role or a sender, or unlocks an account, which no delegate may do.
+    /// Whether a change gives a role, a sender or a folder, or unlocks an account, which no delegate may do.
     fn grants_rights(&self, change: &Change) -> bool {
         match change {
             Change::CreateAccount { account, .. } => account.role != Role::Owner,
@@ -180,6 +185,7 @@ impl Directory {
                     || (change.locked == Some(false) && self.account(*account).is_some_and(|a| a.locked))
             }
             Change::SetSendAs { granted, .. } => *granted,
+            Change::Owner { change: OwnerChange::Acl(change), .. } => change.may_grant(),
             _ => false,
         }
     }

@@ -5,6 +5,7 @@
 //! refers to.
 
 use crate::access::{Delegated, DomainAccess, PermissionChoices};
+use crate::acl::AclRecord;
 use crate::audit::AuditEntry;
 use crate::certificates::{CertificateKey, CertificateRecord};
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
@@ -109,6 +110,7 @@ enum Kind {
     Disposable = 51,
     SieveHistory = 52,
     ScriptLibrary = 53,
+    Acl = 54,
     SignIn = 36,
     DomainEpoch = 37,
 }
@@ -132,7 +134,7 @@ impl Kind {
             LastMigration,
         ];
         let later = [Hosting, Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
-        let owner = [OwnerSettings, Disposable, SieveHistory, ScriptLibrary];
+        let owner = [OwnerSettings, Disposable, SieveHistory, ScriptLibrary, Acl];
         let access = [DomainAccess, Permissions, Delegated, AuditIndex];
         mail.into_iter()
             .chain(access)
@@ -189,6 +191,7 @@ pub(crate) enum Record {
     Disposable(Disposable),
     SieveHistory(AccountId, SieveHistory),
     ScriptLibrary(AccountId, ScriptLibrary),
+    Acl(AclRecord),
     Dkim(DkimRecord),
     SignIn(AccountId, SignInRecord),
     /// The session epoch of a domain.
@@ -233,6 +236,7 @@ pub(crate) enum RecordName {
     Disposable(AliasId),
     SieveHistory(AccountId),
     ScriptLibrary(AccountId),
+    Acl(AccountId),
     SendAs(AccountId),
     DomainSending(DomainId),
     AccountSending(AccountId),
@@ -272,6 +276,7 @@ impl RecordName {
             RecordName::Disposable(alias) => Kind::Disposable.key(&alias.0.to_be_bytes()),
             RecordName::SieveHistory(account) => Kind::SieveHistory.key(&account.0.to_be_bytes()),
             RecordName::ScriptLibrary(account) => Kind::ScriptLibrary.key(&account.0.to_be_bytes()),
+            RecordName::Acl(account) => Kind::Acl.key(&account.0.to_be_bytes()),
             RecordName::SendAs(account) => Kind::SendAs.key(&account.0.to_be_bytes()),
             RecordName::DomainSending(domain) => Kind::DomainSending.key(&domain.0.to_be_bytes()),
             RecordName::AccountSending(account) => Kind::AccountSending.key(&account.0.to_be_bytes()),
@@ -363,6 +368,7 @@ impl Record {
             Record::ScriptLibrary(id, r) => {
                 (RecordName::ScriptLibrary(*id).key(), encode(ROW_VERSION, "Sieve scripts", &(id, r))?)
             }
+            Record::Acl(r) => (RecordName::Acl(r.owner).key(), encode(ROW_VERSION, "grants on folders", r)?),
             Record::SendAs(r) => {
                 (RecordName::SendAs(r.account).key(), encode(ROW_VERSION, "send-as grants", r)?)
             }
@@ -443,6 +449,7 @@ impl Record {
             Kind::ScriptLibrary => {
                 decode(ROW_VERSION, "Sieve scripts", value).map(|(id, r)| Record::ScriptLibrary(id, r))?
             }
+            Kind::Acl => Record::Acl(decode(ROW_VERSION, "grants on folders", value)?),
             Kind::SendAs => Record::SendAs(decode(ROW_VERSION, "send-as grants", value)?),
             Kind::DomainSending => {
                 decode(ROW_VERSION, "sending settings", value).map(|(id, r)| Record::DomainSending(id, r))?

@@ -4,6 +4,7 @@
 //! the indexes through the same functions.
 
 use crate::access::AccessTables;
+use crate::acl::AclTables;
 use crate::certificates::CertificateTables;
 use crate::cluster::ClusterTables;
 use crate::credentials::CredentialTables;
@@ -63,6 +64,7 @@ pub struct Directory {
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
     pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
     pub(crate) owner: OwnerTables,
+    pub(crate) acls: AclTables,
     pub(crate) send_as: HashMap<AccountId, Grants>,
     pub(crate) domain_sending: HashMap<DomainId, DomainSending>,
     pub(crate) account_sending: BTreeMap<AccountId, AccountSending>,
@@ -272,6 +274,7 @@ impl Directory {
             Record::Disposable(record) => self.owner.set_disposable(record),
             Record::SieveHistory(account, history) => drop(self.owner.sieve.insert(account, history)),
             Record::ScriptLibrary(id, library) => drop(self.owner.libraries.insert(id, Arc::new(library))),
+            Record::Acl(record) => self.acls.set(record),
             Record::SendAs(SendAsRecord { account, grants }) => drop(self.send_as.insert(account, grants)),
             Record::DomainSending(domain, sending) => drop(self.domain_sending.insert(domain, sending)),
             Record::AccountSending(account, sending) => drop(self.account_sending.insert(account, sending)),
@@ -330,6 +333,7 @@ impl Directory {
             RecordName::Disposable(alias) => self.owner.remove_disposable(*alias),
             RecordName::SieveHistory(account) => drop(self.owner.sieve.remove(account)),
             RecordName::ScriptLibrary(account) => drop(self.owner.libraries.remove(account)),
+            RecordName::Acl(owner) => self.acls.remove(*owner),
             RecordName::SendAs(account) => drop(self.send_as.remove(account)),
             RecordName::DomainSending(domain) => drop(self.domain_sending.remove(domain)),
             RecordName::AccountSending(account) => drop(self.account_sending.remove(account)),

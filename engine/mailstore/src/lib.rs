@@ -42,6 +42,7 @@ mod search;
 mod session;
 mod settings;
 mod shard;
+mod sharing;
 mod spool;
 mod store;
 mod tickets;

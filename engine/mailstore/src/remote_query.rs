@@ -6,12 +6,12 @@
 use crate::{Error, MailStore, quarantine};
 use bytes::Bytes;
 use estafette_mailbox::read::{self as mailboxes, Listed};
-use estafette_mailbox::{AccountRef, Lookup, SignInHistory};
+use estafette_mailbox::{AccountRef, Lookup, MailboxName, SignInHistory};
 use estafette_mesh::BoxFuture;
 use estafette_peers::{RequestHandler, Service};
 use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
 use estafette_raft::{Channel, NodeId};
-use estafette_types::{AccountId, ShardId};
+use estafette_types::{AccountId, MailboxId, ShardId};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -109,6 +109,8 @@ enum Query {
     QueueList(estafette_queue::Listing),
     /// The questions of a Sieve script, after a read barrier.
     Lookups(AccountId, Vec<Lookup>),
+    /// The IDs and names of an account's mailboxes, after a read barrier.
+    Names(AccountId),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -136,6 +138,7 @@ enum Response {
     Tickets(estafette_tickets::Answer),
     QueueList(estafette_queue::Listed),
     Lookups(Vec<Option<String>>),
+    Names(Vec<(MailboxId, MailboxName)>),
 }
 
 impl MailStore {
@@ -183,6 +186,17 @@ impl MailStore {
     pub async fn mailboxes(&self, at: AccountRef) -> Result<(Vec<MailboxInfo>, Usage), Error> {
         match self.query(at.shard, Query::Mailboxes(at.account)).await? {
             Response::Mailboxes(mailboxes, usage) => Ok((mailboxes, usage)),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Returns the IDs and names of an account's mailboxes, without the hidden ones.
+    ///
+    /// # Errors
+    /// As [`MailStore::mailboxes`]; [`Error::Relocated`].
+    pub async fn mailbox_names(&self, at: AccountRef) -> Result<Vec<(MailboxId, MailboxName)>, Error> {
+        match self.query(at.shard, Query::Names(at.account)).await? {
+            Response::Names(names) => Ok(names),
             _ => Err(Error::NoShard(at.shard)),
         }
     }
@@ -356,7 +370,7 @@ impl MailStore {
         // Without a leader, the possibly stale local rows are used.
         let has_leader = self.shards.group(shard).is_ok_and(|group| group.status().leader.is_some());
         let is_current = has_leader && self.shards.read_barrier(shard).await.is_ok();
-        if let Query::Mailboxes(account) | Query::Lookups(account, _) = query {
+        if let Query::Mailboxes(account) | Query::Lookups(account, _) | Query::Names(account) = query {
             let at = self.read_barrier(AccountRef { shard, account }).await?;
             if at.shard != shard {
                 return Ok(Response::Unavailable);
@@ -386,6 +400,7 @@ impl MailStore {
                         |lookup: &Lookup| lookup.run(&view, at(account), estafette_storage::now_ms());
                     Response::Lookups(lookups.iter().map(answer).collect::<Result<_, _>>()?)
                 }
+                Query::Names(account) => Response::Names(names(&view, at(account))?),
                 Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
                 Query::SignIns(account) => Response::SignIns(mailboxes::sign_ins(&view, at(account))?),
                 Query::Quarantine(query) => {
@@ -417,6 +432,15 @@ impl MailStore {
         // The task fails only by a panic, which has been logged.
         tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Unavailable))
     }
+}
+
+fn names(
+    rows: &impl estafette_storage::Read,
+    at: AccountRef,
+) -> Result<Vec<(MailboxId, MailboxName)>, Error> {
+    crate::session::require_present(rows, at)?;
+    let visible = mailboxes::names(rows, at)?.into_iter().filter(|(name, _)| !name.is_hidden());
+    Ok(visible.filter_map(|(name, row)| Some((row.mailbox?, name))).collect())
 }
 
 fn activity(rows: &impl estafette_storage::Read, at: AccountRef) -> Result<AccountActivity, Error> {

@@ -30,7 +30,8 @@ impl Spool {
     }
 
     /// Sets the treatment of line endings in an empty spool. The default is [`LineEndings::Keep`].
-    pub(crate) fn with_line_endings(self, line_endings: LineEndings) -> Spool {
+    #[must_use]
+    pub fn with_line_endings(self, line_endings: LineEndings) -> Spool {
         Spool { converter: (line_endings == LineEndings::Crlf).then(CrlfConverter::default), ..self }
     }
 

@@ -26,6 +26,7 @@ pub struct MailStore {
     pub(crate) structures: Structures,
     pub(crate) quarantines: Arc<crate::quarantine::Index>,
     pub(crate) indexer: Arc<crate::indexer::Indexer>,
+    pub(crate) directory_signal: Arc<crate::sharing::DirectorySignal>,
     locator: AccountLocator,
     wakeup: Arc<Wakeup>,
     feedback: OnceLock<Weak<dyn FeedbackObserver>>,
@@ -90,10 +91,12 @@ impl MailStore {
             structures: Structures::new(settings.structure_cache_size.bytes()),
             quarantines: Arc::default(),
             indexer: crate::indexer::Indexer::new(settings.search_index),
+            directory_signal: Arc::default(),
             wakeup: Arc::default(),
             feedback: OnceLock::new(),
         });
         mail.peers.network().handlers().register(Service::ShardQuery, &mail);
+        mail.directory().observe(Arc::clone(&mail.directory_signal) as _);
         mail
     }
 

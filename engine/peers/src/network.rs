@@ -31,6 +31,8 @@ pub enum Service {
     DirectoryBarrier = 5,
     /// A request to list or end the authenticated sessions of the node.
     Sessions = 6,
+    /// One read of another account's shared mailboxes.
+    SharedMailbox = 7,
     /// Outgoing connections, message rates and slow-downs, for the limits of destinations.
     Shaping = 10,
     /// A request to store the counts for DMARC and TLS reports, or to send those reports.
@@ -49,6 +51,8 @@ pub enum StreamService {
     Http = 2,
     /// One proxied JMAP request, whose bodies are streamed.
     Jmap = 3,
+    /// The calls of one IMAP session to another account's shared mailboxes.
+    SharedMailbox = 4,
 }
 
 /// How a node reaches the others.

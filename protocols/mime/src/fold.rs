@@ -33,6 +33,11 @@ impl Folded {
         Folded(fold(text).into_owned())
     }
 
+    /// Takes the result of [`Folded::as_str`] as it is.
+    pub fn verbatim(folded: String) -> Folded {
+        Folded(folded)
+    }
+
     /// The folded text.
     pub fn as_str(&self) -> &str {
         &self.0

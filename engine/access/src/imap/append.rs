@@ -7,12 +7,14 @@ use estafette_imap::codec::url::MessageUrl;
 use estafette_imap::session::request::{Failure, NewMessage, NewPart};
 use estafette_imap::session::{Excerpt, Response};
 use estafette_machine::SpoolHandle;
-use estafette_mailstore::{AccountSession, AppendBatch, Detail, Error, Fragment, LineEndings, Spool};
+use estafette_mailstore::{
+    AccountSession, AppendBatch, Detail, Error, Fragment, LineEndings, MailStore, Spool,
+};
 use estafette_raft::NewBlob;
 use estafette_types::{MailboxId, Uid, UidSet};
 
 /// The largest header from which a URL can select fields.
-const HEADER_MAX_BYTES: u64 = 256 * 1024;
+pub(super) const HEADER_MAX_BYTES: u64 = 256 * 1024;
 
 /// The content of a [`SpoolHandle`].
 enum Spooled {
@@ -62,6 +64,25 @@ pub(super) fn open_spool(spool_handle: Option<SpoolHandle>) -> Result<Option<Spo
     }
 }
 
+/// An empty spool for a literal of `size` bytes, which is not checked against the account's quota.
+pub(super) fn unmetered_spool(mail: &MailStore, size: u64, binary: bool) -> Result<SpoolHandle, Error> {
+    let spool = Spool::new(mail.store())?.with_line_endings(line_endings(binary));
+    Ok(SpoolHandle::new(Spooled::Open(Box::new(spool), size)))
+}
+
+/// The content of a literal, which is `body` after its spooled beginning.
+pub(super) async fn text(
+    session: &AccountSession,
+    spool_handle: Option<SpoolHandle>,
+    body: Vec<Bytes>,
+) -> Result<Fragment, Error> {
+    Ok(match opened(spool_handle)? {
+        None => Fragment::Pieces(body),
+        Some(Spooled::Open(spool, _)) => Fragment::Spooled(session.finish_spool(*spool, body).await?),
+        Some(Spooled::Complete(blob)) => Fragment::Spooled(blob),
+    })
+}
+
 /// Appends all messages or none.
 pub(super) async fn append_all(
     session: &mut AccountSession,
@@ -78,13 +99,7 @@ pub(super) async fn append_all(
         let (mut fragments, before) = (Vec::new(), total_bytes);
         for part in parts {
             let fragment = match part {
-                NewPart::Text { spool_handle, body, .. } => match opened(spool_handle)? {
-                    None => Fragment::Pieces(body),
-                    Some(Spooled::Open(spool, _)) => {
-                        Fragment::Spooled(session.finish_spool(*spool, body).await?)
-                    }
-                    Some(Spooled::Complete(blob)) => Fragment::Spooled(blob),
-                },
+                NewPart::Text { spool_handle, body, .. } => text(session, spool_handle, body).await?,
                 NewPart::Url { text, url } => match resolve(session, &url).await? {
                     Some(fragment) => fragment,
                     None => return Ok(Response::BadUrl(text)),

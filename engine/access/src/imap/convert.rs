@@ -76,6 +76,7 @@ pub(super) fn folder(folder: Folder) -> Option<MailboxInfo> {
         subscribed: folder.subscribed,
         no_select: row.is_some_and(|row| row.mailbox.is_none()),
         counts: folder.counts.as_ref().map(counts),
+        share: None,
     })
 }
 
@@ -109,6 +110,7 @@ pub(super) fn selected(name: Mailbox, selection: Selection, recent: UidSet) -> S
         allows_new_keywords: keywords.all().len() < KEYWORDS_MAX,
         keywords: keywords.all().iter().filter_map(keyword).collect(),
         read_only: false,
+        share: None,
         special_use: used_for.and_then(special_use).into_iter().collect(),
     }
 }

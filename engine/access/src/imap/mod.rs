@@ -1,7 +1,8 @@
 //! Connects IMAP sessions to the mail store.
 //!
 //! `login` authenticates and locates the account, `commands` executes requests, and `convert` translates
-//! types. This module knows no IMAP grammar and implements no mailbox logic.
+//! types. `shared` serves the mailboxes of other users. This module knows no IMAP grammar and
+//! implements no mailbox logic.
 
 mod append;
 mod commands;
@@ -10,8 +11,11 @@ mod login;
 mod order;
 mod preview;
 mod search;
+mod shared;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use shared::GuestAcceptor;
 
 use crate::Access;
 use bytes::Bytes;
@@ -20,7 +24,7 @@ use estafette_imap::codec::order::Order;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Config, Request, Response, Session};
 use estafette_mailbox::AccountRef;
-use estafette_mailstore::{AccountSession, Error};
+use estafette_mailstore::{AccountSession, Error, MailStore};
 use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service};
 use estafette_types::ModSeq;
 use std::sync::Arc;
@@ -66,7 +70,7 @@ impl ImapProtocol {
     fn service(&self, peer: Peer, session: Option<AccountSession>) -> ImapService {
         let access = Arc::clone(&self.access);
         let login = access.auth.new_session(Purpose::Mailbox);
-        ImapService { name: self.name, access, peer, login, session, proxy_target: None }
+        ImapService { name: self.name, access, peer, login, session, shared: None, proxy_target: None }
     }
 }
 
@@ -78,6 +82,8 @@ pub(crate) struct ImapService {
     login: SessionLogin,
     /// Present after the login.
     session: Option<AccountSession>,
+    /// The link to the owner's account, if the mailbox that was selected last is another user's.
+    shared: Option<Box<shared::Link>>,
     /// The connection to the backend node, if the login decided to proxy the session.
     proxy_target: Option<Box<ProxyTarget>>,
 }
@@ -108,6 +114,7 @@ impl Service<Session> for ImapService {
         "resync",
         "metadata",
         "unauthenticate",
+        "acl",
     ];
 
     fn request_kind(request: &Request) -> usize {
@@ -136,23 +143,39 @@ impl Service<Session> for ImapService {
             Request::Resync { .. } => 21,
             Request::Metadata { .. } | Request::SetMetadata { .. } => 22,
             Request::Unauthenticate => 23,
+            Request::Acl { .. } => 24,
         }
     }
 
-    async fn handle(&mut self, request: Request) -> Response {
+    async fn handle(&mut self, mut request: Request) -> Response {
+        let is_routed = self.session.as_ref().is_some_and(|session| {
+            shared::is_routed(
+                &self.access.mail,
+                session.account().account,
+                self.shared.is_some(),
+                &mut request,
+            )
+        });
         let outcome = match (request, &mut self.session) {
             (Request::Authenticate { authorization, user, password, .. }, _) => {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
             }
             (Request::Unauthenticate, session) => {
-                *session = None;
+                (*session, self.shared) = (None, None);
                 self.login.log_out();
                 Ok(Response::Done)
+            }
+            (request, Some(session)) if is_routed => {
+                let router =
+                    shared::Router::new(&self.access.mail, self.peer.remote.ip(), session, &mut self.shared);
+                Ok(router.execute(request).await)
             }
             (request, Some(session)) => Box::pin(execute_with_retries(session, request)).await,
             (_, None) => Err(Error::Unexpected),
         };
-        let response = outcome.unwrap_or_else(|error| Response::Failed(self.failure(error)));
+        let response = outcome.unwrap_or_else(|error| {
+            Response::Failed(failure(&self.access.mail, self.session.as_ref(), error))
+        });
         if let (Some(session), Some(modseq)) = (&mut self.session, reported_modseq(&response)) {
             session.acknowledge(modseq);
         }
@@ -168,9 +191,10 @@ impl Service<Session> for ImapService {
     }
 
     async fn changed(&mut self) {
-        match &self.session {
-            Some(session) => session.changed().await,
-            None => std::future::pending().await,
+        match (&self.session, &mut self.shared) {
+            (Some(_), Some(link)) => Box::pin(link.changed()).await,
+            (Some(session), None) => session.changed().await,
+            (None, _) => std::future::pending().await,
         }
     }
 }
@@ -233,28 +257,26 @@ fn reported_modseq(response: &Response) -> Option<ModSeq> {
     }
 }
 
-impl ImapService {
-    /// Logs an error where the operator needs to know, and returns what the client is told.
-    fn failure(&self, error: Error) -> Failure {
-        match error {
-            _ if self.session.as_ref().is_some_and(AccountSession::is_remote) => Failure::Remote,
-            Error::Remote => Failure::Remote,
-            Error::Refused(refusal) => convert::refusal(refusal),
-            Error::MailboxGone => Failure::MailboxGone,
-            Error::Relocated | Error::DiskFull => Failure::Unavailable,
-            // On a standalone node a missing blob is lost.
-            error if error.missing_blob().is_some() && self.access.mail.peers().is_joined() => {
-                tracing::warn!(%error, "blob not yet fetched from another node");
-                Failure::Unavailable
-            }
-            error if error.is_transient() => {
-                tracing::warn!(%error, "IMAP command failed temporarily");
-                Failure::Unavailable
-            }
-            error => {
-                tracing::error!(%error, "IMAP command failed");
-                Failure::Internal
-            }
+/// Logs an error where the operator needs to know, and returns what the client is told.
+fn failure(mail: &MailStore, session: Option<&AccountSession>, error: Error) -> Failure {
+    match error {
+        _ if session.is_some_and(AccountSession::is_remote) => Failure::Remote,
+        Error::Remote => Failure::Remote,
+        Error::Refused(refusal) => convert::refusal(refusal),
+        Error::MailboxGone => Failure::MailboxGone,
+        Error::Relocated | Error::DiskFull => Failure::Unavailable,
+        // On a standalone node a missing blob is lost.
+        error if error.missing_blob().is_some() && mail.peers().is_joined() => {
+            tracing::warn!(%error, "blob not yet fetched from another node");
+            Failure::Unavailable
+        }
+        error if error.is_transient() => {
+            tracing::warn!(%error, "IMAP command failed temporarily");
+            Failure::Unavailable
+        }
+        error => {
+            tracing::error!(%error, "IMAP command failed");
+            Failure::Internal
         }
     }
 }

@@ -56,6 +56,7 @@ enum Kind {
 fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
     let area = match segments {
         ["accounts", _, "access" | "permissions" | "preferences" | "send-as" | "credentials"] => return None,
+        ["accounts", _, "mailboxes", "acl", _] => return None,
         ["accounts", _, "quarantine", ..] => "quarantine",
         ["accounts", _, "mailboxes" | "messages" | "storage", ..] => "mail",
         ["accounts", _, "rules", "preview"] => return Some(Kind::Opens("mail")),

@@ -6,6 +6,7 @@
 
 mod access;
 mod accounts;
+mod acl;
 mod aliases;
 mod certificates;
 mod cluster;

@@ -80,6 +80,7 @@ impl Draft<'_> {
                 self.set_rules_script(id, script.as_deref(), *keep_previous)
             }
             OwnerChange::Script(change) => self.change_script(id, change),
+            OwnerChange::Acl(change) => self.change_acl(id, change),
         }
     }
 
@@ -237,6 +238,7 @@ impl Draft<'_> {
     pub(super) fn forget_owner(&mut self, id: AccountId) {
         self.edit_owner_settings(id, |settings| *settings = OwnerSettings::default());
         self.put_library(id, ScriptLibrary::default());
+        self.forget_acl(id);
         if self.directory.sieve_history(id).is_some() {
             self.remove(RecordName::SieveHistory(id));
         }

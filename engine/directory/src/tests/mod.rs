@@ -2,6 +2,7 @@
 
 mod access;
 mod accounts;
+mod acl;
 mod audit;
 mod certificates;
 mod cluster;

@@ -95,7 +95,7 @@ impl AccountSession {
                 }
             }
         }
-        if let Some(observer) = self.mail.observer() {
+        if let Some(observer) = self.observer() {
             observer.moved(source, target, &copied.target);
         }
         Ok(copied)

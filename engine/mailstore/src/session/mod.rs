@@ -36,7 +36,7 @@ pub use sort::Listed;
 pub(crate) use sort::{LISTINGS_BYTES, Listings};
 pub use write::{Expunged, Stored};
 
-use crate::{Error, MailStore};
+use crate::{Error, FeedbackObserver, MailStore};
 use estafette_mailbox::{
     AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Refusal, Response,
 };
@@ -60,12 +60,24 @@ pub struct AccountSession {
     /// The account, and the shard in which it was last found.
     at: AccountRef,
     selected: Option<Box<Selected>>,
+    /// Whether the client is another user, to whom the account has granted rights.
+    is_guest: bool,
 }
 
 impl AccountSession {
     /// A session of an account that [`MailStore::open_account`] found on this node.
     pub fn new(mail: Arc<MailStore>, at: AccountRef) -> AccountSession {
-        AccountSession { mail, at, selected: None }
+        AccountSession { mail, at, selected: None, is_guest: false }
+    }
+
+    /// A session of another user in the account. The caller checks that user's rights. Its actions do
+    /// not train the spam filter, which would take them for the owner's.
+    pub fn guest(mail: Arc<MailStore>, at: AccountRef) -> AccountSession {
+        AccountSession { is_guest: true, ..AccountSession::new(mail, at) }
+    }
+
+    fn observer(&self) -> Option<Arc<dyn FeedbackObserver>> {
+        self.mail.observer().filter(|_| !self.is_guest)
     }
 
     /// The account, and the shard in which it was last found.

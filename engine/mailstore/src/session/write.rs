@@ -61,7 +61,7 @@ impl AccountSession {
         let at = self.mailbox(mailbox);
         let modseq = self.latest_modseq(at)?;
         let stored = uids.difference(&modified);
-        if let Some(observer) = self.mail.observer() {
+        if let Some(observer) = self.observer() {
             if change != FlagChange::Remove && flags.system.has(SystemFlags::ANSWERED) {
                 Arc::clone(&observer).answered(at, &stored);
             }
@@ -89,6 +89,14 @@ impl AccountSession {
         };
         let removed = self.remove(mailbox, deleted, true).await.map_err(selected_is_gone)?;
         Ok(Expunged { modseq: removed.modseq.max(before), ..removed })
+    }
+
+    /// Removes messages whatever their flags.
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`].
+    pub async fn discard(&mut self, mailbox: MailboxId, uids: UidSet) -> Result<Expunged, Error> {
+        self.remove(mailbox, uids, false).await.map_err(selected_is_gone)
     }
 
     pub(super) async fn remove(

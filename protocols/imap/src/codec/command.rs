@@ -3,6 +3,7 @@
 //!
 //! Strings are already decoded from quoting, literals, base64 and modified UTF-7.
 
+use super::acl::AclAction;
 use super::date::DateTime;
 use super::fetch::FetchAttribute;
 use super::flag::Flag;
@@ -15,6 +16,7 @@ use super::search::{Search, SearchKey};
 use super::sequence::{PartialRange, SequenceNumber, SequenceSet};
 use bytes::Bytes;
 use estafette_types::{ModSeq, UidValidity};
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use unicode_normalization::UnicodeNormalization;
 
@@ -48,7 +50,7 @@ impl fmt::Display for Tag {
 
 /// `mailbox = "INBOX" / astring`: UTF-8 without control characters, at most [`MAILBOX_MAX`] bytes,
 /// possibly empty. `INBOX` is normalized to upper case.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Mailbox(String);
 
 impl Mailbox {
@@ -199,6 +201,13 @@ pub enum CommandBody {
     GetMetadata(GetMetadata),
     /// `SETMETADATA`
     SetMetadata(SetMetadata),
+    /// A command of the ACL extension (RFC 4314).
+    Acl {
+        /// The mailbox.
+        mailbox: Mailbox,
+        /// The command and its other arguments.
+        action: AclAction,
+    },
     /// `COMPRESS DEFLATE` (RFC 4978)
     Compress,
     /// `UNAUTHENTICATE` (RFC 8437)
@@ -287,6 +296,7 @@ impl CommandBody {
             CommandBody::SetQuota { .. } => "SETQUOTA",
             CommandBody::GetMetadata(_) => "GETMETADATA",
             CommandBody::SetMetadata(_) => "SETMETADATA",
+            CommandBody::Acl { action, .. } => action.verb(),
             CommandBody::Compress => "COMPRESS",
             CommandBody::Unauthenticate => "UNAUTHENTICATE",
             CommandBody::GetJmapAccess => "GETJMAPACCESS",
@@ -454,7 +464,7 @@ pub struct Store {
 }
 
 /// The sign before `FLAGS`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StoreAction {
     /// `FLAGS`: replaces all flags.
     Replace,

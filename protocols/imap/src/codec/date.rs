@@ -1,6 +1,7 @@
 //! IMAP dates and times (RFC 9051 §9 `date`, `date-time`). No clock or time zone database is used;
 //! a zone is the literal offset.
 
+use serde::{Deserialize, Serialize};
 use std::fmt;
 
 const MONTHS: [&str; 12] =
@@ -59,7 +60,7 @@ impl fmt::Display for Date {
 }
 
 /// `date-time = DQUOTE date-day-fixed "-" date-month "-" date-year SP time SP zone DQUOTE`
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct DateTime {
     /// Seconds since 1970-01-01 UTC.
     pub unix_seconds: i64,

@@ -1,5 +1,6 @@
 //! Message flags (RFC 9051 §2.3.2) and special-use mailbox attributes (RFC 6154).
 
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -8,7 +9,7 @@ pub const KEYWORD_MAX: usize = 255;
 
 /// `flag-keyword = "$MDNSent" / "$Forwarded" / … / atom`: 1 to [`KEYWORD_MAX`] bytes. Case is
 /// preserved, but ignored in comparisons.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Keyword(String);
 
 impl Keyword {
@@ -97,7 +98,7 @@ impl fmt::Display for Flag {
 }
 
 /// `use-attr` (RFC 6154 §6, RFC 8457): a special-use mailbox attribute.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum SpecialUse {
     /// `\All`
     All,

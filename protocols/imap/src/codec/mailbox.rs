@@ -44,6 +44,8 @@ pub struct ListReturn {
     pub children: bool,
     /// `SPECIAL-USE`
     pub special_use: bool,
+    /// `MYRIGHTS` (RFC 8440)
+    pub my_rights: bool,
     /// `STATUS (…)`: a STATUS response for each mailbox. The list is never empty.
     pub status: Option<Vec<StatusItem>>,
 }

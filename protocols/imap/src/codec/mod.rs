@@ -5,6 +5,7 @@
 //! - [`response`] defines the response types, and [`encode`] writes them.
 //! - [`boundary`] finds response boundaries in another server's output.
 
+pub mod acl;
 pub mod boundary;
 pub(crate) mod chars;
 pub mod command;

@@ -1,7 +1,9 @@
 //! The arguments and results of SORT and THREAD (RFC 5256, RFC 5957).
 
+use serde::{Deserialize, Serialize};
+
 /// The order in which a command reports the messages that it finds.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Order {
     /// `SORT (criteria)`: one or more, the most significant first, each key once.
     Sort(Vec<SortCriterion>),
@@ -12,7 +14,7 @@ pub enum Order {
 }
 
 /// `sort-criterion = ["REVERSE" SP] sort-key`
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SortCriterion {
     /// The value that is compared.
     pub key: SortKey,
@@ -21,7 +23,7 @@ pub struct SortCriterion {
 }
 
 /// `sort-key`
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SortKey {
     /// `ARRIVAL`: the internal date.
     Arrival,
@@ -44,7 +46,7 @@ pub enum SortKey {
 }
 
 /// A token of a THREAD response. A flat list of them needs no recursion, however deep a thread is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ThreadItem<T> {
     /// The start of a thread or of a branch.
     Open,

@@ -87,6 +87,8 @@ pub enum Code {
     MetadataMaxSize(u32),
     /// `METADATA TOOMANY`
     MetadataTooMany,
+    /// `METADATA NOPRIVATE`
+    MetadataNoPrivate,
     /// `MODIFIED set` (RFC 7162)
     Modified(NumberSet),
     /// `NOMODSEQ` (RFC 7162)
@@ -149,6 +151,7 @@ impl Code {
             Code::BadUrl(_) => "BADURL",
             Code::CompressionActive => "COMPRESSIONACTIVE",
             Code::MetadataLongEntries(_) | Code::MetadataMaxSize(_) | Code::MetadataTooMany => "METADATA",
+            Code::MetadataNoPrivate => "METADATA",
             Code::Cannot => "CANNOT",
             Code::Capability(_) => "CAPABILITY",
             Code::ClientBug => "CLIENTBUG",
@@ -210,6 +213,7 @@ impl fmt::Display for Code {
             Code::MetadataLongEntries(bytes) => write!(f, " LONGENTRIES {bytes}"),
             Code::MetadataMaxSize(bytes) => write!(f, " MAXSIZE {bytes}"),
             Code::MetadataTooMany => f.write_str(" TOOMANY"),
+            Code::MetadataNoPrivate => f.write_str(" NOPRIVATE"),
             Code::Modified(set) => write!(f, " {set}"),
             Code::UidNext(uid) => write!(f, " {uid}"),
             Code::UidValidity(validity) => write!(f, " {validity}"),

@@ -6,6 +6,7 @@ use super::date::Date;
 use super::flag::Keyword;
 use super::sequence::{PartialRange, SequenceSet};
 use estafette_types::ModSeq;
+use serde::{Deserialize, Serialize};
 
 /// How deep parentheses and left operands of OR may nest. (`OR a OR b OR c …` does not nest.)
 pub const SEARCH_DEPTH_MAX: usize = 64;
@@ -131,7 +132,7 @@ pub enum EnvelopeField {
 }
 
 /// How a date compares.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum When {
     /// Earlier than the day.
     Before,

@@ -14,13 +14,13 @@ use crate::codec::Dialect;
 use crate::codec::command::Tag;
 use crate::codec::encode::Encoder;
 use crate::codec::fault::Fault;
-use crate::codec::flag::{Flag, Keyword};
+use crate::codec::flag::Keyword;
 use crate::codec::response::{Code, Condition};
 use crate::codec::sequence::NumberSet;
 use bytes::Bytes;
 use estafette_machine::{Now, SpoolHandle, Tls};
 use estafette_sasl::Exchange;
-use estafette_types::{ModSeq, Uid, UidSet};
+use estafette_types::{ModSeq, Rights, Uid, UidSet};
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -200,6 +200,9 @@ pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
         Failure::Cannot => (Code::Cannot, "Invalid mailbox name or operation"),
         Failure::UseAttribute => (Code::UseAttr, "Special-use attribute is unsupported or already in use"),
         Failure::NoPermission => (Code::NoPerm, "Permission denied"),
+        Failure::UnknownIdentifier => (Code::Cannot, "No such user in this domain"),
+        Failure::OwnerRights => (Code::Cannot, "The owner of a mailbox always has all rights"),
+        Failure::NoPrivateEntries => (Code::MetadataNoPrivate, "Shared mailboxes have no private entries"),
         Failure::OverQuota => (Code::OverQuota, "Quota exceeded"),
         Failure::TooBig => (Code::TooBig, "Message too big"),
         Failure::EmptyMessage => return Outcome::no(None, "Cannot save a zero byte message"),
@@ -314,10 +317,9 @@ impl Core {
         let Some(view) = &self.view else { return };
         let mut all = Flags::system(SystemFlags::ALL);
         all.keywords.clone_from(&view.keywords);
-        let all = all.to_list();
-        self.encoder.flags(&all);
-        let kept: Vec<Flag> = if view.read_only { Vec::new() } else { all };
-        let new_keywords = view.allows_new_keywords && !view.read_only;
+        self.encoder.flags(&all.to_list());
+        let kept = all.permitted(view.rights()).to_list();
+        let new_keywords = view.allows_new_keywords && view.rights().has(Rights::WRITE);
         let code = Code::PermanentFlags { flags: kept, new_keywords };
         let text = if view.read_only { "Read-only mailbox" } else { "Flags permitted" };
         self.encoder.untagged(Condition::Ok, Some(&code), text);

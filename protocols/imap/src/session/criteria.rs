@@ -5,15 +5,17 @@
 //! criteria are evaluated first, so a body is read only when necessary.
 
 use super::flags::{Flags, SystemFlags};
+use super::wire;
 use crate::codec::date::{Date, DateTime};
 use crate::codec::flag::Keyword;
 use crate::codec::search::When;
 pub use estafette_mime::Folded;
 use estafette_mime::{Envelope, EnvelopeAddress};
 use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
+use serde::{Deserialize, Serialize};
 
 /// A header that lists addresses and has its own search key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AddressField {
     /// `From`
     From,
@@ -55,7 +57,7 @@ impl AddressField {
 }
 
 /// A condition on a message.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Criterion {
     /// Matches every message.
     Anything,
@@ -78,21 +80,22 @@ pub enum Criterion {
         /// The field's name.
         name: String,
         /// The text to find in the decoded value.
+        #[serde(with = "wire::folded")]
         text: Folded,
     },
     /// The header contains the text, or one of its addresses does when it is written as
     /// `Name <local@domain>` or `"Name" <local@domain>`.
-    Address(AddressField, Folded),
+    Address(AddressField, #[serde(with = "wire::folded")] Folded),
     /// The decoded body contains the text.
-    Body(Folded),
+    Body(#[serde(with = "wire::folded")] Folded),
     /// The headers or the decoded body contain the text.
-    Text(Folded),
+    Text(#[serde(with = "wire::folded")] Folded),
     /// Compares the day of INTERNALDATE, in its own time zone.
-    Internal(When, Date),
+    Internal(When, #[serde(with = "wire::day")] Date),
     /// Compares the day in the Date header, ignoring time and zone.
-    Sent(When, Date),
+    Sent(When, #[serde(with = "wire::day")] Date),
     /// Compares the day of SAVEDATE, in UTC.
-    Saved(When, Date),
+    Saved(When, #[serde(with = "wire::day")] Date),
     /// The size exceeds this many bytes.
     LargerThan(u64),
     /// The size is below this many bytes.

@@ -1,9 +1,10 @@
 //! The flags of a message (RFC 9051 §2.3.2).
 
 use crate::codec::flag::{Flag, Keyword};
+use serde::{Deserialize, Serialize};
 
 /// A set of system flags.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 pub struct SystemFlags(u8);
 
 impl SystemFlags {
@@ -57,7 +58,7 @@ impl SystemFlags {
 }
 
 /// The flags of a message: system flags and keywords.
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Flags {
     /// The system flags.
     pub system: SystemFlags,

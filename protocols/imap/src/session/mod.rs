@@ -20,8 +20,10 @@ mod flags;
 mod names;
 pub mod order;
 pub mod request;
+mod share;
 mod sync;
 mod view;
+pub mod wire;
 
 #[cfg(test)]
 mod testing;
@@ -33,6 +35,7 @@ pub use criteria::{AddressField, Criterion, Folded, SearchDepth, SearchSubject};
 pub use excerpt::{Excerpt, FieldFilter};
 pub use flags::{Flags, SystemFlags};
 pub use request::{Request, Response};
+pub use share::{OTHER_USERS, SHARED_MAILBOX, Share};
 
 use self::commands::{Pending, capability, idle};
 use self::compression::{Compression, Corrupt};

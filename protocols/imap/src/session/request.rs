@@ -9,6 +9,9 @@
 use super::criteria::Criterion;
 use super::flags::Flags;
 use super::order::Arranged;
+use super::share::Share;
+use super::wire;
+use crate::codec::acl::AclAction;
 use crate::codec::command::{Mailbox, Secret, StoreAction};
 use crate::codec::date::DateTime;
 use crate::codec::flag::{Keyword, SpecialUse};
@@ -17,7 +20,8 @@ use crate::codec::url::MessageUrl;
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
-use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidSet, UidValidity};
+use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
+use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -47,7 +51,7 @@ pub enum Request {
     },
     /// Ends the login, so that another one can follow. Returns [`Response::Done`].
     Unauthenticate,
-    /// Lists all mailboxes of the account, sorted by name. Returns [`Response::Mailboxes`].
+    /// Lists the user's own and shared mailboxes, sorted by name. Returns [`Response::Mailboxes`].
     Mailboxes {
         /// Whether to fill [`MailboxInfo::counts`].
         counts: bool,
@@ -136,6 +140,14 @@ pub enum Request {
         replaces: Option<(MailboxId, Uid)>,
         /// The limit on the total size of the messages.
         limit_bytes: u64,
+    },
+    /// Reads or changes an access control list (RFC 4314). Returns [`Response::Acl`] for GETACL,
+    /// [`Response::Rights`] for MYRIGHTS and LISTRIGHTS, and otherwise [`Response::Done`].
+    Acl {
+        /// The full mailbox name.
+        name: Mailbox,
+        /// The command.
+        action: AclAction,
     },
     /// Reads all metadata entries (RFC 5464). Returns [`Response::Metadata`].
     Metadata {
@@ -340,6 +352,14 @@ pub enum Response {
     },
     /// Nothing was added, because this URL names no existing section.
     BadUrl(String),
+    /// The identifiers that have rights on a mailbox, beginning with its owner.
+    Acl(Vec<(String, Rights)>),
+    /// The user's rights; for LISTRIGHTS, those that the identifier always has.
+    Rights(Rights),
+    /// Like [`Response::Created`], for a mailbox of another user.
+    SharedCreated(Share),
+    /// Like [`Response::Status`], for a mailbox of another user.
+    SharedStatus(Share, Counts),
     /// The metadata entries, with names in lower case.
     Metadata(Vec<(String, Vec<u8>)>),
     /// The result of SORT or THREAD.
@@ -435,7 +455,7 @@ pub enum Refusal {
 }
 
 /// The reason why a request failed, with its response code (RFC 9051 §7.1, RFC 5530).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failure {
     /// There is no such mailbox: NONEXISTENT, or TRYCREATE for a target.
     NonExistent,
@@ -449,6 +469,12 @@ pub enum Failure {
     UseAttribute,
     /// Not allowed to this user: NOPERM.
     NoPermission,
+    /// The identifier in an ACL command names no user of the domain: CANNOT.
+    UnknownIdentifier,
+    /// The rights of a mailbox's owner cannot be reduced: CANNOT.
+    OwnerRights,
+    /// A mailbox of another user has no private metadata: METADATA NOPRIVATE.
+    NoPrivateEntries,
     /// The account is full: OVERQUOTA.
     OverQuota,
     /// The message is too large: TOOBIG.
@@ -466,7 +492,7 @@ pub enum Failure {
     Limit,
     /// Another session has expunged one of the messages: EXPUNGEISSUED.
     ExpungeIssued,
-    /// The selected mailbox was deleted. The session ends.
+    /// The selected mailbox was deleted, or may no longer be read. The session ends.
     MailboxGone,
     /// The account is now served by another node. The session ends, and the client must reconnect.
     Remote,
@@ -477,7 +503,7 @@ pub enum Failure {
 }
 
 /// A mailbox in a list.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MailboxInfo {
     /// Its identifier; `None` for a name that is subscribed but does not exist.
     pub id: Option<MailboxId>,
@@ -491,10 +517,12 @@ pub struct MailboxInfo {
     pub no_select: bool,
     /// Its counts, when they were asked for and it can be selected.
     pub counts: Option<Counts>,
+    /// Present for a mailbox of another user, whose `id` is [`super::SHARED_MAILBOX`].
+    pub share: Option<Share>,
 }
 
 /// The counts of a mailbox (RFC 9051 §6.3.11).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     /// MESSAGES
     pub messages: u32,
@@ -518,7 +546,7 @@ pub struct Counts {
 }
 
 /// A mailbox that has been opened.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Selected {
     /// Its identifier.
     pub id: MailboxId,
@@ -531,6 +559,7 @@ pub struct Selected {
     /// HIGHESTMODSEQ at the time of the selection.
     pub highest_modseq: ModSeq,
     /// The UIDs of its messages. Shared: a session that never sees an expunge keeps no own copy.
+    #[serde(with = "wire::uids")]
     pub uids: Arc<UidSet>,
     /// The messages that are `\Recent` in this session (RFC 3501 §2.3.2).
     pub recent: UidSet,
@@ -542,12 +571,14 @@ pub struct Selected {
     pub allows_new_keywords: bool,
     /// Whether the mailbox is read-only even for SELECT.
     pub read_only: bool,
+    /// Present for a mailbox of another user, whose `id` is [`super::SHARED_MAILBOX`].
+    pub share: Option<Share>,
     /// The special-use attributes (RFC 6154).
     pub special_use: Vec<SpecialUse>,
 }
 
 /// The data to fetch. Flags, MODSEQ, dates, size and identifiers are always returned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct FetchItems {
     /// The structure, with envelope and header block.
     pub structure: bool,
@@ -560,11 +591,11 @@ pub struct FetchItems {
 }
 
 /// An opaque key with which the backend finds the blob of a fetched message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlobKey(pub [u8; 32]);
 
 /// A message.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Message {
     /// UID
     pub uid: Uid,
@@ -583,17 +614,19 @@ pub struct Message {
     /// SAVEDATE (RFC 8514), seconds since 1970-01-01 UTC.
     pub save_date: Option<i64>,
     /// The MIME structure, if requested.
+    #[serde(with = "wire::structure")]
     pub structure: Option<Arc<Structure>>,
     /// PREVIEW, if requested and the message has text: at most 200 characters.
     pub preview: Option<String>,
     /// The key for [`Request::Read`].
     pub blob_key: BlobKey,
     /// The whole message, if it was requested and fits the budget.
+    #[serde(with = "wire::optional_pieces")]
     pub body: Option<Vec<Bytes>>,
 }
 
 /// The matches of a search whose highest mod-sequence is reported (RFC 7162 §3.1.5).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ModSeqScope {
     /// No mod-sequence is reported.
     None,
@@ -609,7 +642,7 @@ pub enum ModSeqScope {
 }
 
 /// The current flags of a message.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Changed {
     /// The message.
     pub uid: Uid,
@@ -620,7 +653,7 @@ pub struct Changed {
 }
 
 /// The changes to a mailbox since a mod-sequence.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Changes {
     /// Known messages whose flags changed, by ascending mod-sequence, up to the limit.
     pub changed: Vec<Changed>,

@@ -5,10 +5,11 @@
 //! This module sends neither requests nor responses.
 
 use super::request::{Changed, Changes, Selected};
+use super::share::Share;
 use crate::codec::command::Mailbox;
 use crate::codec::flag::Keyword;
 use crate::codec::sequence::SequenceSet;
-use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
+use estafette_types::{MailboxId, ModSeq, Rights, Uid, UidSet};
 use std::sync::Arc;
 
 /// A set names a sequence number that no message has.
@@ -21,6 +22,8 @@ pub(crate) struct View {
     pub(crate) id: MailboxId,
     pub(crate) name: Mailbox,
     pub(crate) read_only: bool,
+    /// Present for a mailbox of another user, with the rights at the time of the selection.
+    pub(crate) share: Option<Share>,
     /// The result of SEARCH RETURN (SAVE): `$` (RFC 5182).
     pub(crate) saved: UidSet,
     pub(crate) keywords: Vec<Keyword>,
@@ -54,6 +57,7 @@ impl View {
             id: selected.id,
             name: selected.name.clone(),
             read_only: read_only || selected.read_only,
+            share: selected.share,
             saved: UidSet::new(),
             keywords: selected.keywords.clone(),
             allows_new_keywords: selected.allows_new_keywords,
@@ -69,6 +73,11 @@ impl View {
             own: Vec::new(),
             notified: false,
         }
+    }
+
+    /// The rights that the session can use to change the mailbox.
+    pub(crate) fn rights(&self) -> Rights {
+        if self.read_only { Rights::NONE } else { self.share.map_or(Rights::ALL, |share| share.rights) }
     }
 
     /// The messages that have sequence numbers.
@@ -253,6 +262,7 @@ mod tests {
             keywords: Vec::new(),
             allows_new_keywords: true,
             read_only: false,
+            share: None,
             special_use: Vec::new(),
         };
         View::new(&selected, false)

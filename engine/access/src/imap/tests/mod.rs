@@ -7,6 +7,7 @@ mod migration;
 mod names;
 mod notifications;
 mod searches;
+mod sharing;
 
 use super::ImapService;
 use crate::{Access, ImapSettings, Pop3Settings};

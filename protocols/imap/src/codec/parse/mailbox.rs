@@ -188,6 +188,7 @@ fn returns(cursor: &mut Cursor<'_>) -> Parsed<ListReturn> {
             "SUBSCRIBED" => returns.subscribed = true,
             "CHILDREN" => returns.children = true,
             "SPECIAL-USE" => returns.special_use = true,
+            "MYRIGHTS" => returns.my_rights = true,
             "STATUS" => {
                 cursor.space()?;
                 returns.status = Some(status_items(cursor)?);

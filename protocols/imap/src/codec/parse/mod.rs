@@ -4,6 +4,7 @@
 //! accepts deviations that have only one meaning: extra spaces, needless or missing quotes, empty
 //! option lists and 8-bit quoted strings. It never ignores an argument.
 
+mod acl;
 mod cursor;
 mod mailbox;
 mod message;
@@ -121,6 +122,7 @@ fn any_command(verb: &str, cursor: &mut Cursor<'_>) -> Parsed<Option<CommandBody
         "SETQUOTA" => set_quota(cursor)?,
         "GETMETADATA" => CommandBody::GetMetadata(metadata::get(cursor)?),
         "SETMETADATA" => CommandBody::SetMetadata(metadata::set(cursor)?),
+        "SETACL" | "DELETEACL" | "GETACL" | "LISTRIGHTS" | "MYRIGHTS" => acl::command(verb, cursor)?,
         "COMPRESS" if argument(cursor)?.eq_ignore_ascii_case("DEFLATE") => CommandBody::Compress,
         "COMPRESS" => return Err(Fault::Expected("DEFLATE")),
         "UNAUTHENTICATE" => CommandBody::Unauthenticate,

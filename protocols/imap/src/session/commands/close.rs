@@ -30,8 +30,9 @@ pub(super) fn start_unselect(core: &mut Core, tag: Tag) -> Next {
 impl Closing {
     pub(super) fn on_response(self, response: Response) -> Next {
         match response {
-            // A mailbox that was deleted meanwhile has nothing left to remove.
-            Response::Expunged { .. } | Response::Failed(Failure::MailboxGone) => {
+            // A mailbox that was deleted meanwhile has nothing left to remove. Without the right to
+            // expunge, the mailbox is only closed (RFC 4314 §4).
+            Response::Expunged { .. } | Response::Failed(Failure::MailboxGone | Failure::NoPermission) => {
                 Outcome::ok("CLOSE completed").of(self.tag)
             }
             other => refused(self.tag, &other),

@@ -2,6 +2,7 @@
 
 use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
 use super::super::request::{Request, Response};
+use super::super::share::SHARED_MAILBOX;
 use super::{Pending, list};
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::mailbox::Create;
@@ -31,9 +32,13 @@ pub(super) fn start(tag: Tag, what: Create) -> Next {
 
 impl Creating {
     pub(super) fn on_response(self, core: &mut Core, response: &Response) -> Next {
-        let Response::Created(id) = response else { return refused(self.tag, response) };
+        let id = match response {
+            Response::Created(id) => list::mailbox_id(*id, None),
+            Response::SharedCreated(share) => list::mailbox_id(SHARED_MAILBOX, Some(*share)),
+            other => return refused(self.tag, other),
+        };
         list::send_normalized_name(core, self.name, &[], &self.given);
-        Outcome::ok("CREATE completed").with(Code::MailboxId(list::mailbox_id(*id))).of(self.tag)
+        Outcome::ok("CREATE completed").with(Code::MailboxId(id)).of(self.tag)
     }
 }
 

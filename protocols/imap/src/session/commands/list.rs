@@ -1,15 +1,16 @@
 //! LIST (RFC 9051 §6.3.9) with CHILDREN, LIST-EXTENDED (RFC 5258), LIST-STATUS (RFC 5819),
-//! SPECIAL-USE (RFC 6154).
+//! SPECIAL-USE (RFC 6154) and LIST-MYRIGHTS (RFC 8440).
 
 use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
 use super::super::names::{Named, Names};
 use super::super::request::{Request, Response};
+use super::super::share::{Share, id_suffix};
 use super::{Pending, status};
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::mailbox::{List, ListSelection, StatusItem};
 use crate::codec::pattern::Pattern;
 use crate::codec::response::{ListEntry, MailboxAttribute};
-use estafette_types::MailboxId;
+use estafette_types::{MailboxId, Rights};
 
 /// A pending LIST.
 #[derive(Debug)]
@@ -19,8 +20,8 @@ pub(crate) struct Listing {
 }
 
 /// Formats a MAILBOXID (RFC 8474 §4).
-pub(super) fn mailbox_id(id: MailboxId) -> String {
-    format!("F{id}")
+pub(super) fn mailbox_id(id: MailboxId, share: Option<Share>) -> String {
+    format!("F{}{}", share.map_or(id, |share| share.mailbox), id_suffix(share))
 }
 
 /// Reports the canonical name of a mailbox if it differs from the client's spelling.
@@ -113,9 +114,13 @@ impl Listing {
         );
         let entry = ListEntry { attributes, delimiter: DELIMITER, mailbox, child_info, old_name: None };
         core.encoder.list(&entry);
-        let (Some(items), Some(info)) = (&self.what.returns.status, node.info) else { return };
-        if let (Some(id), Some(counts)) = (info.id, &info.counts) {
-            status::send(core, &entry.mailbox, items, id, counts);
+        let Some(info) = node.info else { return };
+        if let (Some(items), Some(id), Some(counts)) = (&self.what.returns.status, info.id, &info.counts) {
+            status::send(core, &entry.mailbox, items, id, info.share, counts);
+        }
+        let has_rights = info.share.is_some() || (info.id.is_some() && !info.no_select);
+        if self.what.returns.my_rights && node.chosen && has_rights {
+            core.encoder.my_rights(&entry.mailbox, info.share.map_or(Rights::ALL, |share| share.rights));
         }
     }
 }

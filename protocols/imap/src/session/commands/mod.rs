@@ -4,6 +4,7 @@
 //! Each command has its own file with a `start` function that returns [`Next`]. A command that
 //! needs the backend keeps its state in a [`Pending`] value until the response arrives.
 
+mod acl;
 mod append;
 mod authenticate;
 pub(super) mod capability;
@@ -64,7 +65,7 @@ fn required_state(body: &CommandBody) -> RequiredState {
         C::Rename { .. } | C::Subscribe(_) | C::Unsubscribe(_) | C::List(_) => RequiredState::Authenticated,
         C::Lsub { .. } | C::Namespace | C::Status { .. } | C::Append(_) => RequiredState::Authenticated,
         C::Idle | C::GetQuota(_) | C::GetQuotaRoot(_) | C::SetQuota { .. } => RequiredState::Authenticated,
-        C::GetMetadata(_) | C::SetMetadata(_) | C::Compress => RequiredState::Authenticated,
+        C::Acl { .. } | C::GetMetadata(_) | C::SetMetadata(_) | C::Compress => RequiredState::Authenticated,
         C::Unauthenticate | C::GetJmapAccess => RequiredState::Authenticated,
         C::Order { .. } | C::Replace(_) => RequiredState::Selected,
         C::Check | C::Close | C::Unselect | C::Expunge(_) | C::Search { .. } => RequiredState::Selected,
@@ -118,6 +119,7 @@ fn start_authenticated(core: &mut Core, tag: Tag, body: CommandBody) -> Next {
         CommandBody::SetQuota { .. } => quota::start_set(tag),
         CommandBody::GetMetadata(what) => metadata::start_get(tag, what),
         CommandBody::SetMetadata(what) => metadata::start_set(tag, what),
+        CommandBody::Acl { mailbox, action } => acl::start(tag, mailbox, action),
         CommandBody::Compress => compress::start(core, tag),
         CommandBody::Unauthenticate => unauthenticate::start(core, tag),
         CommandBody::GetJmapAccess => jmap_access::start(core, tag),
@@ -145,6 +147,7 @@ pub(super) fn on_sasl_response(core: &mut Core, tag: Tag, exchange: Exchange, li
 /// The state of a command that waits for the backend or for the client to read.
 #[derive(Debug)]
 pub(crate) enum Pending {
+    Acl(Box<acl::Waiting>),
     Append(append::Appending),
     Close(close::Closing),
     Copy(copy::Copying),
@@ -178,6 +181,7 @@ impl Pending {
     /// Continues the command with the backend's response.
     pub(crate) fn on_response(self, core: &mut Core, response: Response) -> Next {
         match self {
+            Pending::Acl(open) => open.on_response(core, response),
             Pending::Append(open) => open.on_response(core, response),
             Pending::Close(open) => open.on_response(response),
             Pending::Copy(open) => open.on_response(core, response),

@@ -134,7 +134,9 @@ pub(super) fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
             Criterion::Uids(view.recent().clone()),
             Criterion::Flags(SystemFlags::SEEN).negated(),
         ]),
-        SearchKey::ThreadId(id) => fetch::parse_thread_id(&id).map_or(Criterion::Never, Criterion::ThreadId),
+        SearchKey::ThreadId(id) => {
+            fetch::parse_thread_id(&id, view.share).map_or(Criterion::Never, Criterion::ThreadId)
+        }
         SearchKey::And(keys) => Criterion::all_of(each(keys)),
         SearchKey::Or(keys) => Criterion::any_of(each(keys)),
         SearchKey::Not(key) => criterion(view, now, *key).negated(),
@@ -171,6 +173,8 @@ pub(super) fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
             Criterion::At { unix_seconds: now.saturating_sub(seconds.into()), or_later: true }
         }
         SearchKey::ModSeq(modseq) => Criterion::ModSeqFrom(modseq),
-        SearchKey::EmailId(id) => fetch::parse_email_id(&id).map_or(Criterion::Never, Criterion::EmailId),
+        SearchKey::EmailId(id) => {
+            fetch::parse_email_id(&id, view.share).map_or(Criterion::Never, Criterion::EmailId)
+        }
     }
 }

@@ -80,7 +80,7 @@ fn send(core: &mut Core, selected: &Selected, given: Mailbox) {
         (Code::UidValidity(selected.uid_validity), "UIDs valid"),
         (Code::UidNext(selected.uid_next), "Predicted next UID"),
         (Code::HighestModSeq(modseq), "Highest modification sequence"),
-        (Code::MailboxId(list::mailbox_id(selected.id)), "Mailbox identifier"),
+        (Code::MailboxId(list::mailbox_id(selected.id, selected.share)), "Mailbox identifier"),
     ];
     for (code, text) in &codes {
         encoder.untagged(Condition::Ok, Some(code), text);

@@ -2,6 +2,7 @@
 
 use super::super::core::{Core, Next, Outcome, refused};
 use super::super::request::{Counts, Request, Response};
+use super::super::share::{SHARED_MAILBOX, Share};
 use super::{Pending, list};
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::mailbox::StatusItem;
@@ -30,20 +31,29 @@ pub(super) fn start(core: &mut Core, tag: Tag, mailbox: Mailbox, items: Vec<Stat
 
 impl Reading {
     pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
-        match response {
-            Response::Status(id, counts) => {
-                send(core, &self.mailbox, &self.items, id, &counts);
-                Outcome::ok("STATUS completed").of(self.tag)
-            }
-            other => refused(self.tag, &other),
-        }
+        let (id, share, counts) = match response {
+            Response::Status(id, counts) => (id, None, counts),
+            Response::SharedStatus(share, counts) => (SHARED_MAILBOX, Some(share), counts),
+            other => return refused(self.tag, &other),
+        };
+        send(core, &self.mailbox, &self.items, id, share, &counts);
+        Outcome::ok("STATUS completed").of(self.tag)
     }
 }
 
 /// `* STATUS mailbox (…)`
-pub(super) fn send(core: &mut Core, mailbox: &Mailbox, items: &[StatusItem], id: MailboxId, counts: &Counts) {
+pub(super) fn send(
+    core: &mut Core,
+    mailbox: &Mailbox,
+    items: &[StatusItem],
+    id: MailboxId,
+    share: Option<Share>,
+    counts: &Counts,
+) {
+    let object_id = list::mailbox_id(id, share);
     // The messages that this session has claimed are still recent for it.
-    let claimed = core.view.as_ref().filter(|view| view.id == id && !view.read_only && !core.enabled.rev2);
+    let claiming = core.view.as_ref().filter(|view| !view.read_only && !core.enabled.rev2);
+    let claimed = claiming.filter(|view| list::mailbox_id(view.id, view.share) == object_id);
     let recent = counts.recent.saturating_add(claimed.map_or(0, |view| view.recent().len()));
     let value = |item: StatusItem| match item {
         StatusItem::Messages => StatusValue::Number(counts.messages.into()),
@@ -56,7 +66,7 @@ pub(super) fn send(core: &mut Core, mailbox: &Mailbox, items: &[StatusItem], id:
         StatusItem::Size => StatusValue::Number(counts.size_bytes),
         StatusItem::HighestModSeq => StatusValue::Number(counts.highest_modseq.0.max(1)),
         StatusItem::AppendLimit => StatusValue::Number(core.append_limit()),
-        StatusItem::MailboxId => StatusValue::Id(list::mailbox_id(id)),
+        StatusItem::MailboxId => StatusValue::Id(object_id.clone()),
     };
     let values: Vec<(StatusItem, StatusValue)> = items.iter().map(|item| (*item, value(*item))).collect();
     core.encoder.status(mailbox, &values);

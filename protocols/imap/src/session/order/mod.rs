@@ -9,6 +9,7 @@ mod subject;
 
 use crate::codec::order::{Order, SortCriterion, SortKey, ThreadItem};
 use estafette_types::Uid;
+use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use subject::{base_subject, collation_key};
@@ -66,7 +67,7 @@ pub struct Summary {
 }
 
 /// The result of [`Order::arrange`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Arranged {
     /// The result of SORT.
     Sorted(Vec<Uid>),

@@ -10,11 +10,11 @@ use crate::session::request::{
     BlobKey, Changed, Changes, Counts, Failure, FetchItems, MailboxInfo, Message, ModSeqScope, Quota,
     Refusal, Selected,
 };
-use crate::session::{Flags, Request, Response, SystemFlags};
+use crate::session::{Flags, Request, Response, Share, SystemFlags};
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
-use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidSet, UidValidity};
+use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -40,6 +40,8 @@ pub(in crate::session) struct Folder {
     pub(super) metadata: BTreeMap<String, Vec<u8>>,
     special_use: Vec<SpecialUse>,
     no_select: bool,
+    pub(in crate::session) share: Option<Share>,
+    pub(super) acl: BTreeMap<String, Rights>,
 }
 
 /// A spool.
@@ -284,6 +286,7 @@ impl Backend {
                 subscribed: self.subscriptions.contains(name),
                 no_select: folder.no_select,
                 counts: counts.then(|| folder.counts()),
+                share: folder.share,
             })
             .collect();
         let only = self.subscriptions.iter().filter(|name| !self.folders.contains_key(*name));
@@ -294,6 +297,7 @@ impl Backend {
             subscribed: true,
             no_select: false,
             counts: None,
+            share: None,
         }));
         Response::Mailboxes(all)
     }
@@ -345,6 +349,7 @@ impl Backend {
             keywords: Vec::new(),
             allows_new_keywords: true,
             read_only,
+            share: folder.share,
             special_use: folder.special_use.clone(),
         }))
     }

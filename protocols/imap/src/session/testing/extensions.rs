@@ -2,6 +2,7 @@
 
 use super::backend::{Backend, Kept, Mail, validity};
 use super::uid;
+use crate::codec::acl::AclAction;
 use crate::codec::command::Mailbox;
 use crate::codec::date::DateTime;
 use crate::codec::order::Order;
@@ -11,7 +12,7 @@ use crate::session::request::{Failure, ModSeqScope, NewMessage, NewPart};
 use crate::session::{Excerpt, Request, Response};
 use bytes::Bytes;
 use estafette_mime::{EnvelopeAddress, date, decode_words, field_values};
-use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
+use estafette_types::{MailboxId, ModSeq, Rights, Uid, UidSet};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -29,6 +30,7 @@ impl Backend {
                 Some(entries) => Response::Metadata(entries.clone().into_iter().collect()),
                 None => Response::Failed(Failure::NonExistent),
             },
+            Request::Acl { name, action } => self.acl(&name, action),
             Request::SetMetadata { name, entries } => self.set_metadata(name.as_ref(), entries),
             Request::Arrange { mailbox, among, criterion, order, with_modseq } => {
                 let modseq_scope = if with_modseq { ModSeqScope::All } else { ModSeqScope::None };
@@ -54,6 +56,27 @@ impl Backend {
                 }
             }
             other => self.respond_selected(other),
+        }
+    }
+
+    fn acl(&mut self, name: &Mailbox, action: AclAction) -> Response {
+        let Some(folder) = self.folders.get_mut(name.as_str()) else {
+            return Response::Failed(Failure::NonExistent);
+        };
+        match action {
+            AclAction::Set(identifier, edit) => {
+                let rights = folder.acl.entry(identifier).or_default();
+                *rights = edit.apply(*rights);
+                Response::Done
+            }
+            AclAction::Delete(identifier) => match folder.acl.remove(&identifier) {
+                Some(_) => Response::Done,
+                None => Response::Failed(Failure::UnknownIdentifier),
+            },
+            AclAction::Get => Response::Acl(folder.acl.clone().into_iter().collect()),
+            AclAction::ListRights(identifier) if identifier == "user" => Response::Rights(Rights::ALL),
+            AclAction::ListRights(_) => Response::Rights(Rights::NONE),
+            AclAction::MyRights => Response::Rights(folder.share.map_or(Rights::ALL, |share| share.rights)),
         }
     }
 

@@ -167,7 +167,7 @@ fn the_small_commands() {
     assert_eq!(client.run("a ENABLE CONDSTORE"), "* ENABLED\r\na OK ENABLE completed\r\n");
     assert_eq!(
         client.run("a NAMESPACE"),
-        "* NAMESPACE ((\"\" \"/\")) NIL NIL\r\na OK NAMESPACE completed\r\n"
+        "* NAMESPACE ((\"\" \"/\")) ((\"Other Users/\" \"/\")) NIL\r\na OK NAMESPACE completed\r\n"
     );
     assert!(
         client.run("a CAPABILITY").contains(" APPENDLIMIT=1000000 COMPRESS=DEFLATE UNAUTHENTICATE\r\na OK")

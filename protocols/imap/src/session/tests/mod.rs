@@ -1,6 +1,7 @@
 //! Session transcripts against an in-memory backend.
 #![allow(clippy::cast_possible_truncation)]
 
+mod acl;
 mod compose;
 mod compression;
 mod connection;

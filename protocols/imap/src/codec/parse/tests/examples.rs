@@ -221,6 +221,7 @@ fn lists() {
                 subscribed: true,
                 children: true,
                 special_use: true,
+                my_rights: false,
                 status: Some(vec![StatusItem::Messages, StatusItem::Unseen])
             },
             extended: true,

@@ -13,6 +13,7 @@ use self::source::Source;
 use super::super::core::{Core, Next, Outcome, refused, uid_numbers};
 use super::super::flags::{Flags, SystemFlags};
 use super::super::request::{BlobKey, Changed, FetchItems, Message, Request, Response};
+use super::super::share::{Share, id_suffix};
 use super::Pending;
 use crate::codec::command::{Fetch, StoreAction, Tag};
 use crate::codec::fetch::FetchAttribute;
@@ -21,29 +22,29 @@ use crate::codec::response::Code;
 use crate::codec::sequence::SequenceSet;
 use bytes::Bytes;
 use estafette_mime::Global;
-use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
+use estafette_types::{EmailId, ModSeq, Rights, ThreadId, Uid, UidSet};
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
 /// Formats an EMAILID (RFC 8474 §5.1).
-fn email_id(id: EmailId) -> String {
-    format!("M{id}")
+fn email_id(id: EmailId, share: Option<Share>) -> String {
+    format!("M{id}{}", id_suffix(share))
 }
 
 /// Reads what [`email_id`] writes.
-pub(super) fn parse_email_id(text: &str) -> Option<EmailId> {
-    text.strip_prefix('M')?.parse().ok().map(EmailId)
+pub(super) fn parse_email_id(text: &str, share: Option<Share>) -> Option<EmailId> {
+    text.strip_prefix('M')?.strip_suffix(&id_suffix(share))?.parse().ok().map(EmailId)
 }
 
 /// Formats a THREADID (RFC 8474 §5.2).
-fn thread_id(id: ThreadId) -> String {
-    format!("T{id}")
+fn thread_id(id: ThreadId, share: Option<Share>) -> String {
+    format!("T{id}{}", id_suffix(share))
 }
 
 /// Reads what [`thread_id`] writes.
-pub(super) fn parse_thread_id(text: &str) -> Option<ThreadId> {
-    text.strip_prefix('T')?.parse().ok().map(ThreadId)
+pub(super) fn parse_thread_id(text: &str, share: Option<Share>) -> Option<ThreadId> {
+    text.strip_prefix('T')?.strip_suffix(&id_suffix(share))?.parse().ok().map(ThreadId)
 }
 
 /// The items and limits of one FETCH.
@@ -53,6 +54,7 @@ struct Plan {
     attributes: Vec<FetchAttribute>,
     items: FetchItems,
     marks_seen: bool,
+    share: Option<Share>,
     /// Decides both BODYSTRUCTURE and the section numbers, which must agree.
     global: Global,
     budget_bytes: u64,
@@ -145,7 +147,8 @@ fn begin(core: &mut Core, tag: Tag, what: Fetch, selecting: Option<Outcome>) -> 
             preview: attributes.iter().any(|one| matches!(one, FetchAttribute::Preview { .. })),
             changed_since: what.changed_since,
         },
-        marks_seen: !view.read_only && attributes.iter().any(FetchAttribute::marks_seen),
+        marks_seen: view.rights().has(Rights::SEEN) && attributes.iter().any(FetchAttribute::marks_seen),
+        share: view.share,
         global: if core.enabled.rev2 { Global::Message } else { Global::Opaque },
         budget_bytes: core.config.fetch_budget_bytes.max(1),
         decode_bytes_max: core.config.decode_bytes_max,

@@ -1,0 +1,118 @@
+//! Grants on mailboxes: when they are in force, who may change them, and how they end.
+
+use super::*;
+use crate::{
+    ACL_ENTRIES_MAX, AccessChange, AccountChange, AclChange, Delegation, Grantee, HostingChange, OwnerChange,
+    Right,
+};
+use estafette_types::{MailboxId, Rights, RightsEdit};
+
+const TEAM: MailboxId = MailboxId(7);
+
+fn change(account: AccountId, change: AclChange) -> Change {
+    Change::Owner { account, change: OwnerChange::Acl(change) }
+}
+
+fn set(owner: AccountId, grantee: Grantee, edit: &str) -> Change {
+    let edit = RightsEdit::parse(edit).unwrap();
+    change(owner, AclChange::Edit { mailboxes: vec![TEAM], name: "Team".into(), grantee, edit })
+}
+
+fn rights(bench: &Bench, owner: AccountId, user: AccountId) -> String {
+    bench.directory.mailbox_rights(owner, TEAM, user).to_string()
+}
+
+fn owners(bench: &Bench, user: AccountId) -> Vec<AccountId> {
+    bench.directory.sharing_with(user).iter().map(|owner| owner.id).collect()
+}
+
+#[test]
+fn rights_add_up_inside_the_domain_only() {
+    let mut bench = Bench::new();
+    let ((domain, admin), (_, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    bench.done(set(ann, Grantee::Account(bob), "rs"));
+    assert_eq!((owners(&bench, bob), owners(&bench, admin)), (vec![ann], vec![]));
+    bench.done(set(ann, Grantee::Anyone, "l"));
+    let all = [ann, bob, admin, stranger].map(|user| rights(&bench, ann, user));
+    assert_eq!(all, ["lrswipkxtea", "lrs", "l", ""]);
+    assert_eq!([ann, bob, stranger].map(|user| owners(&bench, user).len()), [0, 1, 0]);
+    assert_eq!(bench.directory.mailbox_rights(ann, MailboxId(8), bob), Rights::NONE);
+    assert_eq!(bench.directory.grantee_named(ann, "Bob@example.org"), Some(Grantee::Account(bob)));
+    assert_eq!(bench.directory.grantee_named(ann, "admin@example.net"), None);
+    for grantee in [stranger, ann, AccountId(99)] {
+        assert_eq!(bench.ask(set(ann, Grantee::Account(grantee), "l")), Err(Refusal::UnknownAccount));
+    }
+    assert_eq!(bench.reloaded(), bench.directory);
+    bench.done(set(ann, Grantee::Anyone, ""));
+    bench.done(set(ann, Grantee::Account(bob), "-rs"));
+    assert_eq!(bench.directory.acls, Default::default());
+}
+
+#[test]
+fn grants_rest_with_either_account_and_pass_to_no_successor() {
+    let mut bench = Bench::new();
+    let (domain, admin) = bench.domain("example.org");
+    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    bench.done(set(ann, Grantee::Account(bob), "l"));
+    for account in [ann, bob] {
+        for (disabled, expected) in [(true, ""), (false, "l")] {
+            let change = AccountChange { disabled: Some(disabled), ..AccountChange::default() };
+            bench.done(Change::ChangeAccount { account, change });
+            assert_eq!(rights(&bench, ann, bob), expected);
+        }
+        bench.done(Change::Hosting(HostingChange::DeleteAccount(account)));
+        assert_eq!((rights(&bench, ann, bob), owners(&bench, bob)), (String::new(), vec![]));
+        assert_eq!(bench.reloaded(), bench.directory);
+        bench.done(Change::Hosting(HostingChange::RestoreAccount(account)));
+        assert_eq!(rights(&bench, ann, bob), "l");
+    }
+    bench.done(Change::DeleteAccount { account: bob });
+    let successor = bench.account(domain, "bob");
+    assert_eq!(rights(&bench, ann, successor), "");
+    bench.done(set(ann, Grantee::Account(admin), "l"));
+    assert_eq!(bench.directory.mailbox_grants(ann).count(), 1);
+    bench.done(Change::DeleteAccount { account: ann });
+    assert_eq!(bench.reloaded().acls, Default::default());
+}
+
+#[test]
+fn granting_needs_the_right_a_or_an_administrator() {
+    let mut bench = Bench::new();
+    let ((domain, admin), (_, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let [ann, bob, carl, delegate] = ["ann", "bob", "carl", "dora"].map(|name| bench.account(domain, name));
+    let delegation = Some(Delegation { rights: [Right::Accounts].into(), locked_closed: false });
+    bench.done(Change::Access(AccessChange::SetDelegate { domain, account: delegate, delegation }));
+    bench.done(set(ann, Grantee::Account(bob), "a"));
+    bench.done(set(ann, Grantee::Account(carl), "lrswipkxte"));
+    for (actor, edit, is_allowed) in [
+        (ann, "l", true),
+        (bob, "+r", true),
+        (admin, "lr", true),
+        (carl, "+l", false),
+        (carl, "", false),
+        (stranger, "l", false),
+        (delegate, "+r", false),
+        (delegate, "-r", true),
+        (delegate, "", true),
+    ] {
+        let applied = bench.run(Actor::Account(actor), set(ann, Grantee::Anyone, edit));
+        assert_eq!(applied.err(), (!is_allowed).then_some(Refusal::NotAllowed), "{actor} {edit}");
+    }
+    let inherit = AclChange::Inherit { parent: TEAM, children: vec![MailboxId(1)] };
+    assert_eq!(bench.run(Actor::Account(bob), change(ann, inherit)), Err(Refusal::NotAllowed));
+}
+
+#[test]
+fn children_inherit_up_to_the_limit() {
+    let mut bench = Bench::new();
+    let (domain, ann) = bench.domain("example.org");
+    let bob = bench.account(domain, "bob");
+    bench.done(set(ann, Grantee::Account(bob), "lr"));
+    let children: Vec<MailboxId> = (100..).map(MailboxId).take(ACL_ENTRIES_MAX - 1).collect();
+    bench.done(change(ann, AclChange::Inherit { parent: TEAM, children: children.clone() }));
+    assert_eq!(bench.directory.mailbox_rights(ann, MailboxId(100), bob).to_string(), "lr");
+    assert!(matches!(bench.ask(set(ann, Grantee::Anyone, "l")), Err(Refusal::TooMany { .. })));
+    bench.done(change(ann, AclChange::Forget(children)));
+    assert_eq!(bench.directory.mailbox_grants(ann).count(), 1);
+}

@@ -1,0 +1,106 @@
+//! Modules for `#[serde(with)]`, with which a backend can pass requests and responses to another node.
+
+use bytes::Bytes;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+/// Bytes that are encoded as one string.
+struct Chunk(Bytes);
+
+impl Chunk {
+    fn join(pieces: &[Bytes]) -> Chunk {
+        Chunk(if let [piece] = pieces { piece.clone() } else { pieces.concat().into() })
+    }
+
+    fn into_pieces(self) -> Vec<Bytes> {
+        if self.0.is_empty() { Vec::new() } else { vec![self.0] }
+    }
+}
+
+impl Serialize for Chunk {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_bytes(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Chunk {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Chunk, D::Error> {
+        <&[u8]>::deserialize(from).map(|bytes| Chunk(Bytes::copy_from_slice(bytes)))
+    }
+}
+
+/// Defines a module that encodes a type through another one. Decoding may fail with `None`.
+macro_rules! adapter {
+    ($(#[$doc:meta])* $name:ident: $type:ty as $wire:ty, $encode:expr, $decode:expr) => {
+        $(#[$doc])*
+        pub mod $name {
+            use super::*;
+
+            /// Encodes the value.
+            ///
+            /// # Errors
+            /// Those of the serializer.
+            pub fn serialize<S: Serializer>(value: &$type, to: S) -> Result<S::Ok, S::Error> {
+                let encode: fn(&$type) -> $wire = $encode;
+                encode(value).serialize(to)
+            }
+
+            /// Decodes the value.
+            ///
+            /// # Errors
+            /// Fails if the input is invalid.
+            pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<$type, D::Error> {
+                let decode: fn($wire) -> Option<$type> = $decode;
+                decode(<$wire>::deserialize(from)?).ok_or_else(|| serde::de::Error::custom("invalid value"))
+            }
+        }
+    };
+}
+
+adapter! {
+    /// The pieces of one text. They arrive as one piece.
+    pieces: Vec<Bytes> as Chunk,
+    |pieces| Chunk::join(pieces),
+    |chunk| Some(chunk.into_pieces())
+}
+
+adapter! {
+    /// The pieces of a text that may be absent.
+    optional_pieces: Option<Vec<Bytes>> as Option<Chunk>,
+    |pieces| pieces.as_deref().map(Chunk::join),
+    |chunk| Some(chunk.map(Chunk::into_pieces))
+}
+
+adapter! {
+    /// The pieces of several texts.
+    texts: Vec<Vec<Bytes>> as Vec<Chunk>,
+    |texts| texts.iter().map(|pieces| Chunk::join(pieces)).collect(),
+    |chunks| Some(chunks.into_iter().map(Chunk::into_pieces).collect())
+}
+
+adapter! {
+    /// A shared set of UIDs.
+    uids: std::sync::Arc<estafette_types::UidSet> as estafette_types::UidSet,
+    |uids| (**uids).clone(),
+    |uids| Some(uids.into())
+}
+
+adapter! {
+    /// A MIME structure that may be absent.
+    structure: Option<std::sync::Arc<estafette_mime::Structure>> as Option<Chunk>,
+    |structure| structure.as_ref().map(|structure| Chunk(structure.encode())),
+    |chunk| chunk.map(|chunk| estafette_mime::Structure::decode(chunk.0).map(Into::into)).transpose().ok()
+}
+
+adapter! {
+    /// A search text.
+    folded: estafette_mime::Folded as String,
+    |text| text.as_str().to_owned(),
+    |text| Some(estafette_mime::Folded::verbatim(text))
+}
+
+adapter! {
+    /// A day.
+    day: crate::codec::date::Date as i64,
+    |date| date.days_since_epoch(),
+    |days| Some(crate::codec::date::Date::from_days(days))
+}
