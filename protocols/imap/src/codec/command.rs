@@ -345,6 +345,8 @@ pub enum Enable {
     QResync,
     /// `UTF8=ACCEPT`
     Utf8Accept,
+    /// `UIDONLY` (RFC 9586)
+    UidOnly,
     /// An unknown capability, in upper case. It is ignored (RFC 5161 §3.1).
     Other(String),
 }

@@ -406,7 +406,12 @@ impl Encoder {
 
     /// Begins `* n FETCH (…)`; the writer prints the items, and [`FetchWriter::finish`] ends the line.
     pub fn fetch(&mut self, number: u32) -> FetchWriter<'_> {
-        FetchWriter::new(self, number)
+        FetchWriter::new(self, number, "FETCH")
+    }
+
+    /// Begins `* uid UIDFETCH (`, which replaces FETCH once UIDONLY is enabled (RFC 9586 §3.3).
+    pub fn uid_fetch(&mut self, uid: estafette_types::Uid) -> FetchWriter<'_> {
+        FetchWriter::new(self, uid.value(), "UIDFETCH")
     }
 
     fn name(&self, name: &str) -> String {

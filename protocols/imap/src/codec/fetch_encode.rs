@@ -16,10 +16,12 @@ pub struct FetchWriter<'a> {
 }
 
 impl<'a> FetchWriter<'a> {
-    pub(super) fn new(encoder: &'a mut Encoder, number: u32) -> FetchWriter<'a> {
+    pub(super) fn new(encoder: &'a mut Encoder, number: u32, name: &str) -> FetchWriter<'a> {
         encoder.raw("* ");
         encoder.number(number.into());
-        encoder.raw(" FETCH (");
+        encoder.raw(" ");
+        encoder.raw(name);
+        encoder.raw(" (");
         FetchWriter { encoder, empty: true }
     }
 

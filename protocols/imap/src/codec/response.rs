@@ -126,6 +126,8 @@ pub enum Code {
     UidNext(Uid),
     /// `UIDNOTSTICKY`
     UidNotSticky,
+    /// `UIDREQUIRED` (RFC 9586)
+    UidRequired,
     /// `UIDVALIDITY n`
     UidValidity(UidValidity),
     /// `UNAVAILABLE`
@@ -182,6 +184,7 @@ impl Code {
             Code::TryCreate => "TRYCREATE",
             Code::UidNext(_) => "UIDNEXT",
             Code::UidNotSticky => "UIDNOTSTICKY",
+            Code::UidRequired => "UIDREQUIRED",
             Code::UidValidity(_) => "UIDVALIDITY",
             Code::Unavailable => "UNAVAILABLE",
             Code::UnknownCte => "UNKNOWN-CTE",

@@ -165,4 +165,14 @@ impl SearchKey {
             _ => false,
         }
     }
+
+    /// Whether the key names a message sequence number at any depth. `$` names none (RFC 5182 §2.1).
+    pub fn uses_sequence_numbers(&self) -> bool {
+        match self {
+            SearchKey::Sequence(set) => *set != SequenceSet::Saved,
+            SearchKey::And(keys) | SearchKey::Or(keys) => keys.iter().any(SearchKey::uses_sequence_numbers),
+            SearchKey::Not(key) => key.uses_sequence_numbers(),
+            _ => false,
+        }
+    }
 }

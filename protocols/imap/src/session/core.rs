@@ -15,6 +15,7 @@ use crate::codec::command::Tag;
 use crate::codec::encode::Encoder;
 use crate::codec::fault::Fault;
 use crate::codec::flag::Keyword;
+use crate::codec::fetch_encode::FetchWriter;
 use crate::codec::response::{Code, Condition};
 use crate::codec::sequence::NumberSet;
 use bytes::Bytes;
@@ -72,6 +73,7 @@ pub(crate) struct Enabled {
     pub(crate) qresync: bool,
     pub(crate) rev2: bool,
     pub(crate) utf8: bool,
+    pub(crate) uid_only: bool,
 }
 
 /// The action that follows a step of a command.
@@ -344,23 +346,31 @@ impl Core {
         !self.enabled.rev2 && self.view.as_ref().is_some_and(|view| view.recent().contains(uid))
     }
 
+    /// Begins the FETCH or UIDFETCH response of a message; `None` if the view lacks the message.
+    /// `with_uid` adds the item UID, which UIDFETCH does not need.
+    pub(crate) fn begin_fetch(&mut self, uid: Uid, with_uid: bool) -> Option<FetchWriter<'_>> {
+        let number = self.view.as_ref()?.uids().sequence_of(uid)?;
+        if self.enabled.uid_only {
+            return Some(self.encoder.uid_fetch(uid));
+        }
+        let mut line = self.encoder.fetch(number);
+        if with_uid {
+            line.uid(uid);
+        }
+        Some(line)
+    }
+
     /// Sends a flag update: `* n FETCH (UID … FLAGS … MODSEQ …)`.
     pub(crate) fn send_flag_update(&mut self, changed: &super::request::Changed, uid: bool, flags: bool) {
         if flags {
             self.learn_keywords(&changed.flags.keywords);
         }
-        let Some(number) = self.view.as_ref().and_then(|view| view.uids().sequence_of(changed.uid)) else {
-            return;
-        };
-        let recent = self.is_recent(changed.uid);
-        let mut line = self.encoder.fetch(number);
-        if uid {
-            line.uid(changed.uid);
-        }
+        let (condstore, recent) = (self.enabled.condstore, self.is_recent(changed.uid));
+        let Some(mut line) = self.begin_fetch(changed.uid, uid) else { return };
         if flags {
             line.flags(changed.flags.names(), recent);
         }
-        if self.enabled.condstore {
+        if condstore {
             line.mod_seq(changed.modseq);
         }
         line.finish();

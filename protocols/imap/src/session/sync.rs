@@ -107,6 +107,9 @@ impl Sync {
                 }
                 _ => core.encoder.untagged(Condition::Ok, Some(&code), "Highest modification sequence"),
             }
+        } else if self.expunges && view.has_expunged() && core.enabled.uid_only {
+            // UIDONLY uses VANISHED even without QRESYNC (RFC 9586 §3.4).
+            core.encoder.vanished(false, &uid_numbers(&view.take_vanished()));
         } else if self.expunges && view.has_expunged() {
             view.take_expunged(limit).into_iter().for_each(|number| core.encoder.expunge(number));
             if view.has_expunged() {

@@ -218,6 +218,7 @@ fn enable(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
             "CONDSTORE" => Enable::CondStore,
             "QRESYNC" => Enable::QResync,
             "UTF8=ACCEPT" => Enable::Utf8Accept,
+            "UIDONLY" => Enable::UidOnly,
             _ => Enable::Other(name),
         });
         if !cursor.more() {

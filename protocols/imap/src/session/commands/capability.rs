@@ -42,6 +42,7 @@ const ALWAYS: &[&str] = &[
     "LIST-MYRIGHTS",
     "CONDSTORE",
     "QRESYNC",
+    "UIDONLY",
     "OBJECTID",
     "SAVEDATE",
     "UTF8=ACCEPT",

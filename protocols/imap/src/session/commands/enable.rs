@@ -11,6 +11,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: &[Enable]) -> Next {
         let (on, name) = match one {
             Enable::Imap4Rev2 => (std::mem::replace(&mut core.enabled.rev2, true), "IMAP4rev2"),
             Enable::Utf8Accept => (std::mem::replace(&mut core.enabled.utf8, true), "UTF8=ACCEPT"),
+            Enable::UidOnly => (std::mem::replace(&mut core.enabled.uid_only, true), "UIDONLY"),
             Enable::CondStore => (!core.enable_condstore(), "CONDSTORE"),
             Enable::QResync => {
                 core.enable_condstore();

@@ -36,6 +36,7 @@ mod starttls;
 mod status;
 mod store;
 mod subscribe;
+mod uid_only;
 mod unauthenticate;
 
 use super::core::{Core, Finished, Next, Outcome, refused};
@@ -85,6 +86,9 @@ pub(super) fn start(core: &mut Core, command: Command) -> Next {
     };
     if let Some(text) = wrong {
         return Outcome::bad(text).of(tag);
+    }
+    if core.enabled.uid_only && uid_only::uses_sequence_numbers(&body) {
+        return uid_only::refuse(tag);
     }
     match body {
         CommandBody::Capability => capability::start(core, tag),

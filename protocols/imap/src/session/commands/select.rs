@@ -66,11 +66,13 @@ impl Selecting {
 
 fn send(core: &mut Core, selected: &Selected, given: Mailbox) {
     let rev2 = core.enabled.rev2;
+    // UNSEEN is a sequence number, which UIDONLY forbids (RFC 9586 §3).
+    let first_unseen = selected.first_unseen.filter(|_| !core.enabled.uid_only);
     let encoder = &mut core.encoder;
     encoder.exists(selected.uids.len());
     if !rev2 {
         encoder.recent(selected.recent.len());
-        if let Some(number) = selected.first_unseen.and_then(|uid| selected.uids.sequence_of(uid)) {
+        if let Some(number) = first_unseen.and_then(|uid| selected.uids.sequence_of(uid)) {
             encoder.untagged(Condition::Ok, Some(&Code::Unseen(number)), "First unseen message");
         }
     }

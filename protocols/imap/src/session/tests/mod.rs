@@ -16,4 +16,5 @@ mod parts;
 mod random;
 mod resync;
 mod search;
+mod uid_only;
 mod updates;

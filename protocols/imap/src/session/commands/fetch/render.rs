@@ -41,18 +41,13 @@ pub(super) struct Rest {
 /// Prints the response, up to the first item that is to be streamed.
 pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_seen: bool) -> Rest {
     let message = source.message;
-    let Some(number) = core.view.as_ref().and_then(|view| view.uids().sequence_of(message.uid)) else {
-        return Rest::default();
-    };
     let (condstore, recent) = (core.enabled.condstore, core.is_recent(message.uid));
     // With QRESYNC, a change of flags names the UID (RFC 7162 §3.2.4).
     let with_uid = plan.by_uid || (newly_seen && core.enabled.qresync);
-    let mut line = core.encoder.fetch(number);
+    let adds_uid = with_uid && !plan.attributes.contains(&FetchAttribute::Uid);
+    let Some(mut line) = core.begin_fetch(message.uid, adds_uid) else { return Rest::default() };
     let mut streamed: Vec<Streamed> = Vec::new();
     let mut undecodable = false;
-    if with_uid && !plan.attributes.contains(&FetchAttribute::Uid) {
-        line.uid(message.uid);
-    }
     if newly_seen && !plan.attributes.contains(&FetchAttribute::Flags) {
         line.flags(message.flags.names(), recent);
         if condstore && !plan.attributes.contains(&FetchAttribute::ModSeq) {
