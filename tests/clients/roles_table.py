@@ -237,6 +237,7 @@ TABLE = [
     ("POST /operators", "operator", {"username": "second", "password": None}),
     ("GET /second-factor-policy", "operator"),
     ("PUT /second-factor-policy", "operator", {"roles": []}),
+    ("DELETE /password-verifiers", "operator"),
     ("PUT /support", "operator", {}),
     ("GET /tickets", "operator"),
     ("GET /status", "operator"),

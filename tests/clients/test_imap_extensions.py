@@ -245,3 +245,19 @@ def test_jmap_is_announced_to_passwords_that_it_accepts(server, account, talk):
         with Talk(server) as client:
             _, end = client.command(login(account | {"password": json.loads(made.stdout)["password"]}))
             assert end.startswith(b"OK") and (b"JMAPACCESS" in end) == is_announced
+
+
+def test_uidonly_never_shows_a_sequence_number(server, account, talk):
+    uids = [talk.append("INBOX", TEXT)[1] for _ in range(3)]
+    talk.select("INBOX")
+    talk.ok("MOVE 1 Trash")
+    with Talk(server, account, enable=["UIDONLY"]) as client:
+        assert "UNSEEN" not in client.select("INBOX")[1]
+        assert client.command("FETCH 1 FLAGS")[1].startswith(b"BAD [UIDREQUIRED]")
+        assert client.ok("UID FETCH * RFC822.SIZE") == [b"* %d UIDFETCH (RFC822.SIZE %d)" % (uids[2], len(TEXT))]
+        client.start("IDLE")
+        assert client.response().startswith(b"+")
+        talk.ok("STORE 1 +FLAGS (\\Deleted)")
+        assert client.response() == b"* %d UIDFETCH (FLAGS (\\Deleted))\r\n" % uids[1]
+        talk.ok("EXPUNGE")
+        assert client.response() == b"* VANISHED %d\r\n" % uids[1]

@@ -54,7 +54,7 @@ const EDGES: &[(&str, &str)] = &[
     ("mailstore", "directory mailbox mesh mime peers queue msglog raft search storage tickets types"),
     ("acme", "api-types directory net peers raft reactor types"),
     // Layer 4.
-    ("auth", "directory mailbox mailstore peers raft reactor storage types"),
+    ("auth", "directory mailbox mailstore peers raft reactor sasl storage types"),
     (
         "delivery",
         "directory filter machine mailbox mailstore message mime queue msglog raft sieve srs storage types",

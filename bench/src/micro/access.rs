@@ -135,7 +135,9 @@ fn maildrop(ask: Request) -> Response {
             let at = |place: u64| usize::try_from(place).unwrap_or(usize::MAX).min(message.len());
             Response::Data(vec![message.slice(at(range.start)..at(range.end))])
         }
-        Request::Delete { .. } | Request::MarkSeen { .. } => Response::Failed(Failure::Permanent),
+        Request::Scram(_) | Request::Delete { .. } | Request::MarkSeen { .. } => {
+            Response::Failed(Failure::Permanent)
+        }
     }
 }
 

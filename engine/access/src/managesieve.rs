@@ -6,7 +6,7 @@
 
 use crate::Access;
 use bytes::Bytes;
-use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
+use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
 use estafette_directory::{
     Actor, Change, Directory, Origin, OwnerChange, OwnerRefusal, Permission, Refusal, ScriptChange,
 };
@@ -35,6 +35,7 @@ impl ManageSieveProtocol {
             redirects_max: REDIRECTS_MAX,
             script_max_bytes: SCRIPT_MAX_BYTES,
             require_tls_for_auth: !access.auth.allows_plaintext(),
+            offer_scram: access.auth.offers_scram(),
             login_timeout: access.managesieve.login_timeout.get(),
             idle_timeout: access.managesieve.idle_timeout.get(),
             ..Config::default()
@@ -75,7 +76,7 @@ impl Service<Session> for ManageSieveService {
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate(_) => 0,
+            Request::Authenticate(_) | Request::Scram(_) => 0,
             Request::HaveSpace { .. } => 1,
             Request::Put { .. } => 2,
             Request::List => 3,
@@ -93,6 +94,12 @@ impl Service<Session> for ManageSieveService {
                 let (authzid, authcid, password) = (&given.authzid, &given.authcid, &given.password.0);
                 self.login(Credentials { authzid, authcid, password }).await
             }
+            Request::Scram(step) => {
+                match Box::pin(self.access.auth.login_scram(&mut self.login, NAME, &self.peer, step)).await {
+                    ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
+                    ScramOutcome::Done(outcome) => self.complete_login(outcome),
+                }
+            }
             request => Box::pin(self.execute(request)).await.unwrap_or_else(failure),
         }
     }
@@ -108,15 +115,19 @@ impl ManageSieveService {
     }
 
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
-        let account =
-            match self.access.auth.login_session(&mut self.login, NAME, &self.peer, credentials).await {
-                Login::Accepted(account) => account,
-                Login::InvalidCredentials | Login::NotAuthorized | Login::Disabled => {
-                    return Response::LoginFailed;
-                }
-                Login::RateLimited => return try_later("Too many login attempts, try again later"),
-                Login::Unavailable => return try_later("Login failed due to a server error"),
-            };
+        let outcome = self.access.auth.login_session(&mut self.login, NAME, &self.peer, credentials).await;
+        self.complete_login(outcome)
+    }
+
+    fn complete_login(&mut self, outcome: Login) -> Response {
+        let account = match outcome {
+            Login::Accepted(account) => account,
+            Login::InvalidCredentials | Login::NotAuthorized | Login::Disabled => {
+                return Response::LoginFailed;
+            }
+            Login::RateLimited => return try_later("Too many login attempts, try again later"),
+            Login::Unavailable => return try_later("Login failed due to a server error"),
+        };
         let permitted = self.peers().directory().read().permit(account.id, Permission::Manager);
         if let Err(refusal) = permitted {
             self.login.log_out();
@@ -136,7 +147,7 @@ impl ManageSieveService {
             directory.sieve_scripts(account)
         };
         let (change, response) = match request {
-            Request::Authenticate(_) => return Err(Refusal::NotAllowed.into()),
+            Request::Authenticate(_) | Request::Scram(_) => return Err(Refusal::NotAllowed.into()),
             Request::HaveSpace { name, size } => {
                 scripts.check_room(&name, size).map_err(Refusal::from)?;
                 return Ok(Response::Done);

@@ -2,7 +2,7 @@
 
 use crate::{Access, proxy};
 use bytes::Bytes;
-use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
+use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
 use estafette_mailbox::Maildrop;
 use estafette_mailstore::{Error, MaildropSession};
 use estafette_pop3::{Config, Failure, Refusal, Request, Response, Session, Snapshot};
@@ -69,7 +69,7 @@ impl Service<Session> for Pop3Service {
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate { .. } => 0,
+            Request::Authenticate { .. } | Request::Scram(_) => 0,
             Request::Open { .. } => 1,
             Request::Read { .. } => 2,
             Request::Delete { .. } => 3,
@@ -81,6 +81,14 @@ impl Service<Session> for Pop3Service {
         match request {
             Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
+            }
+            Request::Scram(step) => {
+                match Box::pin(self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step))
+                    .await
+                {
+                    ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
+                    ScramOutcome::Done(outcome) => self.complete_login(outcome).await,
+                }
             }
             Request::Open { account } => match self.maildrop.open(account).await {
                 Ok(Some((uid_validity, maildrop))) => {
@@ -122,7 +130,13 @@ impl Service<Session> for Pop3Service {
 
 impl Pop3Service {
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
-        match self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await {
+        let outcome =
+            self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
+        self.complete_login(outcome).await
+    }
+
+    async fn complete_login(&mut self, outcome: Login) -> Response {
+        match outcome {
             Login::Accepted(account) => self.open_session(account.id).await,
             Login::InvalidCredentials | Login::NotAuthorized | Login::Disabled => {
                 Response::Refused(Refusal::Credentials)

@@ -104,13 +104,14 @@ pub(super) async fn create(
         local: address.local,
         real_name: input.real_name,
         quota: input.quota.map(convert::quota).unwrap_or_default(),
-        password_hash: password.hash,
+        password_hash: password.hash.clone(),
         role: convert::role(input.role.unwrap_or(wire::Role::Owner)),
         shard,
     };
     let change = Change::CreateAccount { domain: domain.id, account };
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
     let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
+    api.store_scram_verifier(id, &password).await;
     ensure_mailboxes(&api, id).await;
     let onboarding = onboarding.finish(&api, caller, id).await;
     let account = details(&api, id).await?;

@@ -4,7 +4,7 @@ use super::caller::Caller;
 use super::credentials::Onboarding;
 use super::error::Coded;
 use super::extract::{self, JsonBody, PathParams, QueryParams};
-use super::passwords::Names;
+use super::passwords::{Names, NewPassword};
 use super::{Api, ApiError, accounts, convert, deleted};
 use axum::Json;
 use axum::extract::State;
@@ -82,7 +82,7 @@ fn plan_source(
     }
 }
 
-/// Prepares the administrator account of a new domain. Also returns its password, if generated.
+/// Prepares the administrator account of a new domain. Also returns its password.
 async fn new_administrator(
     api: &Api,
     caller: Caller,
@@ -90,7 +90,7 @@ async fn new_administrator(
     prefix: Option<&str>,
     new: wire::NewAdministrator,
     shard: ShardId,
-) -> Result<(Administrator, Option<String>), ApiError> {
+) -> Result<(Administrator, NewPassword), ApiError> {
     caller.may_give_role(new.role == wire::Role::Operator)?;
     let local = extract::local_part("new_administrator.local", &new.local)?;
     if estafette_types::Address::parse(&new.local).is_ok_and(|address| address.domain != *domain) {
@@ -102,11 +102,11 @@ async fn new_administrator(
         local,
         real_name: new.real_name,
         quota: new.quota.map(convert::quota).unwrap_or_default(),
-        password_hash: password.hash,
+        password_hash: password.hash.clone(),
         role: convert::role(new.role),
         shard,
     };
-    Ok((Administrator::New(account), password.generated))
+    Ok((Administrator::New(account), password))
 }
 
 /// Creates a domain with its administrator and its default addresses.
@@ -133,7 +133,9 @@ pub(super) async fn create(
     };
     let onboarding = Onboarding::parse(input.onboarding)?;
     let (administrator, password) = match &input.administrator {
-        Some(account) => (Administrator::Existing(caller.account(&api.directory(), account)?.id), None),
+        Some(account) => {
+            (Administrator::Existing(caller.account(&api.directory(), account)?.id), NewPassword::default())
+        }
         None => {
             let prefix = input.prefix.as_deref();
             let mut new = input.new_administrator;
@@ -152,10 +154,11 @@ pub(super) async fn create(
     };
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
     let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
+    api.store_scram_verifier(administrator, &password).await;
     accounts::ensure_mailboxes(&api, administrator).await;
     let onboarding = onboarding.finish(&api, caller, administrator).await;
     let details = details(&api.directory(), id)?;
-    let administrator = wire::Credentials { username: username.to_string(), password };
+    let administrator = wire::Credentials { username: username.to_string(), password: password.generated };
     Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator, onboarding })))
 }
 

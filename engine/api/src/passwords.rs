@@ -1,18 +1,22 @@
 //! Checks new passwords against the policy and hashes them on a blocking thread.
 
 use super::{Api, ApiError};
+use estafette_directory::ScramSecret;
 use estafette_directory::password::{PasswordHash, PasswordProblem, check_rules, random};
-use estafette_types::Username;
+use estafette_types::{AccountId, Username};
 
 /// The password field of a request: omitted, `null` or a string.
 type PasswordInput = Option<Option<String>>;
 
 /// A password that is ready to be stored.
+#[derive(Default)]
 pub(super) struct NewPassword {
     /// The hash, or `None` for an account without a password.
     pub(super) hash: Option<PasswordHash>,
     /// The generated password, which the response reveals once.
     pub(super) generated: Option<String>,
+    /// The password, for [`Api::store_scram_verifier`].
+    text: String,
 }
 
 /// The names of an account, none of which may be its password.
@@ -32,7 +36,7 @@ impl Api {
         names: Names<'_>,
     ) -> Result<NewPassword, ApiError> {
         let (password, is_generated) = match input {
-            Some(None) => return Ok(NewPassword { hash: None, generated: None }),
+            Some(None) => return Ok(NewPassword::default()),
             Some(Some(given)) => {
                 check(&given, &names)?;
                 (given, false)
@@ -40,10 +44,17 @@ impl Api {
             None => (random()?, true),
         };
         let generated = is_generated.then(|| password.clone());
-        let hasher = self.auth.hasher();
+        let (hasher, text) = (self.auth.hasher(), password.clone());
         let _permit = self.hashes.acquire().await.map_err(|_| ApiError::Unexpected)?;
         let hash = tokio::task::spawn_blocking(move || hasher.hash(&password)).await??;
-        Ok(NewPassword { hash: Some(hash), generated })
+        Ok(NewPassword { hash: Some(hash), generated, text })
+    }
+
+    /// Adds the SCRAM verifier of a password that the directory has stored, if SCRAM is offered.
+    pub(super) async fn store_scram_verifier(&self, account: AccountId, password: &NewPassword) {
+        if let Some(hash) = password.hash.clone() {
+            self.auth.store_scram_verifier(account, ScramSecret::Password(hash), &password.text).await;
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 //! that password is treated exactly like a wrong one, so that no protocol confirms it.
 
 use crate::{Authenticator, secrets};
-use estafette_directory::{Account, AppProtocol, Change, CredentialChange, Directory, Login};
+use estafette_directory::{Account, AppPassword, AppProtocol, Change, CredentialChange, Directory, Login};
 use estafette_reactor::Revocation;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -42,7 +42,7 @@ impl Proof {
 }
 
 /// The protocol of a listener, such as `imaps`; `None` for one that takes no app passwords.
-fn protocol(listener: &str) -> Option<AppProtocol> {
+pub(crate) fn protocol(listener: &str) -> Option<AppProtocol> {
     match listener {
         "imap" | "imaps" => Some(AppProtocol::Imap),
         "pop3" | "pop3s" => Some(AppProtocol::Pop3),
@@ -72,13 +72,18 @@ impl Authenticator {
         let login = directory.login(name)?;
         let mut all = directory.app_passwords(login.account.id).iter();
         let found = all.find(|known| known.digest == digest && known.protocols.contains(&protocol))?;
-        if login.block.is_none() && now_ms().saturating_sub(found.used_ms) >= USE_RESOLUTION_MS {
+        self.note_use(&login, found);
+        Some((login, Proof::AppPassword(found.id)))
+    }
+
+    /// Remembers that a client has presented an app password, for [`Authenticator::record_uses`].
+    pub(crate) fn note_use(&self, login: &Login, password: &AppPassword) {
+        if login.block.is_none() && now_ms().saturating_sub(password.used_ms) >= USE_RESOLUTION_MS {
             let mut used = self.used_app_passwords.lock();
             if used.len() < BATCH_MAX {
-                used.insert((login.account.id, found.id));
+                used.insert((login.account.id, password.id));
             }
         }
-        Some((login, Proof::AppPassword(found.id)))
     }
 
     /// Writes the pending uses to the directory. After an error, the next login repeats each use.

@@ -22,6 +22,7 @@ mod history;
 mod limits;
 mod pending;
 pub mod request;
+mod scram;
 pub mod secrets;
 mod sessions;
 mod settings;
@@ -35,6 +36,7 @@ pub use cache::CredentialCache;
 pub use failures::{FailureMachine, FailureView};
 pub use guard::Guarded;
 pub use limits::{Block, SITE_PREFIX_BITS, Subject};
+pub use scram::ScramOutcome;
 pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
 pub use web::{
@@ -103,6 +105,7 @@ pub struct Authenticator {
     sessions: Arc<SessionRegistry>,
     /// The uses of app passwords that are not in the directory yet.
     used_app_passwords: Mutex<BTreeSet<(AccountId, u32)>>,
+    missing_verifiers: scram::MissingVerifiers,
     config: ArcSwap<Settings>,
     peers: Arc<Peers>,
     shared_state: Group,
@@ -169,6 +172,7 @@ impl Authenticator {
             familiar: Cache::new(FAMILIAR_MAX),
             sessions,
             used_app_passwords: Mutex::default(),
+            missing_verifiers: scram::MissingVerifiers::default(),
             config: ArcSwap::from_pointee(config.clone()),
             peers,
             shared_state,
@@ -185,8 +189,10 @@ impl Authenticator {
         self.config.load_full()
     }
 
-    /// Starts replicating failed logins and uses of app passwords, and expiring cached credentials.
+    /// Starts replicating failed logins and uses of app passwords, expiring cached credentials, and
+    /// deriving the SCRAM verifiers that logins find missing.
     pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        tasks.spawn(Arc::clone(self).derive_missing_verifiers());
         let recording = Arc::clone(self);
         tasks.spawn(async move {
             loop {
@@ -304,13 +310,34 @@ impl Authenticator {
         self.attempt(listener, credentials, peer.remote.ip(), admit).await.0
     }
 
-    /// `admit` has the last word on a correct password, under the directory's read lock, because
-    /// the account may have changed while the password was hashed.
+    /// Checks a login that presents its password.
     async fn attempt(
         &self,
         listener: &'static str,
         Credentials { authzid, authcid, password }: Credentials<'_>,
         client: IpAddr,
+        admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
+    ) -> (Outcome, Proof) {
+        let check = |pair| self.check_any(listener, authcid, password, pair);
+        let (outcome, proof) = self.limited_attempt(listener, authzid, authcid, client, check, admit).await;
+        if let Outcome::Accepted(account) = &outcome {
+            self.note_password(account, proof, password);
+        }
+        (outcome, proof)
+    }
+
+    /// Runs `check` unless a limit is reached, and logs, records and delays its outcome. `check` counts
+    /// its own failure.
+    ///
+    /// `admit` has the last word on a correct password, under the directory's read lock, because
+    /// the account may have changed while the password was hashed.
+    async fn limited_attempt<Check: Future<Output = (Outcome, Proof)>>(
+        &self,
+        listener: &'static str,
+        authzid: &str,
+        authcid: &str,
+        client: IpAddr,
+        check: impl FnOnce(Option<Pair>) -> Check,
         admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
     ) -> (Outcome, Proof) {
         let subject = Subject::of(authcid, self.peers.directory().read().login(authcid).as_ref());
@@ -319,7 +346,7 @@ impl Authenticator {
         let before = self.counts(pair);
         let (mut outcome, proof) = match self.is_blocked(pair, before) {
             true => (Outcome::RateLimited, Proof::Password),
-            false => self.check_any(listener, authcid, password, pair).await,
+            false => check(pair).await,
         };
         if let Outcome::Accepted(account) = outcome {
             outcome = self.authorize(account, authzid, |directory, account| admit(directory, account, proof));

@@ -160,11 +160,13 @@ pub struct SessionLogin {
     purpose: Purpose,
     /// Present while the session is registered.
     key: Option<Key>,
+    /// The login that a SCRAM client has proved, until the client accepts the server's signature.
+    pub(crate) proved: Option<(Arc<Account>, Proof)>,
 }
 
 impl SessionLogin {
     pub(crate) fn new(registry: Arc<SessionRegistry>, purpose: Purpose) -> SessionLogin {
-        SessionLogin { registry, signal: Arc::default(), purpose, key: None }
+        SessionLogin { registry, signal: Arc::default(), purpose, key: None, proved: None }
     }
 
     /// Returns the signal that is raised when the login is revoked.
@@ -193,6 +195,17 @@ impl SessionLogin {
         }
     }
 
+    /// Checks that a login whose secret is right is valid in `directory`.
+    pub(crate) fn admit(
+        &self,
+        directory: &Directory,
+        account: &Account,
+        proof: Proof,
+    ) -> Result<(), Revocation> {
+        let reason = revocation(directory, account, self.purpose);
+        reason.or_else(|| proof.revocation(directory, account.id)).map_or(Ok(()), Err)
+    }
+
     /// Registers the session, unless its login is invalid in `directory`.
     pub(crate) fn register(
         &mut self,
@@ -203,11 +216,7 @@ impl SessionLogin {
         peer: &Peer,
     ) -> Result<(), Revocation> {
         self.log_out();
-        if let Some(reason) =
-            revocation(directory, account, self.purpose).or_else(|| proof.revocation(directory, account.id))
-        {
-            return Err(reason);
-        }
+        self.admit(directory, account, proof)?;
         let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
         let info = SessionInfo {
             id: peer.session,

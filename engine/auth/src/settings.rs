@@ -9,6 +9,10 @@ use serde::{Deserialize, Serialize};
 pub struct Settings {
     /// Allow passwords on connections without TLS.
     pub allow_plaintext: bool,
+    /// Offer SCRAM-SHA-256 on IMAP, POP3, submission and ManageSieve. This stores a second verifier of
+    /// each password, which is much cheaper to attack than its Argon2id hash. An existing password works
+    /// with SCRAM only after its next login by another method, and many clients do not fall back.
+    pub scram: bool,
     /// The number of failed logins to one account within `failure_window` after which a client address
     /// is blocked for that account. An address that has failed with this many different accounts or
     /// unknown names is blocked for all accounts. It is also the number of wrong codes of an account's
@@ -56,6 +60,7 @@ impl Default for Settings {
     fn default() -> Self {
         Settings {
             allow_plaintext: false,
+            scram: false,
             failures_per_address: 20,
             addresses_per_account: 100,
             exempt_networks: Networks::default(),

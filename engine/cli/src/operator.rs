@@ -24,6 +24,8 @@ pub enum OperatorCommand {
     SetupLink,
     /// Show or set the roles that must use a second factor
     RequireSecondFactor(PolicyArguments),
+    /// Delete the SCRAM verifiers of all accounts, after login.scram was switched off
+    DeleteScramVerifiers,
     /// List all operators
     ///
     /// The sort keys are username and name.
@@ -55,6 +57,10 @@ impl OperatorCommand {
             }
             OperatorCommand::SetupLink => {
                 print_link(context, &client.call(hyper::Method::POST, "/setup-link").await?)
+            }
+            OperatorCommand::DeleteScramVerifiers => {
+                let done: wire::Empty = client.call(hyper::Method::DELETE, "/password-verifiers").await?;
+                context.output.done(&done, "all SCRAM verifiers deleted")
             }
             OperatorCommand::RequireSecondFactor(arguments) => arguments.run(context, &mut client).await,
         }

@@ -11,10 +11,11 @@ use crate::command::Change;
 use crate::model::Role;
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
+use crate::scram::{ScramChange, ScramParameters, ScramVerifiers};
 use crate::tables::Directory;
 use estafette_types::{AccountId, Address, Username};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 
 /// The most app passwords of one account.
@@ -168,6 +169,8 @@ pub(crate) struct ClusterCredentials {
 pub(crate) struct CredentialTables {
     pub(crate) accounts: HashMap<AccountId, AccountCredentials>,
     pub(crate) cluster: ClusterCredentials,
+    pub(crate) scram: BTreeMap<AccountId, ScramVerifiers>,
+    pub(crate) scram_parameters: Option<ScramParameters>,
 }
 
 /// A change to credentials. New variants go at the end.
@@ -192,6 +195,8 @@ pub enum CredentialChange {
         /// The hash of the password.
         password_hash: PasswordHash,
     },
+    /// Changes the SCRAM verifiers.
+    Scram(ScramChange),
 }
 
 /// A change to the credentials of one account. New variants go at the end.
@@ -257,7 +262,11 @@ impl CredentialChange {
 
     /// Whether the change is left out of the audit log.
     pub(crate) fn is_bookkeeping(&self) -> bool {
-        matches!(self, CredentialChange::RecordUse(_))
+        matches!(
+            self,
+            CredentialChange::RecordUse(_)
+                | CredentialChange::Scram(ScramChange::Init(_) | ScramChange::Store(..))
+        )
     }
 
     pub(crate) fn code(&self) -> &'static str {
@@ -267,6 +276,8 @@ impl CredentialChange {
             CredentialChange::RequireSecondFactor(_) => return "cluster.second-factor",
             CredentialChange::CreateSetupLink(_) => return "cluster.setup-link",
             CredentialChange::UseSetupLink { .. } => return "operator.create",
+            CredentialChange::Scram(ScramChange::DeleteAll) => return "cluster.scram-verifiers.delete",
+            CredentialChange::Scram(_) => return "cluster.scram-verifiers.store",
         };
         match edit {
             CredentialEdit::EnableSecondFactor { .. } => "account.second-factor.enable",
@@ -442,10 +453,11 @@ impl Directory {
                     RequestReset(..) => false,
                 }
             }
-            CredentialChange::RequireSecondFactor(_) => {
+            CredentialChange::RequireSecondFactor(_) | CredentialChange::Scram(ScramChange::DeleteAll) => {
                 self.account(actor).is_some_and(|account| account.role == Role::Operator)
             }
             CredentialChange::RecordUse(_)
+            | CredentialChange::Scram(_)
             | CredentialChange::CreateSetupLink(_)
             | CredentialChange::UseSetupLink { .. } => false,
         };

@@ -53,6 +53,7 @@ mod refusal;
 mod resolve;
 mod rights;
 mod rows;
+mod scram;
 mod scripts;
 mod send_as;
 mod sending;
@@ -114,6 +115,7 @@ pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
 pub use rows::{RowSource, Rows, Visit, key_range};
+pub use scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};
 pub use scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptChange, SieveScripts};
 pub use send_as::SenderPattern;
 pub use sending::{

@@ -17,6 +17,7 @@ use crate::filter::{FilterRecord, FilterScope};
 use crate::hosting::{HostingKey, HostingRecord};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::owner::{Disposable, OwnerSettings, SieveHistory};
+use crate::scram::{ScramParameters, ScramVerifiers};
 use crate::scripts::ScriptLibrary;
 use crate::send_as::SendAsRecord;
 use crate::sending::{AccountSending, DomainSending};
@@ -106,6 +107,8 @@ enum Kind {
     Hosting = 45,
     Credentials = 31,
     ClusterCredentials = 32,
+    Scram = 33,
+    ScramParameters = 34,
     OwnerSettings = 50,
     Disposable = 51,
     SieveHistory = 52,
@@ -123,6 +126,8 @@ impl Kind {
             Certificate,
             Credentials,
             ClusterCredentials,
+            Scram,
+            ScramParameters,
             Cluster,
             Node,
             FormerNode,
@@ -173,6 +178,8 @@ pub(crate) enum Record {
     Certificate(CertificateRecord),
     Credentials(AccountId, AccountCredentials),
     ClusterCredentials(ClusterCredentials),
+    Scram(AccountId, ScramVerifiers),
+    ScramParameters(ScramParameters),
     Cluster(Cluster),
     Node(ClusterNode),
     FormerNode(FormerNode),
@@ -226,6 +233,7 @@ pub(crate) enum RecordName {
     Delegated(AccountId),
     Certificate(CertificateKey),
     Credentials(AccountId),
+    Scram(AccountId),
     Node(NodeId),
     JoinToken([u8; 32]),
     Placement(ShardId),
@@ -253,6 +261,7 @@ impl RecordName {
             RecordName::Alias(id) => Kind::Alias.key(&id.0.to_be_bytes()),
             RecordName::Certificate(key) => Kind::Certificate.key(&key.bytes()),
             RecordName::Credentials(id) => Kind::Credentials.key(&id.0.to_be_bytes()),
+            RecordName::Scram(id) => Kind::Scram.key(&id.0.to_be_bytes()),
             RecordName::Hosting(key) => Kind::Hosting.key(&key.bytes()),
             RecordName::SignIn(id) => Kind::SignIn.key(&id.0.to_be_bytes()),
             RecordName::DomainEpoch(id) => Kind::DomainEpoch.key(&id.0.to_be_bytes()),
@@ -317,6 +326,12 @@ impl Record {
             }
             Record::ClusterCredentials(r) => {
                 (Kind::ClusterCredentials.key(&[]), encode(ROW_VERSION, "credentials", r)?)
+            }
+            Record::Scram(id, r) => {
+                (RecordName::Scram(*id).key(), encode(ROW_VERSION, "SCRAM verifiers", &(id, r))?)
+            }
+            Record::ScramParameters(r) => {
+                (Kind::ScramParameters.key(&[]), encode(ROW_VERSION, "the SCRAM parameters", r)?)
             }
             Record::Hosting(r) => {
                 (RecordName::Hosting(r.key()).key(), encode(ROW_VERSION, "a hosting record", r)?)
@@ -418,6 +433,12 @@ impl Record {
             }
             Kind::ClusterCredentials => {
                 Record::ClusterCredentials(decode(ROW_VERSION, "credentials", value)?)
+            }
+            Kind::Scram => {
+                decode(ROW_VERSION, "SCRAM verifiers", value).map(|(id, r)| Record::Scram(id, r))?
+            }
+            Kind::ScramParameters => {
+                Record::ScramParameters(decode(ROW_VERSION, "the SCRAM parameters", value)?)
             }
             Kind::Cluster => Record::Cluster(decode(ROW_VERSION, "the row of the cluster", value)?),
             Kind::DomainAccess => {

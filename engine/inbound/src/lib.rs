@@ -89,6 +89,7 @@ impl Inbound {
         let mut config = ServerConfig::new(kind, &*self.hostname);
         config.tls = if implicit_tls { TlsMode::Implicit } else { TlsMode::StartTls };
         config.require_tls_for_auth = !self.auth.allows_plaintext();
+        config.offer_scram = self.auth.offers_scram();
         config.limits.recipients = smtp.max_recipients;
         config.limits.mails = u32::try_from(smtp.max_messages).unwrap_or(u32::MAX);
         config.limits.body.size = smtp.max_message_size.bytes();

@@ -6,7 +6,7 @@ use crate::pipeline::{Pipeline, Transaction};
 use crate::{Inbound, limits, replies};
 use bytes::Bytes;
 use estafette_antispam::{Caller, Refusal as Reasons};
-use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
+use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
 use estafette_delivery::ReportAddress;
 use estafette_directory::Targets;
 use estafette_machine::SpoolHandle;
@@ -77,7 +77,7 @@ impl Service<Session> for SmtpService {
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate { .. } => 0,
+            Request::Authenticate { .. } | Request::Scram(_) => 0,
             Request::Mail { .. } => 1,
             Request::Rcpt { .. } => 2,
             Request::Data { .. } => 3,
@@ -95,6 +95,14 @@ impl Service<Session> for SmtpService {
         match request {
             Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
+            }
+            Request::Scram(step) => {
+                match Box::pin(self.inbound.auth.login_scram(&mut self.login, self.name, &self.peer, step))
+                    .await
+                {
+                    ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
+                    ScramOutcome::Done(outcome) => Self::login_response(outcome),
+                }
             }
             Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().is_partitioned() => {
                 Response::Refused(replies::no_quorum())
@@ -159,7 +167,13 @@ impl SmtpService {
     }
 
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
-        match self.inbound.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await {
+        let outcome =
+            self.inbound.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
+        Self::login_response(outcome)
+    }
+
+    fn login_response(outcome: Login) -> Response {
+        match outcome {
             Login::Accepted(account) => {
                 Response::LoggedIn(Identity { account: account.id, username: account.username.clone() })
             }

@@ -3,7 +3,7 @@
 //! Invariants:
 //! - At most one backend request is pending, and no command runs meanwhile, so responses are in
 //!   command order.
-//! - Only [`Request::Authenticate`] is sent before login.
+//! - Only [`Request::Authenticate`] and [`Request::Scram`] are sent before login.
 //! - Commands that are not executed yet stay in the driver's buffer.
 
 #[cfg(test)]
@@ -21,9 +21,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 type Out = Actions<Request>;
-
-/// The SASL mechanisms that are offered.
-const MECHANISMS: [&str; 2] = ["PLAIN", "LOGIN"];
 
 /// A ManageSieve session.
 pub struct Session {
@@ -150,11 +147,11 @@ impl Session {
     fn capabilities(&mut self, text: &str, out: &mut Out) {
         let line = |name: &str, value: &str| format!("\"{name}\" {}\r\n", string(value));
         let config = &self.config;
-        let mechanisms = if self.passwords_allowed() { MECHANISMS.join(" ") } else { String::new() };
+        let mechanisms = if self.passwords_allowed() { Mechanism::names(config.offer_scram) } else { &[] };
         let mut lines = vec![
             line("IMPLEMENTATION", &config.implementation),
             line("SIEVE", &config.extensions),
-            line("SASL", &mechanisms),
+            line("SASL", &mechanisms.join(" ")),
             line("MAXREDIRECTS", &config.redirects_max.to_string()),
             line("VERSION", "1.0"),
         ];
@@ -231,8 +228,7 @@ impl Session {
                 self.no(Some(Code::EncryptNeeded), text, out);
             }
             Command::Authenticate(name, initial) => {
-                let is_offered = MECHANISMS.iter().any(|offered| name.eq_ignore_ascii_case(offered));
-                match Mechanism::from_name(&name).filter(|_| is_offered) {
+                match Mechanism::from_name(&name, self.config.offer_scram) {
                     Some(mechanism) => {
                         self.advance(Exchange::start(mechanism, initial.as_deref().map(str::as_bytes)), out);
                     }
@@ -249,6 +245,7 @@ impl Session {
                 self.state = State::Exchange(exchange);
             }
             Ok(Step::Verify(_, credentials)) => self.request(Request::Authenticate(credentials), out),
+            Ok(Step::Scram(request)) => self.request(Request::Scram(request), out),
             Err(sasl::Error::Cancelled) => self.no(None, "Authentication aborted by client", out),
             Err(_) => self.error(Error::SaslResponse, out),
         }
@@ -260,6 +257,7 @@ impl Session {
                 self.state = State::Authenticated(owner);
                 self.ok("Logged in", out);
             }
+            Response::Challenge(challenge) => self.advance(Ok(Step::Challenge(challenge.into())), out),
             Response::LoginFailed => {
                 self.auth_failures = self.auth_failures.saturating_add(1);
                 if self.auth_failures >= self.config.auth_failures_max {

@@ -1,7 +1,7 @@
 //! The requests that a session sends to its backend, and the responses.
 
 use bytes::Bytes;
-use estafette_sasl::Secret;
+use estafette_sasl::{Secret, scram};
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
 use std::ops::Range;
 use std::sync::Arc;
@@ -32,6 +32,9 @@ pub enum Request {
         /// The password.
         password: Secret,
     },
+    /// Takes a step of SCRAM. Returns [`Response::Challenge`], or the result of the login as for
+    /// [`Request::Authenticate`].
+    Scram(scram::Request),
     /// Takes a snapshot of INBOX. Returns [`Response::Opened`] or [`Response::Refused`].
     Open {
         /// The authenticated account.
@@ -64,6 +67,8 @@ pub enum Request {
 pub enum Response {
     /// Authentication succeeded.
     LoggedIn(AccountId),
+    /// The SCRAM exchange continues with this challenge.
+    Challenge(scram::Challenge),
     /// The login was rejected.
     Refused(Refusal),
     /// The maildrop.

@@ -18,7 +18,7 @@ use crate::maildrop::Maildrop;
 use crate::{Config, Error, Failure, Request, Response};
 use bytes::{Buf, Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
-use estafette_sasl::Exchange;
+use estafette_sasl::{Exchange, Mechanism};
 use estafette_types::AccountId;
 use sending::{Listing, Reading};
 use std::sync::Arc;
@@ -262,7 +262,9 @@ impl Session {
             "+OK capabilities\r\nTOP\r\nUIDL\r\nRESP-CODES\r\nAUTH-RESP-CODE\r\nPIPELINING\r\nEXPIRE NEVER\r\nUTF8\r\n",
         );
         if self.passwords_allowed() {
-            text.push_str("USER\r\nSASL PLAIN LOGIN\r\n");
+            text.push_str("USER\r\nSASL ");
+            text.push_str(&Mechanism::names(self.config.offer_scram).join(" "));
+            text.push_str("\r\n");
         }
         if self.stls_allowed() {
             text.push_str("STLS\r\n");

@@ -1,8 +1,10 @@
 //! The server side of an exchange of challenges and responses.
 //!
 //! Each response consumes the [`Exchange`], so an exchange cannot continue after it has ended.
-//! PLAIN ends after one response and LOGIN after at most two.
+//! PLAIN ends after one response and LOGIN after at most two. SCRAM takes three, and each of them
+//! goes to the backend, whose [`scram::Challenge`] continues the exchange.
 
+use crate::scram;
 use crate::{Credentials, Error, decode_initial_response, decode_response};
 
 /// A SASL mechanism that this crate implements.
@@ -13,14 +15,22 @@ pub enum Mechanism {
     /// LOGIN: the user name and the password in separate responses. It was never standardised, but
     /// some clients support nothing else.
     Login,
+    /// SCRAM-SHA-256 (RFC 7677), without channel binding.
+    ScramSha256,
 }
 
 impl Mechanism {
-    /// Looks up a mechanism by its name, ignoring case. Returns `None` if it is not supported.
-    pub fn from_name(name: &str) -> Option<Mechanism> {
-        [("PLAIN", Mechanism::Plain), ("LOGIN", Mechanism::Login)]
-            .into_iter()
-            .find_map(|(known, mechanism)| name.eq_ignore_ascii_case(known).then_some(mechanism))
+    /// The names of the mechanisms that a server offers, with or without SCRAM. SCRAM comes last,
+    /// because an account may lack its verifier, and some clients take the first name they know.
+    pub fn names(scram: bool) -> &'static [&'static str] {
+        if scram { &["PLAIN", "LOGIN", "SCRAM-SHA-256"] } else { &["PLAIN", "LOGIN"] }
+    }
+
+    /// Looks up a mechanism by its name, ignoring case. Returns `None` if it is not offered.
+    pub fn from_name(name: &str, scram: bool) -> Option<Mechanism> {
+        let all = [Mechanism::Plain, Mechanism::Login, Mechanism::ScramSha256];
+        let mut offered = Mechanism::names(scram).iter().zip(all);
+        offered.find_map(|(known, mechanism)| name.eq_ignore_ascii_case(known).then_some(mechanism))
     }
 }
 
@@ -33,6 +43,8 @@ enum Awaiting {
     PlainMessage,
     LoginName,
     LoginPassword { name: String },
+    ScramFirst,
+    ScramNext(scram::Challenge),
 }
 
 /// The action that the server takes next.
@@ -42,6 +54,15 @@ pub enum Step {
     Challenge(Exchange),
     /// Verify the credentials. The exchange has ended.
     Verify(Mechanism, Credentials),
+    /// Pass the request to the backend. It answers with a [`scram::Challenge`], which converts into
+    /// the rest of the exchange, or with the result of the login.
+    Scram(scram::Request),
+}
+
+impl From<scram::Challenge> for Exchange {
+    fn from(challenge: scram::Challenge) -> Exchange {
+        Exchange(Awaiting::ScramNext(challenge))
+    }
 }
 
 impl Exchange {
@@ -50,6 +71,7 @@ impl Exchange {
         Exchange(match mechanism {
             Mechanism::Plain => Awaiting::PlainMessage,
             Mechanism::Login => Awaiting::LoginName,
+            Mechanism::ScramSha256 => Awaiting::ScramFirst,
         })
     }
 
@@ -65,11 +87,12 @@ impl Exchange {
         }
     }
 
-    /// Returns the challenge in base64. It is empty for PLAIN. For LOGIN it is `Username:` or
-    /// `Password:`, because some clients compare the text.
-    pub fn challenge(&self) -> &'static str {
-        match self.0 {
-            Awaiting::PlainMessage => "",
+    /// Returns the challenge in base64. It is empty for PLAIN, and at the start of SCRAM. For LOGIN
+    /// it is `Username:` or `Password:`, because some clients compare the text.
+    pub fn challenge(&self) -> &str {
+        match &self.0 {
+            Awaiting::PlainMessage | Awaiting::ScramFirst => "",
+            Awaiting::ScramNext(challenge) => challenge.encoded(),
             Awaiting::LoginName => "VXNlcm5hbWU6",
             Awaiting::LoginPassword { .. } => "UGFzc3dvcmQ6",
         }
@@ -97,6 +120,10 @@ impl Exchange {
             Awaiting::LoginPassword { name } => {
                 Step::Verify(Mechanism::Login, Credentials::new("", &name, text()?)?)
             }
+            Awaiting::ScramFirst => {
+                Step::Scram(scram::Request::Start(Box::new(scram::ClientFirst::parse(text()?)?)))
+            }
+            Awaiting::ScramNext(challenge) => Step::Scram(challenge.advance(text()?)?),
         })
     }
 }
@@ -118,9 +145,12 @@ mod tests {
 
     #[test]
     fn mechanism_names_ignore_case() {
-        assert_eq!(Mechanism::from_name("plain"), Some(Mechanism::Plain));
-        assert_eq!(Mechanism::from_name("Login"), Some(Mechanism::Login));
-        assert_eq!(Mechanism::from_name("CRAM-MD5"), None);
+        assert_eq!(Mechanism::from_name("plain", false), Some(Mechanism::Plain));
+        assert_eq!(Mechanism::from_name("Login", true), Some(Mechanism::Login));
+        assert_eq!(Mechanism::from_name("CRAM-MD5", true), None);
+        assert_eq!(Mechanism::from_name("scram-sha-256", true), Some(Mechanism::ScramSha256));
+        assert_eq!(Mechanism::from_name("SCRAM-SHA-256", false), None);
+        assert_eq!(Mechanism::from_name("SCRAM-SHA-256-PLUS", true), None);
     }
 
     #[test]

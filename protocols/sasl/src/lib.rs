@@ -1,9 +1,10 @@
-//! SASL authentication (RFC 4422) for SMTP, IMAP and POP3.
+//! SASL authentication (RFC 4422) for SMTP, IMAP, POP3 and ManageSieve.
 //!
 //! SASL separates the way a client proves its identity, the mechanism, from the protocol that
 //! carries the proof. The server sends challenges and the client sends responses, one line of
-//! base64 each. This crate implements that framing and the mechanisms PLAIN (RFC 4616) and LOGIN
-//! (draft-murchison-sasl-login). The protocol crates supply the commands and the reply codes.
+//! base64 each. This crate implements that framing and the mechanisms PLAIN (RFC 4616), LOGIN
+//! (draft-murchison-sasl-login) and [`scram`]. The protocol crates supply the commands and the reply
+//! codes.
 //!
 //! The crate extracts [`Credentials`] but does not verify them. It performs no I/O, and the caller
 //! limits the length of a line. Passwords never appear in `Debug` output or in an [`Error`].
@@ -20,6 +21,7 @@
 mod credentials;
 mod exchange;
 mod framing;
+pub mod scram;
 
 pub use credentials::{Credentials, Secret};
 pub use exchange::{Exchange, Mechanism, Step};

@@ -21,21 +21,26 @@ impl ImapService {
         // Invalid UTF-8 is verified like any wrong password, so that it takes equally long.
         let password = String::from_utf8_lossy(password);
         let credentials = Credentials { authzid: authorization, authcid: user, password: &password };
-        let refusal =
-            match self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await {
-                Outcome::Accepted(account) => {
-                    let opened = self.open_session(&account).await;
-                    if !matches!(opened, Ok(Response::LoggedIn { .. })) {
-                        self.login.log_out();
-                    }
-                    return opened;
+        let outcome =
+            self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
+        self.complete_login(outcome).await
+    }
+
+    pub(super) async fn complete_login(&mut self, outcome: Outcome) -> Result<Response, Error> {
+        let refusal = match outcome {
+            Outcome::Accepted(account) => {
+                let opened = self.open_session(&account).await;
+                if !matches!(opened, Ok(Response::LoggedIn { .. })) {
+                    self.login.log_out();
                 }
-                Outcome::NotAuthorized => Refusal::Authorization,
-                Outcome::InvalidCredentials => Refusal::Credentials,
-                Outcome::Disabled => Refusal::Disabled,
-                Outcome::RateLimited => Refusal::TooMany,
-                Outcome::Unavailable => return Ok(Response::Failed(Failure::Unavailable)),
-            };
+                return opened;
+            }
+            Outcome::NotAuthorized => Refusal::Authorization,
+            Outcome::InvalidCredentials => Refusal::Credentials,
+            Outcome::Disabled => Refusal::Disabled,
+            Outcome::RateLimited => Refusal::TooMany,
+            Outcome::Unavailable => return Ok(Response::Failed(Failure::Unavailable)),
+        };
         Ok(Response::Refused(refusal))
     }
 

@@ -19,7 +19,7 @@ pub(crate) use shared::GuestAcceptor;
 
 use crate::Access;
 use bytes::Bytes;
-use estafette_auth::{Purpose, SessionLogin};
+use estafette_auth::{Purpose, ScramOutcome, SessionLogin};
 use estafette_imap::codec::order::Order;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Config, Request, Response, Session};
@@ -119,7 +119,7 @@ impl Service<Session> for ImapService {
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate { .. } => 0,
+            Request::Authenticate { .. } | Request::Scram(_) => 0,
             Request::Mailboxes { .. } => 1,
             Request::Create { .. } => 2,
             Request::Delete { .. } => 3,
@@ -159,6 +159,14 @@ impl Service<Session> for ImapService {
         let outcome = match (request, &mut self.session) {
             (Request::Authenticate { authorization, user, password, .. }, _) => {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
+            }
+            (Request::Scram(step), _) => {
+                match Box::pin(self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step))
+                    .await
+                {
+                    ScramOutcome::Challenge(challenge) => Ok(Response::Challenge(challenge)),
+                    ScramOutcome::Done(outcome) => Box::pin(self.complete_login(outcome)).await,
+                }
             }
             (Request::Unauthenticate, session) => {
                 (*session, self.shared) = (None, None);

@@ -9,7 +9,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_auth::secrets::{self, Generated};
-use estafette_directory::{AppPassword, AppProtocol, CredentialEdit, CredentialRefusal, Refusal};
+use estafette_directory::{
+    AppPassword, AppProtocol, CredentialEdit, CredentialRefusal, Refusal, ScramSecret,
+};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -100,6 +102,7 @@ async fn create(
     let created =
         api.directory().app_passwords(account.id).iter().find(|known| known.digest == digest).map(describe);
     let app_password = created.ok_or(Refusal::from(CredentialRefusal::UnknownAppPassword))?;
+    api.auth.store_scram_verifier(account.id, ScramSecret::AppPassword(app_password.id), &password).await;
     Ok((StatusCode::CREATED, Json(wire::CreatedAppPassword { app_password, password })))
 }
 

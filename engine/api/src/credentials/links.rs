@@ -155,8 +155,8 @@ async fn set_password(
     let sets_password = matches!(link.purpose, LinkPurpose::Reset | LinkPurpose::Invitation);
     let account = account.filter(|_| sets_password).ok_or_else(invalid_link)?;
     // The password is checked first, so that a weak one does not use up the code.
-    let password_hash =
-        api.password_of(&account, Some(input.password)).await?.hash.ok_or(ApiError::Unexpected)?;
+    let password = api.password_of(&account, Some(input.password)).await?;
+    let password_hash = password.hash.clone().ok_or(ApiError::Unexpected)?;
     let needs_code = api.directory().has_second_factor(account.id);
     if needs_code {
         check_code(&api, &account, input.code.as_deref().unwrap_or_default(), origin).await?;
@@ -167,6 +167,7 @@ async fn set_password(
         keep_address: input.keep_address,
     };
     api.peers.change(Actor::Account(account.id), origin, edit.of(account.id)).await?;
+    api.store_scram_verifier(account.id, &password).await;
     Ok(Json(wire::Credentials { username: account.username.to_string(), password: None }))
 }
 

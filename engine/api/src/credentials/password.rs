@@ -10,12 +10,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use estafette_api_types as wire;
-use estafette_directory::{Account, Change, CredentialEdit};
+use estafette_directory::{Account, Change, CredentialChange, CredentialEdit, ScramChange};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(set, change, remove))
+    OpenApiRouter::new().routes(routes!(set, change, remove)).routes(routes!(delete_scram_verifiers))
 }
 
 impl Api {
@@ -76,6 +76,7 @@ async fn set(
     if input.must_change {
         api.edit_credentials(caller, id, require_change).await?;
     }
+    api.store_scram_verifier(id, &password).await;
     let cookie = if is_own {
         api.renew_session(caller, &headers, password.hash.as_ref()).await?
     } else {
@@ -122,4 +123,20 @@ async fn remove(
         .change(caller.actor, caller.origin, Change::SetPassword { account: account.id, password_hash: None })
         .await?;
     accounts::details(&api, account.id).await.map(Json)
+}
+
+/// Deletes the SCRAM verifiers of all passwords and app passwords.
+///
+/// The passwords stay valid. Nodes on which `login.scram` is on store new verifiers at later logins.
+#[utoipa::path(
+    delete, path = "/password-verifiers", operation_id = "delete_scram_verifiers", tag = "credentials",
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn delete_scram_verifiers(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let change = Change::Credential(CredentialChange::Scram(ScramChange::DeleteAll));
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(wire::Empty {}))
 }

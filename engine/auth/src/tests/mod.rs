@@ -1,6 +1,7 @@
 //! Tests of the authenticator against a directory in a real Raft group.
 
 mod limits;
+mod scram;
 mod sessions;
 
 use super::*;

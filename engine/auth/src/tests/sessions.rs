@@ -6,7 +6,7 @@ use estafette_reactor::SessionId;
 
 const CREDENTIALS: Credentials<'static> = Credentials { authzid: "", authcid: NAME, password: RIGHT };
 
-fn peer(number: u64) -> Peer {
+pub(super) fn peer(number: u64) -> Peer {
     let address = (from(), 40_000).into();
     Peer { session: SessionId(number), remote: address, local: address, implicit_tls: false }
 }

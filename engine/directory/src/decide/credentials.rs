@@ -28,6 +28,10 @@ impl Draft<'_> {
                 self.record_use(used);
                 return Ok(Reply::Done);
             }
+            CredentialChange::Scram(change) => {
+                self.change_scram(change);
+                return Ok(Reply::Done);
+            }
             CredentialChange::UseSetupLink { digest, username, real_name, password_hash } => {
                 self.directory.single_use_link(None, digest, self.time_ms)?;
                 return self.create_operator(username, real_name, Some(password_hash));

@@ -21,6 +21,7 @@ mod owner;
 mod plans;
 mod removal;
 mod restore;
+mod scram;
 mod scripts;
 mod send_as;
 mod sending;
@@ -161,6 +162,7 @@ impl Directory {
         draft.check_owner_limits(command)?;
         draft.track_delegates(command);
         draft.revoke_delegated();
+        draft.delete_obsolete_verifiers();
         draft.end_sign_ins(command);
         Ok((draft, reply))
     }

@@ -133,6 +133,9 @@ impl<'a> Draft<'a> {
         if self.directory.credentials(id).is_some() {
             self.remove(RecordName::Credentials(id));
         }
+        if self.directory.credentials.scram.contains_key(&id) {
+            self.remove(RecordName::Scram(id));
+        }
         self.put_delegated(id, Default::default());
         self.forget_owner(id);
         for (_, alias) in self.directory.owner.by_owner.range((id, AliasId(0))..=(id, AliasId(u64::MAX))) {

@@ -19,6 +19,7 @@ mod placement;
 mod properties;
 mod resolution;
 mod rights;
+mod scram;
 mod scripts;
 mod send_as;
 mod sending;

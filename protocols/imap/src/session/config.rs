@@ -17,6 +17,8 @@ pub struct Config {
     pub starttls: bool,
     /// Whether authentication is allowed without TLS.
     pub login_without_tls: bool,
+    /// Whether SCRAM-SHA-256 is offered besides PLAIN and LOGIN.
+    pub offer_scram: bool,
     /// Whether COMPRESS=DEFLATE is offered (RFC 4978).
     pub compress: bool,
     /// Whether UNAUTHENTICATE is offered (RFC 8437). A proxied session never offers it.
@@ -62,6 +64,7 @@ impl Default for Config {
             id: vec![("name".to_owned(), "Estafette".to_owned())],
             starttls: true,
             login_without_tls: false,
+            offer_scram: false,
             compress: true,
             unauthenticate: true,
             jmap_url: None,

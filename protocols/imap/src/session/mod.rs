@@ -366,7 +366,7 @@ impl Session {
 
     fn wait_or_close(&mut self, next: Next, out: &mut Actions<Request>) {
         match next {
-            Next::Challenge(tag, exchange) => {
+            Next::Challenge(tag, exchange) if !self.stopping => {
                 self.core.encoder.challenge(exchange.challenge());
                 self.flush(out);
                 self.arm_if_half_closed(out);
@@ -390,7 +390,9 @@ impl Session {
                 self.close(out);
             }
             Next::Bye(text) => self.bye(None, text, out),
-            Next::Idle(_) => self.bye(Some(Code::Unavailable), "Server shutting down", out),
+            Next::Idle(_) | Next::Challenge(..) => {
+                self.bye(Some(Code::Unavailable), "Server shutting down", out)
+            }
             _ => self.close(out),
         }
     }

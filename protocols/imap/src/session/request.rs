@@ -22,6 +22,7 @@ use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
 use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
 use serde::{Deserialize, Serialize};
+use estafette_sasl::scram;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -49,6 +50,9 @@ pub enum Request {
         /// The password.
         password: Secret,
     },
+    /// Takes a step of SCRAM. Returns [`Response::Challenge`], or the result of the login as for
+    /// [`Request::Authenticate`].
+    Scram(scram::Request),
     /// Ends the login, so that another one can follow. Returns [`Response::Done`].
     Unauthenticate,
     /// Lists the user's own and shared mailboxes, sorted by name. Returns [`Response::Mailboxes`].
@@ -324,6 +328,8 @@ pub enum Response {
         /// Whether the credentials are also valid for JMAP (RFC 9698 §3).
         jmap_access: bool,
     },
+    /// The SCRAM exchange continues with this challenge.
+    Challenge(scram::Challenge),
     /// Authentication failed, or the account may not log in.
     Refused(Refusal),
     /// All mailboxes.

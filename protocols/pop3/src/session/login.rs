@@ -25,7 +25,8 @@ impl Session {
                 self.reply("+OK UTF8", out);
             }
             Command::Auth(None) if self.passwords_allowed() => {
-                self.send("+OK mechanisms\r\nPLAIN\r\nLOGIN\r\n.\r\n", out);
+                let names = sasl::Mechanism::names(self.config.offer_scram).join("\r\n");
+                self.send(format!("+OK mechanisms\r\n{names}\r\n.\r\n"), out);
             }
             Command::Auth(None) => self.send("+OK mechanisms\r\n.\r\n", out),
             Command::User(_) | Command::Pass(_) | Command::Auth(_) if !self.passwords_allowed() => {
@@ -51,7 +52,7 @@ impl Session {
     }
 
     fn auth(&mut self, mechanism: &str, initial: Option<Secret>, out: &mut Out) {
-        let Some(mechanism) = sasl::Mechanism::from_name(mechanism) else {
+        let Some(mechanism) = sasl::Mechanism::from_name(mechanism, self.config.offer_scram) else {
             return self.reply("-ERR Unsupported authentication mechanism", out);
         };
         self.state = State::Authorization(None);
@@ -68,16 +69,14 @@ impl Session {
     fn advance_auth(&mut self, step: Result<Step, sasl::Error>, out: &mut Out) {
         match step {
             Ok(Step::Challenge(exchange)) => {
-                let challenge = exchange.challenge();
+                self.reply(&format!("+ {}", exchange.challenge()), out);
                 self.state = State::Exchange(exchange);
-                self.reply(&format!("+ {challenge}"), out);
-            }
-            Ok(Step::Verify(sasl::Mechanism::Plain, credentials)) => {
-                self.login(Mechanism::Plain, credentials, out)
             }
             Ok(Step::Verify(sasl::Mechanism::Login, credentials)) => {
                 self.login(Mechanism::Login, credentials, out)
             }
+            Ok(Step::Verify(_, credentials)) => self.login(Mechanism::Plain, credentials, out),
+            Ok(Step::Scram(request)) => self.request(Pending::Login, Request::Scram(request), out),
             Err(sasl::Error::Cancelled) => self.reply("-ERR Authentication aborted by client", out),
             Err(sasl::Error::Base64 | sasl::Error::Malformed) => self.auth_malformed(out),
         }
@@ -99,6 +98,7 @@ impl Session {
     pub(super) fn on_login_response(&mut self, response: Response, out: &mut Out) {
         match response {
             Response::LoggedIn(account) => self.request(Pending::Open, Request::Open { account }, out),
+            Response::Challenge(challenge) => self.advance_auth(Ok(Step::Challenge(challenge.into())), out),
             response => self.refuse(&response, out),
         }
     }

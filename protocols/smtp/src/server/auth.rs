@@ -28,7 +28,7 @@ pub(super) fn auth(session: &mut Session, argument: &str, out: &mut Out) -> Outc
     if name.is_empty() {
         return Err(Error::Syntax("AUTH mechanism [initial-response]").reply());
     }
-    let Some(mechanism) = Mechanism::from_name(name) else {
+    let Some(mechanism) = Mechanism::from_name(name, session.config.offer_scram) else {
         return Err(Reply::new(504, (5, 5, 4), "Unrecognized authentication type"));
     };
     advance(session, Exchange::start(mechanism, initial.map(str::as_bytes)), out)
@@ -41,11 +41,8 @@ pub(super) fn response(session: &mut Session, exchange: Exchange, line: &[u8], o
 
 fn advance(session: &mut Session, step: Result<Step, sasl::Error>, out: &mut Out) -> Outcome {
     match step {
-        Ok(Step::Challenge(exchange)) => {
-            let challenge = Reply::bare(334, exchange.challenge());
-            session.phase = Phase::Auth(exchange);
-            session.reply(&challenge, out);
-        }
+        Ok(Step::Challenge(exchange)) => challenge(session, exchange, out),
+        Ok(Step::Scram(request)) => session.request(PendingRequest::Login, Request::Scram(request), out),
         Ok(Step::Verify(mechanism, Credentials { authzid, authcid, password })) => {
             let peer = Arc::clone(&session.peer);
             session.request(
@@ -60,6 +57,12 @@ fn advance(session: &mut Session, step: Result<Step, sasl::Error>, out: &mut Out
     Ok(())
 }
 
+fn challenge(session: &mut Session, exchange: Exchange, out: &mut Out) {
+    let reply = Reply::bare(334, exchange.challenge().to_owned());
+    session.phase = Phase::Auth(exchange);
+    session.reply(&reply, out);
+}
+
 pub(super) fn responded(session: &mut Session, response: Response, out: &mut Out) {
     let refusal = match response {
         Response::LoggedIn(identity) => {
@@ -68,6 +71,7 @@ pub(super) fn responded(session: &mut Session, response: Response, out: &mut Out
             session.reply(&Reply::new(235, (2, 7, 0), "Authentication successful"), out);
             return;
         }
+        Response::Challenge(next) => return challenge(session, next.into(), out),
         Response::Refused(reply) => reply,
         _ => internal_error(),
     };

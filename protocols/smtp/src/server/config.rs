@@ -113,6 +113,8 @@ pub struct ServerConfig {
     pub tls: TlsMode,
     /// Whether AUTH is offered and accepted only over TLS.
     pub require_tls_for_auth: bool,
+    /// Whether SCRAM-SHA-256 is offered besides PLAIN and LOGIN.
+    pub offer_scram: bool,
     /// Whether mail is accepted only over TLS.
     pub require_tls: bool,
     /// Whether REQUIRETLS is offered over TLS (RFC 8689). The engine must then honour it.
@@ -135,6 +137,7 @@ impl ServerConfig {
             kind,
             tls: TlsMode::StartTls,
             require_tls_for_auth: true,
+            offer_scram: false,
             require_tls: false,
             offer_requiretls: true,
             hostname: hostname.into(),

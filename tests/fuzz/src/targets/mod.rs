@@ -46,6 +46,7 @@ mod proxy_header;
 mod report_file;
 mod report_record;
 mod sasl_exchange;
+mod sasl_scram;
 mod search_index;
 mod shard_apply;
 mod sieve_script;
@@ -106,6 +107,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("report_file", report_file::run),
     ("report_record", report_record::run),
     ("sasl_exchange", sasl_exchange::run),
+    ("sasl_scram", sasl_scram::run),
     ("search_index", search_index::run),
     ("shard_apply", shard_apply::run),
     ("sieve_script", sieve_script::run),

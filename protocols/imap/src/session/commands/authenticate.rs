@@ -1,7 +1,8 @@
-//! AUTHENTICATE (RFC 9051 §6.2.2) with PLAIN (RFC 4616), LOGIN and an initial response (RFC 4959).
+//! AUTHENTICATE (RFC 9051 §6.2.2) with an initial response (RFC 4959). The mechanisms are
+//! implemented in `estafette_sasl`.
 
 use super::super::core::{Core, Next, Outcome};
-use super::super::request::Mechanism;
+use super::super::request::{Mechanism, Request};
 use super::login;
 use crate::codec::command::{Authenticate, Secret, Tag};
 use crate::codec::parse;
@@ -9,7 +10,8 @@ use crate::codec::response::Code;
 use estafette_sasl::{self as sasl, Credentials, Exchange, Step};
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Authenticate) -> Next {
-    let Some(exchange) = sasl::Mechanism::from_name(&what.mechanism).map(Exchange::new) else {
+    let mechanism = sasl::Mechanism::from_name(&what.mechanism, core.config.offer_scram);
+    let Some(exchange) = mechanism.map(Exchange::new) else {
         return Outcome::no(Some(Code::Cannot), "Unsupported authentication mechanism").of(tag);
     };
     if !core.may_log_in() {
@@ -38,12 +40,11 @@ fn advance(core: &mut Core, tag: Tag, exchange: Exchange, message: &[u8]) -> Nex
     match exchange.advance(message) {
         Ok(Step::Challenge(exchange)) => Next::Challenge(tag, exchange),
         Ok(Step::Verify(mechanism, Credentials { authzid, authcid, password })) => {
-            let mechanism = match mechanism {
-                sasl::Mechanism::Plain => Mechanism::Plain,
-                sasl::Mechanism::Login => Mechanism::Login,
-            };
+            let mechanism =
+                if mechanism == sasl::Mechanism::Login { Mechanism::Login } else { Mechanism::Plain };
             login::verify(core, tag, mechanism, &authzid, &authcid, Secret(password.0.into()))
         }
+        Ok(Step::Scram(request)) => login::ask(tag, Request::Scram(request)),
         Err(_) => Outcome::bad("Invalid SASL response").of(tag),
     }
 }

@@ -2,6 +2,7 @@
 
 use super::super::core::{Core, Next, Outcome};
 use crate::codec::command::Tag;
+use estafette_sasl::Mechanism;
 
 /// The capabilities in every state. Some clients read them only before login. One that misses MOVE
 /// or UIDPLUS falls back to a plain EXPUNGE, which also removes other `\Deleted` messages.
@@ -67,8 +68,11 @@ pub(in super::super) fn names(core: &Core) -> Vec<String> {
     if core.can_start_tls() {
         names.push("STARTTLS".to_owned());
     }
-    let login: &[&str] = if core.may_log_in() { &["AUTH=PLAIN", "AUTH=LOGIN"] } else { &["LOGINDISABLED"] };
-    names.extend(login.iter().map(|name| (*name).to_owned()));
+    if core.may_log_in() {
+        names.extend(Mechanism::names(core.config.offer_scram).iter().map(|name| format!("AUTH={name}")));
+    } else {
+        names.push("LOGINDISABLED".to_owned());
+    }
     names
 }
 

@@ -36,10 +36,12 @@ pub(super) fn verify(
         .of(tag);
     }
     let (authorization, user) = (authorization.to_owned(), user.to_owned());
-    Next::Request(
-        Request::Authenticate { mechanism, authorization, user, password },
-        Pending::Login(LoggingIn { tag }),
-    )
+    ask(tag, Request::Authenticate { mechanism, authorization, user, password })
+}
+
+/// Sends a request whose response completes or continues the login.
+pub(super) fn ask(tag: Tag, request: Request) -> Next {
+    Next::Request(request, Pending::Login(LoggingIn { tag }))
 }
 
 impl LoggingIn {
@@ -50,6 +52,7 @@ impl LoggingIn {
                 let code = Code::Capability(capability::names(core));
                 Outcome::ok("Logged in").with(code).of(self.tag)
             }
+            Response::Challenge(challenge) => Next::Challenge(self.tag, challenge.into()),
             Response::Refused(why) => reject_login(core, self.tag, why),
             other => refused(self.tag, &other),
         }

@@ -316,6 +316,7 @@ audit-action-cluster-node-names = Host names changed
 audit-action-cluster-node-remove = Node removed
 audit-action-cluster-operation = Operation on the server
 audit-action-cluster-replicas = Replication changed
+audit-action-cluster-scram-verifiers-delete = SCRAM verifiers deleted
 audit-action-cluster-second-factor = Second-factor policy changed
 audit-action-cluster-settings = Settings changed
 audit-action-cluster-setup-link = Set-up link created

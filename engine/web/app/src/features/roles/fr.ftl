@@ -316,6 +316,7 @@ audit-action-cluster-node-names = Noms d’hôte modifiés
 audit-action-cluster-node-remove = Nœud retiré
 audit-action-cluster-operation = Opération sur le serveur
 audit-action-cluster-replicas = Réplication modifiée
+audit-action-cluster-scram-verifiers-delete = Vérificateurs SCRAM supprimés
 audit-action-cluster-second-factor = Politique de second facteur modifiée
 audit-action-cluster-settings = Réglages modifiés
 audit-action-cluster-setup-link = Lien d’installation créé
