@@ -20,9 +20,9 @@ use crate::codec::url::MessageUrl;
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
+use estafette_sasl::scram;
 use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
 use serde::{Deserialize, Serialize};
-use estafette_sasl::scram;
 use std::ops::Range;
 use std::sync::Arc;
 
