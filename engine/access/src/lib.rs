@@ -113,6 +113,7 @@ impl Access {
             jmap_url: self.jmap_url.clone(),
             login_timeout: self.imap.login_timeout.get(),
             idle_timeout: self.imap.idle_timeout.get(),
+            progress_interval: self.imap.progress_interval.get(),
             limits,
             ..estafette_imap::session::Config::default()
         };

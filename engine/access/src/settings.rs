@@ -21,6 +21,9 @@ pub struct ImapSettings {
     /// Whether a client can log out and log in again on one connection (UNAUTHENTICATE, RFC 8437).
     /// Disable it behind an IMAP proxy that restricts which accounts can log in.
     pub unauthenticate: bool,
+    /// The interval at which a client is told that a long command is still running (INPROGRESS,
+    /// RFC 9585). Keep it below the read timeout of the clients. Minimum: 1ms.
+    pub progress_interval: TimeSpan,
 }
 
 impl Default for ImapSettings {
@@ -32,6 +35,7 @@ impl Default for ImapSettings {
             idle_timeout: TimeSpan::minutes(31),
             compress: true,
             unauthenticate: true,
+            progress_interval: TimeSpan::seconds(10),
         }
     }
 }
@@ -86,6 +90,7 @@ impl ImapSettings {
             self.max_line_length >= Size::kib(8),
             "at least 8KiB (RFC 7162 §4)",
         )?;
+        check_range("imap.progress_interval", self.progress_interval > TimeSpan::ZERO, "at least 1ms")?;
         check_range("imap.idle_timeout", self.idle_timeout >= TimeSpan::seconds(1), "at least 1s")
     }
 }

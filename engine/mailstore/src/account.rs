@@ -11,7 +11,7 @@ use estafette_raft::NewBlob;
 use estafette_types::{AccountId, MailboxId, UidSet};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::Notify;
 
 /// Signals the changes of one account until it is dropped.
@@ -24,10 +24,14 @@ pub struct AccountWatch {
 struct Signal {
     wake: Notify,
     left: AtomicBool,
+    latest: AtomicU64,
 }
 
 impl Listener for Signal {
-    fn changed(&self, _: u64, _: Notification) {
+    fn changed(&self, _: u64, notification: Notification) {
+        if notification.modseq != Notification::GONE {
+            self.latest.fetch_max(notification.modseq.0, Ordering::AcqRel);
+        }
         self.wake.notify_one();
     }
 
@@ -43,6 +47,11 @@ impl AccountWatch {
     pub async fn changed(&self) -> bool {
         self.signal.wake.notified().await;
         !self.signal.left.swap(false, Ordering::AcqRel)
+    }
+
+    /// The highest number of a change that any local shard has signalled, or 0.
+    pub(crate) fn latest(&self) -> u64 {
+        self.signal.latest.load(Ordering::Acquire)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::convert::{self, existing_name, new_name};
 use super::search::ImapQuery;
-use super::{append, order, preview};
+use super::{append, notify, order, preview};
 use estafette_imap::codec::command::StoreAction;
 use estafette_imap::session::request::{Changes, FetchItems, ModSeqScope, Quota};
 use estafette_imap::session::{Criterion, Request, Response};
@@ -75,6 +75,26 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
         }
         Request::AppendAll { name, messages, replaces, limit_bytes } => {
             Box::pin(append::append_all(session, &name, messages, replaces, limit_bytes)).await?
+        }
+        other => execute_unselected(session, other).await?,
+    })
+}
+
+/// Executes a request of NOTIFY or ESEARCH, or passes it on as one about messages.
+async fn execute_unselected(session: &mut AccountSession, request: Request) -> Result<Response, Error> {
+    Ok(match request {
+        Request::Watch => Response::Watching { position: session.watch_account().await? },
+        Request::Unwatch => {
+            session.unwatch_account();
+            Response::Done
+        }
+        Request::Events { since, also, budget_bytes, linearizable } => {
+            Box::pin(notify::events(session, since, also, budget_bytes, linearizable)).await?
+        }
+        Request::Peek { name } => {
+            let selection = session.peek(existing_name(&name)?).await?;
+            let recent = session.recent(selection.id, &selection.uids, false).await?;
+            Response::Selected(Box::new(convert::selected(name, selection, recent)))
         }
         other => execute_selected(session, other).await?,
     })

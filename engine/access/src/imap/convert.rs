@@ -29,7 +29,7 @@ const USES: [(estafette_mailbox::SpecialUse, SpecialUse); 5] = [
 ];
 
 /// The ID of a `\Noselect` placeholder. No mailbox has it.
-const PLACEHOLDER: MailboxId = MailboxId(0);
+pub(super) const PLACEHOLDER: MailboxId = MailboxId(0);
 
 fn keyword(keyword: &estafette_mailbox::Keyword) -> Option<Keyword> {
     Keyword::new(keyword.as_str())

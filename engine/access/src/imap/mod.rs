@@ -8,8 +8,10 @@ mod append;
 mod commands;
 mod convert;
 mod login;
+mod notify;
 mod order;
 mod preview;
+mod progress;
 mod search;
 mod shared;
 #[cfg(test)]
@@ -27,6 +29,7 @@ use estafette_mailbox::AccountRef;
 use estafette_mailstore::{AccountSession, Error, MailStore};
 use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service};
 use estafette_types::ModSeq;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The maximum number of retries of a read after a migration or after fetching a missing blob.
@@ -70,7 +73,16 @@ impl ImapProtocol {
     fn service(&self, peer: Peer, session: Option<AccountSession>) -> ImapService {
         let access = Arc::clone(&self.access);
         let login = access.auth.new_session(Purpose::Mailbox);
-        ImapService { name: self.name, access, peer, login, session, shared: None, proxy_target: None }
+        ImapService {
+            name: self.name,
+            access,
+            peer,
+            login,
+            session,
+            shared: None,
+            running: None,
+            proxy_target: None,
+        }
     }
 }
 
@@ -84,6 +96,8 @@ pub(crate) struct ImapService {
     session: Option<AccountSession>,
     /// The link to the owner's account, if the mailbox that was selected last is another user's.
     shared: Option<Box<shared::Link>>,
+    /// A request that has outlasted `imap.progress_interval`. It holds `session` and `shared` meanwhile.
+    running: Option<Box<progress::Running>>,
     /// The connection to the backend node, if the login decided to proxy the session.
     proxy_target: Option<Box<ProxyTarget>>,
 }
@@ -115,6 +129,8 @@ impl Service<Session> for ImapService {
         "metadata",
         "unauthenticate",
         "acl",
+        "notify",
+        "continue",
     ];
 
     fn request_kind(request: &Request) -> usize {
@@ -126,7 +142,7 @@ impl Service<Session> for ImapService {
             Request::Rename { .. } => 4,
             Request::Subscribe { .. } => 5,
             Request::Status { .. } => 6,
-            Request::Select { .. } => 7,
+            Request::Select { .. } | Request::Peek { .. } => 7,
             Request::Append { .. } | Request::AppendAll { .. } => 8,
             Request::Fetch { .. } => 9,
             Request::Read { .. } => 10,
@@ -144,18 +160,12 @@ impl Service<Session> for ImapService {
             Request::Metadata { .. } | Request::SetMetadata { .. } => 22,
             Request::Unauthenticate => 23,
             Request::Acl { .. } => 24,
+            Request::Watch | Request::Unwatch | Request::Events { .. } => 25,
+            Request::Continue => 26,
         }
     }
 
-    async fn handle(&mut self, mut request: Request) -> Response {
-        let is_routed = self.session.as_ref().is_some_and(|session| {
-            shared::is_routed(
-                &self.access.mail,
-                session.account().account,
-                self.shared.is_some(),
-                &mut request,
-            )
-        });
+    async fn handle(&mut self, request: Request) -> Response {
         let outcome = match (request, &mut self.session) {
             (Request::Authenticate { authorization, user, password, .. }, _) => {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
@@ -173,18 +183,20 @@ impl Service<Session> for ImapService {
                 self.login.log_out();
                 Ok(Response::Done)
             }
-            (request, Some(session)) if is_routed => {
-                let router =
-                    shared::Router::new(&self.access.mail, self.peer.remote.ip(), session, &mut self.shared);
-                Ok(router.execute(request).await)
+            (Request::Continue, _) => Box::pin(self.continue_long()).await,
+            (request, _) if progress::may_be_long(&request) => Box::pin(self.start_long(request)).await,
+            (request, Some(session)) => {
+                dispatch(&self.access.mail, self.peer.remote.ip(), session, &mut self.shared, request).await
             }
-            (request, Some(session)) => Box::pin(execute_with_retries(session, request)).await,
             (_, None) => Err(Error::Unexpected),
         };
         let response = outcome.unwrap_or_else(|error| {
             Response::Failed(failure(&self.access.mail, self.session.as_ref(), error))
         });
-        if let (Some(session), Some(modseq)) = (&mut self.session, reported_modseq(&response)) {
+        // After NOTIFY, a response may belong to no command, so no check for changes follows it.
+        if let (Some(session), Some(modseq)) = (&mut self.session, reported_modseq(&response))
+            && (matches!(response, Response::Changed(_)) || !session.watches_account())
+        {
             session.acknowledge(modseq);
         }
         response
@@ -200,11 +212,35 @@ impl Service<Session> for ImapService {
 
     async fn changed(&mut self) {
         match (&self.session, &mut self.shared) {
-            (Some(_), Some(link)) => Box::pin(link.changed()).await,
+            (Some(session), Some(link)) => {
+                // After NOTIFY, the own account is watched too.
+                Box::pin(async {
+                    tokio::select! {
+                        () = link.changed() => {}
+                        () = session.changed() => {}
+                    }
+                })
+                .await;
+            }
             (Some(session), None) => session.changed().await,
             (None, _) => std::future::pending().await,
         }
     }
+}
+
+/// Executes a request in the account that it concerns.
+async fn dispatch(
+    mail: &Arc<MailStore>,
+    client: IpAddr,
+    session: &mut AccountSession,
+    link: &mut Option<Box<shared::Link>>,
+    mut request: Request,
+) -> Result<Response, Error> {
+    if shared::is_routed(mail, session.account().account, link.is_some(), &mut request) {
+        let routed = shared::Router::new(mail, client, session, link).execute(request);
+        return Ok(routed.await);
+    }
+    Box::pin(execute_with_retries(session, request)).await
 }
 
 /// Copies a read request that is cheap to keep, so that it can be retried after a migration or a
@@ -224,6 +260,11 @@ fn repeatable(request: &Request) -> Option<Request> {
         Request::Resync { mailbox, among, since } => {
             Some(Request::Resync { mailbox: *mailbox, among: Arc::clone(among), since: *since })
         }
+        Request::Watch => Some(Request::Watch),
+        &Request::Events { since, also, budget_bytes, linearizable } => {
+            Some(Request::Events { since, also, budget_bytes, linearizable })
+        }
+        Request::Peek { name } => Some(Request::Peek { name: name.clone() }),
         Request::Read { ranges } => Some(Request::Read { ranges: ranges.clone() }),
         Request::Changes { mailbox, since, known, limit, linearizable } => Some(Request::Changes {
             mailbox: *mailbox,

@@ -112,6 +112,7 @@ impl AccountSession {
         let response = self.execute(Action::Rename { from, to }, Vec::new()).await?;
         if let Response::Moving { from, to, mut rest } = response {
             while !rest.is_empty() {
+                super::progress::report(rest.len());
                 let uids = rest.split_off_first(BATCH_MESSAGES);
                 self.execute(Action::Move { from, to, uids }, Vec::new()).await?;
             }
@@ -178,7 +179,7 @@ impl AccountSession {
 }
 
 impl Snapshot<'_> {
-    fn folders(&self, at: AccountRef, detail: Detail) -> Result<Vec<Folder>, Error> {
+    pub(super) fn folders(&self, at: AccountRef, detail: Detail) -> Result<Vec<Folder>, Error> {
         let mut subscriptions: BTreeSet<MailboxName> =
             read::subscriptions(&self.view, at)?.into_iter().collect();
         let names = read::names(&self.view, at)?;
@@ -198,7 +199,7 @@ impl Snapshot<'_> {
         Ok(folders)
     }
 
-    fn counts(&self, at: MailboxRef, row: MailboxRow, detail: Detail) -> Result<Counts, Error> {
+    pub(super) fn counts(&self, at: MailboxRef, row: MailboxRow, detail: Detail) -> Result<Counts, Error> {
         let deleted_bytes = match row.deleted {
             _ if detail < Detail::DeletedBytes => 0,
             0 => 0,

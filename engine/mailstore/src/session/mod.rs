@@ -2,7 +2,7 @@
 //!
 //! `mailboxes` manages folders, `selected` watches one of them, `append` adds messages, `fetch` reads
 //! them, `write` changes them, `copy` copies and moves them, `search` finds them, `sort` reads
-//! their sort keys and `recent` assigns `\Recent`.
+//! their sort keys, `recent` assigns `\Recent`, and `log` follows the changes of all mailboxes.
 //!
 //! Invariants:
 //! - Each read is served from one snapshot, or from rows that never change.
@@ -14,7 +14,9 @@ mod candidate;
 mod catenate;
 mod copy;
 mod fetch;
+mod log;
 mod mailboxes;
+mod progress;
 mod recent;
 mod search;
 mod selected;
@@ -27,7 +29,9 @@ pub use candidate::Candidate;
 pub use catenate::Fragment;
 pub use copy::{Copied, CopyOptions};
 pub use fetch::{FetchOptions, Fetched, FetchedMessage};
+pub use log::{LogSummary, NameHistory};
 pub use mailboxes::{Counts, Detail, Folder, Quota};
+pub use progress::Progress;
 pub use search::{Depth, Matches, Query};
 pub use selected::{Changes, Selection};
 pub use snapshot::Snapshot;
@@ -36,7 +40,7 @@ pub use sort::Listed;
 pub(crate) use sort::{LISTINGS_BYTES, Listings};
 pub use write::{Expunged, Stored};
 
-use crate::{Error, FeedbackObserver, MailStore};
+use crate::{AccountWatch, Error, FeedbackObserver, MailStore};
 use estafette_mailbox::{
     AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Refusal, Response,
 };
@@ -62,12 +66,13 @@ pub struct AccountSession {
     selected: Option<Box<Selected>>,
     /// Whether the client is another user, to whom the account has granted rights.
     is_guest: bool,
+    account_watch: Option<Box<AccountWatch>>,
 }
 
 impl AccountSession {
     /// A session of an account that [`MailStore::open_account`] found on this node.
     pub fn new(mail: Arc<MailStore>, at: AccountRef) -> AccountSession {
-        AccountSession { mail, at, selected: None, is_guest: false }
+        AccountSession { mail, at, selected: None, is_guest: false, account_watch: None }
     }
 
     /// A session of another user in the account. The caller checks that user's rights. Its actions do

@@ -118,6 +118,7 @@ impl AccountSession {
         let mut search =
             blocking(move || Search { _permit: Some(permit), ..begin()? }.consult_index()).await?;
         while !search.rest.is_empty() {
+            super::progress::report(search.rest.len());
             search = blocking(move || search.slice(Thread::Blocking)).await?;
         }
         Ok(search.matches)

@@ -148,6 +148,16 @@ impl AccountSession {
         Ok(selection)
     }
 
+    /// Reads a mailbox like [`AccountSession::select`], but without a read barrier and without
+    /// changing the selection.
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`], [`Error::Relocated`].
+    pub async fn peek(&self, name: MailboxName) -> Result<Selection, Error> {
+        let account = self.at;
+        self.read(false, move |snapshot| snapshot.selection(snapshot.named(account, &name)?.0, &name)).await
+    }
+
     /// Stops watching the selected mailbox.
     pub fn unselect(&mut self) {
         self.selected = None;
@@ -166,8 +176,21 @@ impl AccountSession {
     }
 
     /// Resolves when the selected mailbox has changed beyond what was acknowledged, and once when the
-    /// account may have left this node. Never resolves without a selection.
+    /// account may have left this node. After [`AccountSession::watch_account`], it also resolves when
+    /// the account may have changed. Cancelling the call loses no signal.
     pub async fn changed(&self) {
+        let Some(watch) = &self.account_watch else { return self.selection_changed().await };
+        // Boxed, so that the future of other sessions stays small.
+        Box::pin(async {
+            tokio::select! {
+                _ = watch.changed() => {}
+                () = self.selection_changed() => {}
+            }
+        })
+        .await;
+    }
+
+    async fn selection_changed(&self) {
         let Some(selected) = &self.selected else { return std::future::pending().await };
         loop {
             selected.notifier.wake.notified().await;

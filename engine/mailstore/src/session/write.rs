@@ -107,6 +107,7 @@ impl AccountSession {
     ) -> Result<Expunged, Error> {
         let mut removed = Expunged { uids: UidSet::new(), modseq: ModSeq(0) };
         while !rest.is_empty() {
+            super::progress::report(rest.len());
             let action =
                 Action::Expunge { mailbox, uids: rest.split_off_first(BATCH_MESSAGES), only_deleted };
             let Response::Expunged { modseq, uids } = self.execute(action, Vec::new()).await? else {

@@ -10,6 +10,7 @@ use super::flag::Flag;
 use super::framer::Parts;
 use super::mailbox::{Create, List, StatusItem};
 use super::metadata::{GetMetadata, SetMetadata};
+use super::notify::{MultiSearch, NotifySet};
 use super::order::Order;
 use super::rope::Rope;
 use super::search::{Search, SearchKey};
@@ -186,6 +187,10 @@ pub enum CommandBody {
     Append(Append),
     /// `IDLE`
     Idle,
+    /// `NOTIFY SET …` (RFC 5465); `None` for `NOTIFY NONE`.
+    Notify(Option<Box<NotifySet>>),
+    /// `ESEARCH` (RFC 7377)
+    MultiSearch(Box<MultiSearch>),
     /// `GETQUOTA root` (RFC 9208)
     GetQuota(String),
     /// `GETQUOTAROOT mailbox`
@@ -291,6 +296,8 @@ impl CommandBody {
             CommandBody::Status { .. } => "STATUS",
             CommandBody::Append(_) => "APPEND",
             CommandBody::Idle => "IDLE",
+            CommandBody::Notify(_) => "NOTIFY",
+            CommandBody::MultiSearch(_) => "ESEARCH",
             CommandBody::GetQuota(_) => "GETQUOTA",
             CommandBody::GetQuotaRoot(_) => "GETQUOTAROOT",
             CommandBody::SetQuota { .. } => "SETQUOTA",

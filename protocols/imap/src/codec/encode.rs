@@ -16,7 +16,8 @@ use super::rope::Rope;
 use super::sequence::NumberSet;
 use super::utf7;
 use bytes::Bytes;
-use estafette_types::ModSeq;
+use estafette_types::{ModSeq, UidValidity};
+use std::collections::BTreeSet;
 use std::fmt::{Arguments, Write};
 
 /// Longer strings are sent as literals.
@@ -345,6 +346,20 @@ impl Encoder {
         self.raw(")\r\n");
     }
 
+    /// `* METADATA mailbox entry …` (RFC 5464 §4.4.2). The mailbox is `None` for the server.
+    pub fn metadata_changed(&mut self, mailbox: Option<&Mailbox>, entries: &BTreeSet<String>) {
+        self.raw("* METADATA ");
+        match mailbox {
+            Some(mailbox) => self.mailbox(mailbox),
+            None => self.string(b""),
+        }
+        for entry in entries {
+            self.raw(" ");
+            self.astring(entry.as_bytes());
+        }
+        self.raw("\r\n");
+    }
+
     /// `* JMAPACCESS "url"` (RFC 9698 §4)
     pub fn jmap_access(&mut self, url: &str) {
         self.raw("* JMAPACCESS ");
@@ -357,6 +372,21 @@ impl Encoder {
         self.raw("* ESEARCH (TAG ");
         self.string(tag.as_str().as_bytes());
         self.raw(if uid { ") UID" } else { ")" });
+        self.search_results(found);
+    }
+
+    /// `* ESEARCH (TAG "tag" MAILBOX "name" UIDVALIDITY n) UID …` (RFC 7377 §2.1)
+    pub fn esearch_in(&mut self, tag: &Tag, mailbox: &Mailbox, uid_validity: UidValidity, found: &ESearch) {
+        self.raw("* ESEARCH (TAG ");
+        self.string(tag.as_str().as_bytes());
+        self.raw(" MAILBOX ");
+        let name = self.name(mailbox.as_str());
+        self.string(name.as_bytes());
+        self.print(format_args!(" UIDVALIDITY {uid_validity}) UID"));
+        self.search_results(found);
+    }
+
+    fn search_results(&mut self, found: &ESearch) {
         let number = |name, value: Option<u64>| value.map(|value| (name, value));
         let parts = [
             number("MIN", found.min.map(u64::from)),

@@ -61,6 +61,9 @@ pub enum Fault {
     /// A SEARCH in a charset that is not known here.
     #[error("Unknown charset")]
     Charset,
+    /// A NOTIFY with an event that is not supported (RFC 5465 §3.1).
+    #[error("Unsupported event")]
+    Event,
 }
 
 impl Fault {
@@ -69,7 +72,7 @@ impl Fault {
     pub fn condition(self) -> Condition {
         match self {
             Fault::MessageTooBig | Fault::Mailbox | Fault::Charset => Condition::No,
-            Fault::OverQuota | Fault::Unavailable => Condition::No,
+            Fault::OverQuota | Fault::Unavailable | Fault::Event => Condition::No,
             _ => Condition::Bad,
         }
     }
@@ -80,6 +83,7 @@ impl Fault {
             Fault::MessageTooBig | Fault::LiteralTooBig => Some(Code::TooBig),
             Fault::OverQuota => Some(Code::OverQuota),
             Fault::Unavailable => Some(Code::Unavailable),
+            Fault::Event => Some(Code::BadEvent),
             Fault::Mailbox => Some(Code::Cannot),
             Fault::Charset => Some(Code::BadCharset(vec!["US-ASCII".to_owned(), "UTF-8".to_owned()])),
             Fault::TooMany(_) | Fault::LineTooLong | Fault::CommandTooLong | Fault::TooManyLiterals => {

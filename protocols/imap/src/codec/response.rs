@@ -1,7 +1,8 @@
 //! Response types: conditions, response codes and mailbox attributes (RFC 9051 §7).
 
-use super::command::Mailbox;
+use super::command::{Mailbox, Tag};
 use super::flag::{Flag, SpecialUse};
+use super::notify::EVENT_NAMES;
 use super::sequence::{NumberSet, PartialRange};
 use estafette_types::{ModSeq, Uid, UidValidity};
 use std::fmt;
@@ -49,6 +50,8 @@ pub enum Code {
     AuthorizationFailed,
     /// `BADCHARSET (charsets)`
     BadCharset(Vec<String>),
+    /// `BADEVENT (events)` (RFC 5465), with the supported events.
+    BadEvent,
     /// `BADURL url` (RFC 4469)
     BadUrl(String),
     /// `CANNOT`
@@ -75,6 +78,8 @@ pub enum Code {
     HasChildren,
     /// `HIGHESTMODSEQ n` (RFC 7162)
     HighestModSeq(ModSeq),
+    /// `INPROGRESS (tag done goal)` (RFC 9585); both numbers are NIL if they are unknown.
+    InProgress(Tag, Option<Progress>),
     /// `INUSE`
     InUse,
     /// `LIMIT`
@@ -97,6 +102,8 @@ pub enum Code {
     NonExistent,
     /// `NOPERM`
     NoPerm,
+    /// `NOTIFICATIONOVERFLOW` (RFC 5465)
+    NotificationOverflow,
     /// `NOTSAVED` (RFC 5182)
     NotSaved,
     /// `OVERQUOTA`
@@ -150,6 +157,7 @@ impl Code {
             Code::AuthenticationFailed => "AUTHENTICATIONFAILED",
             Code::AuthorizationFailed => "AUTHORIZATIONFAILED",
             Code::BadCharset(_) => "BADCHARSET",
+            Code::BadEvent => "BADEVENT",
             Code::BadUrl(_) => "BADURL",
             Code::CompressionActive => "COMPRESSIONACTIVE",
             Code::MetadataLongEntries(_) | Code::MetadataMaxSize(_) | Code::MetadataTooMany => "METADATA",
@@ -165,6 +173,7 @@ impl Code {
             Code::ExpungeIssued => "EXPUNGEISSUED",
             Code::HasChildren => "HASCHILDREN",
             Code::HighestModSeq(_) => "HIGHESTMODSEQ",
+            Code::InProgress(..) => "INPROGRESS",
             Code::InUse => "INUSE",
             Code::Limit => "LIMIT",
             Code::MailboxId(_) => "MAILBOXID",
@@ -172,6 +181,7 @@ impl Code {
             Code::NoModSeq => "NOMODSEQ",
             Code::NonExistent => "NONEXISTENT",
             Code::NoPerm => "NOPERM",
+            Code::NotificationOverflow => "NOTIFICATIONOVERFLOW",
             Code::NotSaved => "NOTSAVED",
             Code::OverQuota => "OVERQUOTA",
             Code::Parse => "PARSE",
@@ -204,6 +214,15 @@ impl fmt::Display for Code {
             Code::BadCharset(names) => write!(f, " ({})", names.join(" ")),
             Code::Capability(names) => write!(f, " {}", names.join(" ")),
             Code::HighestModSeq(mod_seq) => write!(f, " {mod_seq}"),
+            Code::BadEvent => write!(f, " ({EVENT_NAMES})"),
+            Code::InProgress(tag, progress) => {
+                // A bracket would end the code for a client that does not know it (RFC 9585 §4).
+                if tag.as_str().contains(']') { f.write_str(" (NIL") } else { write!(f, " (\"{tag}\"") }?;
+                match progress {
+                    Some(Progress { done, goal }) => write!(f, " {done} {goal})"),
+                    None => f.write_str(" NIL NIL)"),
+                }
+            }
             Code::MailboxId(id) => write!(f, " ({id})"),
             Code::BadUrl(url) if url.is_empty() => f.write_str(" \"\""),
             Code::BadUrl(url) => {
@@ -231,11 +250,22 @@ impl fmt::Display for Code {
     }
 }
 
+/// The progress of a command, in messages or mailboxes (RFC 9585 §4).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Progress {
+    /// The number of items that have been processed.
+    pub done: u32,
+    /// The number of all items.
+    pub goal: u32,
+}
+
 /// `mbx-list-flags` (RFC 9051 §7.3.1)
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MailboxAttribute {
     /// `\NonExistent`
     NonExistent,
+    /// `\NoAccess` (RFC 5465 §3.1): the mailbox cannot be watched.
+    NoAccess,
     /// `\Noinferiors`
     NoInferiors,
     /// `\Noselect`
@@ -261,6 +291,7 @@ impl MailboxAttribute {
     pub fn as_str(self) -> &'static str {
         match self {
             MailboxAttribute::NonExistent => "\\NonExistent",
+            MailboxAttribute::NoAccess => "\\NoAccess",
             MailboxAttribute::NoInferiors => "\\Noinferiors",
             MailboxAttribute::NoSelect => "\\Noselect",
             MailboxAttribute::HasChildren => "\\HasChildren",

@@ -55,6 +55,11 @@ pub struct Config {
     /// The maximum number of changed messages per [`super::Request::Changes`], and of EXPUNGE
     /// responses per step.
     pub changes_batch: u32,
+    /// The maximum memory for the mailbox names of a NOTIFY command, and for the changed names in
+    /// one [`super::Request::Events`]. More causes NOTIFICATIONOVERFLOW.
+    pub notify_bytes_max: usize,
+    /// The interval of INPROGRESS responses during a long command (RFC 9585).
+    pub progress_interval: Duration,
 }
 
 impl Default for Config {
@@ -82,6 +87,8 @@ impl Default for Config {
             unsent_bytes_max: 256 * 1024,
             store_batch_messages: 2_000,
             changes_batch: 2_000,
+            notify_bytes_max: 1024 * 1024,
+            progress_interval: Duration::from_secs(10),
         }
     }
 }

@@ -5,9 +5,11 @@
 //! individual commands.
 
 use super::commands::Pending;
+use super::commands::notify::Notify;
 use super::compression::Compression;
 use super::config::Config;
 use super::flags::{Flags, SystemFlags};
+use super::progress::Running;
 use super::request::{Failure, Request, Response};
 use super::view::View;
 use crate::codec::Dialect;
@@ -49,6 +51,10 @@ pub(crate) struct Core {
     /// The selected mailbox.
     pub(crate) view: Option<View>,
     pub(crate) enabled: Enabled,
+    /// Present after the first NOTIFY.
+    pub(crate) notify: Option<Box<Notify>>,
+    /// Present during a command that may need INPROGRESS.
+    pub(crate) running: Option<Box<Running>>,
     pub(crate) login_failures: u32,
     pub(crate) bad_commands: u32,
     /// The spools of the messages in the command that is being read.
@@ -234,6 +240,8 @@ impl Core {
             account: None,
             view: None,
             enabled: Enabled::default(),
+            notify: None,
+            running: None,
             login_failures: 0,
             bad_commands: 0,
             spool_handles: Vec::new(),

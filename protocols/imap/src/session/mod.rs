@@ -19,7 +19,9 @@ mod excerpt;
 mod flags;
 mod names;
 pub mod order;
+mod progress;
 pub mod request;
+mod scope;
 mod share;
 mod sync;
 mod view;
@@ -37,9 +39,9 @@ pub use flags::{Flags, SystemFlags};
 pub use request::{Request, Response};
 pub use share::{OTHER_USERS, SHARED_MAILBOX, Share};
 
-use self::commands::{Pending, capability, idle};
+use self::commands::{Pending, capability, idle, notify};
 use self::compression::{Compression, Corrupt};
-use self::core::{Account, Core, Finished, Next};
+use self::core::{Account, Core, Finished, Next, SyncMode};
 use self::request::Failure;
 use self::sync::Then;
 use crate::codec::command::Tag;
@@ -274,20 +276,7 @@ impl Session {
         loop {
             next = match next {
                 Next::Finish(finished) => self.finish(finished),
-                Next::Done(Finished { tag, mut outcome, expunges, .. }) => {
-                    // Tell the client that NOOP would report expunges (RFC 5530 §3).
-                    let withheld =
-                        !expunges && self.core.view.as_ref().is_some_and(|view| view.has_expunged());
-                    if withheld && outcome.condition == Condition::Ok {
-                        outcome.code.get_or_insert(Code::ExpungeIssued);
-                    }
-                    // The client must not resynchronize from a MODSEQ beyond them (RFC 7162 §3.2).
-                    if withheld && self.core.enabled.qresync {
-                        self.core.send_highest_modseq();
-                    }
-                    self.core.encoder.tagged(&tag, outcome.condition, outcome.code.as_ref(), &outcome.text);
-                    Next::Completed(outcome.condition)
-                }
+                Next::Done(finished) => self.send_tagged(finished),
                 Next::Completed(condition) => match self.between_commands(condition, out) {
                     Some(next) => next,
                     None => return,
@@ -326,11 +315,25 @@ impl Session {
 
     fn finish(&mut self, finished: Finished) -> Next {
         let (expunges, sync_mode) = (finished.expunges, finished.sync_mode);
-        match sync::begin(&mut self.core, Then::Finish(finished), expunges, sync_mode) {
-            Ok(next) => next,
-            Err(Then::Finish(finished)) => Next::Done(finished),
-            Err(Then::Idle(tag)) => Next::Idle(tag),
+        sync::begin(&mut self.core, Then::Finish(finished), expunges, sync_mode)
+    }
+
+    fn send_tagged(&mut self, Finished { tag, mut outcome, expunges, .. }: Finished) -> Next {
+        self.core.running = None;
+        // Tell the client that NOOP would report expunges (RFC 5530 §3).
+        let withheld = !expunges && self.core.view.as_ref().is_some_and(|view| view.has_expunged());
+        if withheld && outcome.condition == Condition::Ok {
+            outcome.code.get_or_insert(Code::ExpungeIssued);
         }
+        // The client must not resynchronize from a MODSEQ beyond them (RFC 7162 §3.2).
+        if withheld && self.core.enabled.qresync {
+            self.core.send_highest_modseq();
+        }
+        self.core.encoder.tagged(&tag, outcome.condition, outcome.code.as_ref(), &outcome.text);
+        if withheld && self.core.notify.as_ref().is_some_and(|notify| notify.is_immediate()) {
+            return sync::begin(&mut self.core, Then::Wait(outcome.condition), true, SyncMode::IfPending);
+        }
+        Next::Completed(outcome.condition)
     }
 
     /// Waits for the next command, or ends the session after too many errors or at shutdown.
@@ -411,7 +414,7 @@ impl Session {
     }
 
     fn close(&mut self, out: &mut Actions<Request>) {
-        self.core.view = None;
+        (self.core.view, self.core.notify) = (None, None);
         self.core.spool_handles.clear();
         self.flush(out);
         out.push(Action::Close);
@@ -468,7 +471,7 @@ impl Machine for Session {
             }
             Wait::Engine(open) => {
                 let before = self.logged_in();
-                let next = open.on_response(&mut self.core, response);
+                let next = progress::on_response(&mut self.core, open, response);
                 if let Some(fault) = self.core.spool_failure.take() {
                     self.framer.refuse(fault);
                 }
@@ -572,9 +575,16 @@ impl Machine for Session {
 
     fn notified(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
+        if let Some(notify) = &mut self.core.notify {
+            notify.wake();
+        }
         match self.take_wait() {
             Wait::Idle(tag) => {
                 let next = idle::on_notification(&mut self.core, tag);
+                self.advance(next, out);
+            }
+            Wait::Command if self.core.notify.is_some() => {
+                let next = notify::on_notification(&mut self.core);
                 self.advance(next, out);
             }
             other => {
@@ -604,6 +614,6 @@ impl Machine for Session {
     }
 
     fn watching(&self) -> bool {
-        self.core.view.is_some()
+        self.core.view.is_some() || self.core.notify.is_some()
     }
 }

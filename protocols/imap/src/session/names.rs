@@ -46,6 +46,10 @@ impl<'a> Names<'a> {
         Names { nodes }
     }
 
+    pub(crate) fn get(&self, name: &str) -> Option<&Named<'a>> {
+        self.nodes.get(name)
+    }
+
     /// The ancestors of the chosen names that match none of the patterns.
     pub(crate) fn above_unmatched(&self, patterns: &[Pattern]) -> BTreeSet<&'a str> {
         let chosen = self.nodes.iter().filter(|(_, node)| node.chosen).map(|(name, _)| *name);

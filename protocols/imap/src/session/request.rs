@@ -4,7 +4,7 @@
 //! sequence numbers or syntax. A selected mailbox is identified by [`MailboxId`], so that a rename
 //! does not disturb the session.
 //!
-//! Any request may get [`Response::Failed`].
+//! Any request may get [`Response::Failed`], and a long one may get [`Response::InProgress`].
 
 use super::criteria::Criterion;
 use super::flags::Flags;
@@ -16,6 +16,7 @@ use crate::codec::command::{Mailbox, Secret, StoreAction};
 use crate::codec::date::DateTime;
 use crate::codec::flag::{Keyword, SpecialUse};
 use crate::codec::order::Order;
+use crate::codec::response::Progress;
 use crate::codec::url::MessageUrl;
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
@@ -23,6 +24,7 @@ use estafette_mime::Structure;
 use estafette_sasl::scram;
 use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -105,6 +107,32 @@ pub enum Request {
         /// Whether [`Selected::recent`] is claimed, as by [`Request::Recent`].
         claim_recent: bool,
     },
+    /// Reads a mailbox without selecting it, for a [`Request::Search`] in it. The result may lag
+    /// behind other nodes. Returns [`Response::Selected`].
+    Peek {
+        /// The full mailbox name.
+        name: Mailbox,
+    },
+    /// Starts notifications of all changes to the account. From now on, a change to the selected
+    /// mailbox is notified unless [`Request::Changes`] has returned it. Returns
+    /// [`Response::Watching`].
+    Watch,
+    /// Undoes [`Request::Watch`]. Returns [`Response::Done`].
+    Unwatch,
+    /// Reads the changes to the account. Returns [`Response::Events`], or [`Failure::Limit`] if they
+    /// are too many or no longer recorded.
+    Events {
+        /// The position in the account's change log after which to read.
+        since: u64,
+        /// A mailbox that counts as changed in any case.
+        also: Option<MailboxId>,
+        /// The limit on the memory for changed mailbox names and metadata entries.
+        budget_bytes: usize,
+        /// As in [`Request::Changes`].
+        linearizable: bool,
+    },
+    /// Waits for the request that got [`Response::InProgress`], and returns its response.
+    Continue,
     /// Spools a part of a large APPEND message that is still arriving. Returns
     /// [`Response::Spooled`]. After a failure, the rest of the message is discarded.
     Spool {
@@ -219,7 +247,7 @@ pub enum Request {
     },
     /// Searches a mailbox. Returns [`Response::Found`].
     Search {
-        /// The selected mailbox.
+        /// The selected mailbox, or that of a [`Request::Peek`].
         mailbox: MailboxId,
         /// The messages in the session's view.
         among: Arc<UidSet>,
@@ -342,6 +370,15 @@ pub enum Response {
     Status(MailboxId, Counts),
     /// The mailbox is open.
     Selected(Box<Selected>),
+    /// The account is watched.
+    Watching {
+        /// The position in its change log, which includes every change that any node has confirmed.
+        position: u64,
+    },
+    /// The changes to the account.
+    Events(Box<AccountChanges>),
+    /// The request is still running. The next one must be [`Request::Continue`].
+    InProgress(Option<Progress>),
     /// The message was added.
     Appended {
         /// The UIDVALIDITY of the mailbox.
@@ -525,6 +562,35 @@ pub struct MailboxInfo {
     pub counts: Option<Counts>,
     /// Present for a mailbox of another user, whose `id` is [`super::SHARED_MAILBOX`].
     pub share: Option<Share>,
+}
+
+/// The changes to an account since a position in its change log.
+#[derive(Clone, Debug, Default)]
+pub struct AccountChanges {
+    /// The position up to which this is complete.
+    pub through: u64,
+    /// All mailboxes as they are now; possibly none if none has changed. Only those that have
+    /// changed messages or are new under their name have [`MailboxInfo::counts`].
+    pub mailboxes: Vec<MailboxInfo>,
+    /// The mailboxes with counts in which no message has appeared or disappeared.
+    pub same_messages: BTreeSet<MailboxId>,
+    /// The names that have changed.
+    pub names: Vec<NameChange>,
+    /// The metadata entries that were set or removed, by mailbox. `None` stands for the server.
+    pub metadata: BTreeMap<Option<MailboxId>, BTreeSet<String>>,
+}
+
+/// What has happened to a mailbox name. A change counts even if a later one has undone it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NameChange {
+    /// The full name.
+    pub name: Mailbox,
+    /// Its [`MailboxInfo::id`] before the changes.
+    pub before: Option<MailboxId>,
+    /// Whether it was added or removed, or its mailbox or special use changed.
+    pub mailbox_changed: bool,
+    /// Whether its subscription changed.
+    pub subscription_changed: bool,
 }
 
 /// The counts of a mailbox (RFC 9051 §6.3.11).

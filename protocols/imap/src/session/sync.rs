@@ -1,10 +1,11 @@
-//! Sends the changes to the selected mailbox, at the end of a command or during IDLE.
+//! Sends the changes to the selected mailbox, at the end of a command, during IDLE, or between
+//! commands after NOTIFY.
 //!
 //! Flag updates come first, then EXPUNGE in descending order, then EXISTS, so that each sequence
 //! number is valid when the client reads it. Long updates are sent in batches with backpressure.
 //! RECENT comes last, so that EXISTS does not wait for the write that claims `\Recent`.
 
-use super::commands::Pending;
+use super::commands::{Pending, fetch, notify};
 use super::core::{Core, Finished, Next, SyncMode, failure_outcome, uid_numbers};
 use super::request::{Failure, Request, Response};
 use crate::codec::command::Tag;
@@ -15,6 +16,8 @@ use crate::codec::response::{Code, Condition};
 pub(crate) struct Sync {
     then: Then,
     expunges: bool,
+    /// Whether the client wants flag updates.
+    flags: bool,
     /// Whether the next request is a linearizable read.
     linearizable: bool,
 }
@@ -26,25 +29,66 @@ pub(crate) enum Then {
     Finish(Finished),
     /// IDLE goes on.
     Idle(Tag),
+    /// The wait for the next command, after one that ended with this condition.
+    Wait(Condition),
 }
 
-/// Starts sending updates if there are any, or if `sync_mode` requires a check. Otherwise returns
-/// `then` as the error.
-pub(crate) fn begin(core: &mut Core, then: Then, expunges: bool, sync_mode: SyncMode) -> Result<Next, Then> {
-    let Some(view) = &core.view else { return Err(then) };
-    let sync = |then| Sync { then, expunges, linearizable: sync_mode == SyncMode::Linearizable };
-    if sync_mode != SyncMode::IfPending || view.behind() {
-        return Ok(sync(then).request(core));
+impl Then {
+    pub(crate) fn next(self, core: &mut Core) -> Next {
+        match self {
+            Then::Finish(finished) => Next::Done(finished),
+            Then::Idle(tag) => Next::Idle(tag),
+            Then::Wait(condition) => {
+                // The client must not resynchronize from beyond a delayed expunge (RFC 7162 §3.2).
+                if core.enabled.qresync && core.view.as_ref().is_some_and(|view| view.has_expunged()) {
+                    core.send_highest_modseq();
+                }
+                Next::Completed(condition)
+            }
+        }
+    }
+
+    /// Continues after the backend has failed to supply updates.
+    pub(crate) fn failed(self, core: &mut Core, response: &Response) -> Next {
+        match (response, &self) {
+            // The command has been executed and needs its tagged response (RFC 2180 §3).
+            (Response::Failed(Failure::MailboxGone), Then::Finish(_)) => {}
+            (Response::Failed(Failure::MailboxGone), _) => return Next::Bye("Selected mailbox was deleted"),
+            // Without NOTIFY, the updates are sent later.
+            _ => notify::overflow(core),
+        }
+        self.next(core)
+    }
+}
+
+/// Sends updates if there are any, or if `sync_mode` requires a check, and continues with `then`.
+pub(crate) fn begin(core: &mut Core, then: Then, expunges: bool, sync_mode: SyncMode) -> Next {
+    if notify::is_due(core, sync_mode) {
+        return notify::poll(core, then, expunges, sync_mode);
+    }
+    begin_selected(core, then, expunges, sync_mode)
+}
+
+/// Like [`begin`], without the events of other mailboxes.
+pub(crate) fn begin_selected(core: &mut Core, then: Then, expunges: bool, sync_mode: SyncMode) -> Next {
+    let Some(view) = &core.view else { return then.next(core) };
+    // NOTIFY restricts the updates, unless a command needs them to show its own effect.
+    let is_required = sync_mode == SyncMode::Local && matches!(then, Then::Finish(_));
+    let wanted = core.notify.as_ref().filter(|_| !is_required).map(|notify| notify.selected.as_ref());
+    let (is_snapshot, flags) = (wanted == Some(None), wanted.flatten().is_none_or(|events| events.flags));
+    let sync = Sync { then, expunges, flags, linearizable: sync_mode == SyncMode::Linearizable };
+    if !is_snapshot && (sync_mode != SyncMode::IfPending || view.behind()) {
+        return sync.request(core);
     }
     if expunges && view.has_expunged() {
-        return Ok(sync(then).send_expunges(core));
+        return sync.send_expunges(core);
     }
-    Err(then)
+    sync.complete(core)
 }
 
 impl Sync {
-    fn request(mut self, core: &Core) -> Next {
-        let Some(view) = &core.view else { return self.complete() };
+    fn request(mut self, core: &mut Core) -> Next {
+        let Some(view) = &core.view else { return self.complete(core) };
         let (mailbox, since, known) = (view.id, view.synced_modseq(), view.uids().clone());
         let (limit, linearizable) = (core.config.changes_batch, self.linearizable);
         self.linearizable = false;
@@ -58,9 +102,7 @@ impl Sync {
     pub(crate) fn on_response(mut self, core: &mut Core, response: Response, linearizable: bool) -> Next {
         let changes = match response {
             Response::Changed(changes) => changes,
-            // Disconnect only a polling client. Any other command has been executed and needs its
-            // tagged response (RFC 2180 §3).
-            Response::Failed(Failure::MailboxGone) if linearizable || matches!(self.then, Then::Idle(_)) => {
+            Response::Failed(Failure::MailboxGone) if linearizable => {
                 return Next::Bye("Selected mailbox was deleted");
             }
             Response::Failed(failure) if linearizable => {
@@ -68,17 +110,16 @@ impl Sync {
                 if let Then::Finish(finished) = &mut self.then {
                     finished.outcome = failure_outcome(failure, false);
                 }
-                return self.complete();
+                return self.complete(core);
             }
-            // The command itself succeeded; the updates are sent later.
-            _ => return self.complete(),
+            other => return self.then.failed(core, &other),
         };
-        let Some(view) = &mut core.view else { return self.complete() };
+        let Some(view) = &mut core.view else { return self.complete(core) };
         // Stop if the backend makes no progress.
         let more = changes.more && changes.through > view.synced_modseq();
         let changed = view.apply_changes(changes);
-        let uid = core.enabled.condstore || core.enabled.rev2;
-        for one in &changed {
+        let uid = core.enabled.condstore || core.enabled.rev2 || core.notify.is_some();
+        for one in changed.iter().filter(|_| self.flags) {
             core.send_flag_update(one, uid, true);
         }
         if more { Next::Drain(Pending::Sync(self, false)) } else { self.send_expunges(core) }
@@ -94,7 +135,7 @@ impl Sync {
 
     fn send_expunges(mut self, core: &mut Core) -> Next {
         let limit = core.config.changes_batch.max(1);
-        let Some(view) = &mut core.view else { return self.complete() };
+        let Some(view) = &mut core.view else { return self.complete(core) };
         if self.expunges && view.has_expunged() && core.enabled.qresync {
             core.encoder.vanished(false, &uid_numbers(&view.take_vanished()));
             // VANISHED has no mod-sequence of its own (RFC 7162 §3.2.7).
@@ -120,8 +161,11 @@ impl Sync {
             core.encoder.exists(count);
         }
         let uids = view.take_arrived();
+        if let Some(notify) = &mut core.notify {
+            notify.note_arrived(&uids);
+        }
         if core.enabled.rev2 {
-            return self.complete();
+            return self.complete(core);
         }
         if uids.is_empty() {
             return self.send_recent(core);
@@ -142,13 +186,13 @@ impl Sync {
         if let Some(count) = core.view.as_mut().and_then(|view| view.take_recent_count()) {
             core.encoder.recent(count);
         }
-        self.complete()
+        self.complete(core)
     }
 
-    fn complete(self) -> Next {
-        match self.then {
-            Then::Finish(finished) => Next::Done(finished),
-            Then::Idle(tag) => Next::Idle(tag),
+    fn complete(self, core: &mut Core) -> Next {
+        match core.notify.as_mut().and_then(|notify| notify.take_arrived()) {
+            Some((uids, attributes)) => fetch::start_unsolicited(core, &uids, attributes, self.then),
+            None => self.then.next(core),
         }
     }
 }

@@ -4,13 +4,16 @@
 //! EXPUNGE may be sent (RFC 9051 §7.5.1). The UID set is shared with the backend until it differs.
 //! This module sends neither requests nor responses.
 
-use super::request::{Changed, Changes, Selected};
+use super::request::{Changed, Changes, MailboxInfo, Selected};
 use super::share::Share;
 use crate::codec::command::Mailbox;
 use crate::codec::flag::Keyword;
 use crate::codec::sequence::SequenceSet;
-use estafette_types::{MailboxId, ModSeq, Rights, Uid, UidSet};
+use estafette_types::{MailboxId, ModSeq, Rights, Uid, UidSet, UidValidity};
 use std::sync::Arc;
+
+/// The most own changes that are remembered. Further ones are reported to the client again.
+const OWN_MAX: usize = 1024;
 
 /// A set names a sequence number that no message has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,6 +24,7 @@ pub(crate) struct NoSuchMessage;
 pub(crate) struct View {
     pub(crate) id: MailboxId,
     pub(crate) name: Mailbox,
+    pub(crate) uid_validity: UidValidity,
     pub(crate) read_only: bool,
     /// Present for a mailbox of another user, with the rights at the time of the selection.
     pub(crate) share: Option<Share>,
@@ -56,6 +60,7 @@ impl View {
         View {
             id: selected.id,
             name: selected.name.clone(),
+            uid_validity: selected.uid_validity,
             read_only: read_only || selected.read_only,
             share: selected.share,
             saved: UidSet::new(),
@@ -73,6 +78,12 @@ impl View {
             own: Vec::new(),
             notified: false,
         }
+    }
+
+    /// Whether an entry of the mailbox list is this mailbox.
+    pub(crate) fn is(&self, info: &MailboxInfo) -> bool {
+        let place = |share: Option<Share>| share.map(|share| (share.owner, share.mailbox));
+        info.id == Some(self.id) && place(info.share) == place(self.share)
     }
 
     /// The rights that the session can use to change the mailbox.
@@ -134,7 +145,7 @@ impl View {
         let Some(own) = own else { return };
         if own.0 == self.synced_modseq.0.saturating_add(1) {
             self.synced_modseq = own;
-        } else if own > self.synced_modseq {
+        } else if own > self.synced_modseq && self.own.len() < OWN_MAX {
             self.own.push(own);
         }
     }
@@ -238,7 +249,6 @@ impl View {
 mod tests {
     use super::*;
     use crate::codec::sequence::{SequenceNumber, SequenceRange};
-    use estafette_types::UidValidity;
     use std::num::NonZeroU32;
 
     fn uid(value: u32) -> Uid {

@@ -315,3 +315,22 @@ async fn pop3_reports_a_rejected_deletion() {
     assert!(matches!(outcome, Err(estafette_mailstore::Error::Refused(_))), "{outcome:?}");
     fixture.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_position_in_the_log_survives_a_migration() {
+    let (fixture, at) = Fixture::with_two_shards().await;
+    let (mut client, mut other) = (fixture.session_of(at), fixture.session_of(at));
+    let mut since = client.watch().await;
+    let (_, mut scheduler) = fixture.start_migrations();
+    fixture.change(Change::StartMigration { account: at.account, to: SHARDS[1] }).await;
+    let mut is_last = false;
+    while !is_last {
+        is_last = fixture.shard_of(at) == SHARDS[1];
+        let count = other.append("Sent", seen(), "x").await.value();
+        let changes = client.events(since).await;
+        assert_eq!(events::counted(&changes), [("Sent", count, false)]);
+        since = changes.through;
+    }
+    scheduler.shutdown().await;
+    fixture.end().await;
+}

@@ -2,6 +2,7 @@
 
 mod account;
 mod cluster;
+mod events;
 mod messages;
 mod migration;
 mod names;

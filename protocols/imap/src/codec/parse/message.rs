@@ -144,7 +144,7 @@ fn fetch_modifiers(cursor: &mut Cursor<'_>, fetch: &mut Fetch) -> Parsed<()> {
     Ok(())
 }
 
-fn attribute(cursor: &mut Cursor<'_>) -> Parsed<FetchAttribute> {
+pub(super) fn attribute(cursor: &mut Cursor<'_>) -> Parsed<FetchAttribute> {
     let name = cursor.word(|b| b.is_ascii_alphanumeric() || b == b'.', "an attribute")?.to_ascii_uppercase();
     let section = cursor.peek() == Some(b'[');
     Ok(match name.as_str() {

@@ -9,6 +9,7 @@ mod cursor;
 mod mailbox;
 mod message;
 mod metadata;
+mod notify;
 mod search;
 
 use super::Dialect;
@@ -120,6 +121,8 @@ fn any_command(verb: &str, cursor: &mut Cursor<'_>) -> Parsed<Option<CommandBody
         "GETQUOTA" => CommandBody::GetQuota(argument(cursor)?),
         "GETQUOTAROOT" => CommandBody::GetQuotaRoot(mailbox::argument(cursor)?),
         "SETQUOTA" => set_quota(cursor)?,
+        "NOTIFY" => CommandBody::Notify(notify::notify(cursor)?),
+        "ESEARCH" => CommandBody::MultiSearch(notify::multi_search(cursor)?),
         "GETMETADATA" => CommandBody::GetMetadata(metadata::get(cursor)?),
         "SETMETADATA" => CommandBody::SetMetadata(metadata::set(cursor)?),
         "SETACL" | "DELETEACL" | "GETACL" | "LISTRIGHTS" | "MYRIGHTS" => acl::command(verb, cursor)?,

@@ -8,7 +8,7 @@ use super::super::core::{
 };
 use super::super::flags::Flags;
 use super::super::request::{Failure, NewMessage, NewPart, Request, Response};
-use super::Pending;
+use super::{Pending, notify};
 use crate::codec::command::{Append, AppendMessage, AppendPart, AppendText, Mailbox, Replace, Tag};
 use crate::codec::fault::Fault;
 use crate::codec::response::{Code, Condition};
@@ -132,6 +132,9 @@ impl Appending {
             Outcome::ok("APPEND completed").with(code)
         };
         let here = self.replaces || core.view.as_ref().is_some_and(|view| view.name == self.mailbox);
+        if here {
+            notify::note_added(core, uid_validity, &uids);
+        }
         Next::Finish(Finished {
             sync_mode: if here { SyncMode::Local } else { SyncMode::IfPending },
             ..outcome.finished(self.tag)

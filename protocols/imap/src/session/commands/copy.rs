@@ -7,7 +7,7 @@ use super::super::core::{
     Core, Finished, Next, Outcome, SyncMode, failure_outcome, refused_target, uid_numbers,
 };
 use super::super::request::{Failure, Request, Response};
-use super::Pending;
+use super::{Pending, notify};
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::response::{Code, Condition};
 use crate::codec::sequence::SequenceSet;
@@ -60,6 +60,9 @@ impl Copying {
             view.note_removed(&source, modseq);
         } else {
             view.note(modseq);
+        }
+        if here {
+            notify::note_added(core, uid_validity, &target);
         }
         // For MOVE, COPYUID precedes the EXPUNGE responses (RFC 6851 §4.3).
         if some && self.remove {

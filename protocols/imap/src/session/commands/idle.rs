@@ -7,20 +7,12 @@ use crate::codec::parse;
 
 pub(super) fn start(core: &mut Core, tag: Tag) -> Next {
     core.encoder.continuation("idling");
-    send(core, tag, SyncMode::Linearizable)
+    sync::begin(core, Then::Idle(tag), true, SyncMode::Linearizable)
 }
 
 /// Handles a change notification by sending the updates.
 pub(crate) fn on_notification(core: &mut Core, tag: Tag) -> Next {
-    send(core, tag, SyncMode::Local)
-}
-
-fn send(core: &mut Core, tag: Tag, sync_mode: SyncMode) -> Next {
-    match sync::begin(core, Then::Idle(tag), true, sync_mode) {
-        Ok(next) => next,
-        Err(Then::Idle(tag)) => Next::Idle(tag),
-        Err(Then::Finish(finished)) => Next::Done(finished),
-    }
+    sync::begin(core, Then::Idle(tag), true, SyncMode::Local)
 }
 
 /// Handles the line that ends IDLE.

@@ -25,8 +25,10 @@ mod login;
 mod logout;
 mod lsub;
 mod metadata;
+mod multisearch;
 mod namespace;
 mod noop;
+pub(super) mod notify;
 mod order;
 mod quota;
 mod rename;
@@ -40,9 +42,11 @@ mod uid_only;
 mod unauthenticate;
 
 use super::core::{Core, Finished, Next, Outcome, refused};
+use super::progress;
 use super::request::Response;
 use super::sync::Sync;
 use crate::codec::command::{Command, CommandBody, Tag};
+use crate::codec::response::Progress;
 use estafette_sasl::Exchange;
 
 /// The states in which a command is allowed (RFC 9051 §3).
@@ -68,6 +72,7 @@ fn required_state(body: &CommandBody) -> RequiredState {
         C::Idle | C::GetQuota(_) | C::GetQuotaRoot(_) | C::SetQuota { .. } => RequiredState::Authenticated,
         C::Acl { .. } | C::GetMetadata(_) | C::SetMetadata(_) | C::Compress => RequiredState::Authenticated,
         C::Unauthenticate | C::GetJmapAccess => RequiredState::Authenticated,
+        C::Notify(_) | C::MultiSearch(_) => RequiredState::Authenticated,
         C::Order { .. } | C::Replace(_) => RequiredState::Selected,
         C::Check | C::Close | C::Unselect | C::Expunge(_) | C::Search { .. } => RequiredState::Selected,
         C::Fetch(_) | C::Store(_) | C::Copy { .. } | C::Move { .. } => RequiredState::Selected,
@@ -90,6 +95,8 @@ pub(super) fn start(core: &mut Core, command: Command) -> Next {
     if core.enabled.uid_only && uid_only::uses_sequence_numbers(&body) {
         return uid_only::refuse(tag);
     }
+    notify::before_command(core, &body);
+    progress::start(core, &tag, &body);
     match body {
         CommandBody::Capability => capability::start(core, tag),
         CommandBody::Noop => noop::start(tag),
@@ -118,6 +125,8 @@ fn start_authenticated(core: &mut Core, tag: Tag, body: CommandBody) -> Next {
         CommandBody::Namespace => namespace::start(core, tag),
         CommandBody::Status { mailbox, items } => status::start(core, tag, mailbox, items),
         CommandBody::Append(what) => append::start(core, tag, what),
+        CommandBody::Notify(what) => notify::start(core, tag, what),
+        CommandBody::MultiSearch(what) => multisearch::start(core, tag, *what),
         CommandBody::GetQuota(root) => quota::start(tag, &root),
         CommandBody::GetQuotaRoot(mailbox) => quota::start_root(tag, mailbox),
         CommandBody::SetQuota { .. } => quota::start_set(tag),
@@ -157,12 +166,15 @@ pub(crate) enum Pending {
     Copy(copy::Copying),
     Create(create::Creating),
     Delete(delete::Deleting),
+    Events(Box<notify::Polling>),
     Expunge(Tag),
     Fetch(Box<fetch::Fetching>),
     List(Box<list::Listing>),
     Login(login::LoggingIn),
     Lsub(lsub::Listing),
     Metadata(Box<metadata::Reading>),
+    MultiSearch(Box<multisearch::Searching>),
+    Notify(notify::Setting),
     Order(order::Arranging),
     /// Spooling a part of a message whose command is still being read.
     Spool,
@@ -191,12 +203,15 @@ impl Pending {
             Pending::Copy(open) => open.on_response(core, response),
             Pending::Create(open) => open.on_response(core, &response),
             Pending::Delete(open) => open.on_response(core, &response),
+            Pending::Events(open) => open.on_response(core, response),
             Pending::Expunge(tag) => expunge::on_response(core, tag, response),
             Pending::Fetch(open) => open.on_response(core, response),
             Pending::List(open) => open.on_response(core, response),
             Pending::Login(open) => open.on_response(core, response),
             Pending::Lsub(open) => open.on_response(core, response),
             Pending::Metadata(open) => open.on_response(core, response),
+            Pending::MultiSearch(open) => open.on_response(core, response),
+            Pending::Notify(open) => open.on_response(core, response),
             Pending::Order(open) => open.on_response(core, response),
             Pending::Unauthenticate(tag) => unauthenticate::on_response(core, &tag, &response),
             Pending::Spool => append::on_spooled(core, response),
@@ -219,10 +234,19 @@ impl Pending {
     pub(crate) fn drained(self, core: &mut Core) -> Next {
         match self {
             Pending::Fetch(open) => open.resume(core),
+            Pending::MultiSearch(open) => open.resume(core),
             Pending::Store(open) => open.resume(core),
             Pending::Sync(open, _) => open.drained(core),
             // The others never wait for the peer.
             _ => Next::Abort,
+        }
+    }
+
+    /// The progress of a command that counts its own steps.
+    pub(crate) fn progress(&self) -> Option<Progress> {
+        match self {
+            Pending::MultiSearch(open) => Some(open.progress()),
+            _ => None,
         }
     }
 

@@ -39,7 +39,15 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> 
         // Should the search fail, nothing is saved (RFC 5182 §2.1).
         view.saved = UidSet::new();
     }
-    let modseq_scope = match search.returns {
+    let modseq_scope = modseq_scope(search.returns, modseq);
+    let (mailbox, among, criterion) = (view.id, view.uids().clone(), Box::new(criterion));
+    let searching = Searching { tag, by_uid, returns: search.returns, modseq };
+    Next::Request(Request::Search { mailbox, among, criterion, modseq_scope }, Pending::Search(searching))
+}
+
+/// The matches whose mod-sequence is reported. `modseq` says whether the key uses MODSEQ.
+pub(super) fn modseq_scope(returns: Option<SearchReturn>, modseq: bool) -> ModSeqScope {
+    match returns {
         _ if !modseq => ModSeqScope::None,
         Some(returns)
             if !returns.all
@@ -50,10 +58,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> 
             ModSeqScope::Ends { first: returns.min, last: returns.max }
         }
         _ => ModSeqScope::All,
-    };
-    let (mailbox, among, criterion) = (view.id, view.uids().clone(), Box::new(criterion));
-    let searching = Searching { tag, by_uid, returns: search.returns, modseq };
-    Next::Request(Request::Search { mailbox, among, criterion, modseq_scope }, Pending::Search(searching))
+    }
 }
 
 impl Searching {
@@ -99,7 +104,7 @@ impl Searching {
 }
 
 /// The new value of `$` (RFC 5182 §2.4, RFC 9394 §3.2).
-fn saved(returns: SearchReturn, uids: UidSet) -> UidSet {
+pub(super) fn saved(returns: SearchReturn, uids: UidSet) -> UidSet {
     if returns.all || returns.count || !(returns.min || returns.max || returns.partial.is_some()) {
         return uids;
     }
@@ -109,7 +114,7 @@ fn saved(returns: SearchReturn, uids: UidSet) -> UidSet {
     returns.partial.map(|range| range.of(&uids)).unwrap_or_default().union(&ends)
 }
 
-fn summary(returns: SearchReturn, numbers: NumberSet, mod_seq: Option<ModSeq>) -> ESearch {
+pub(super) fn summary(returns: SearchReturn, numbers: NumberSet, mod_seq: Option<ModSeq>) -> ESearch {
     ESearch {
         min: numbers.first().filter(|_| returns.min),
         max: numbers.last().filter(|_| returns.max),

@@ -14,6 +14,7 @@ pub(super) fn uses_sequence_numbers(body: &CommandBody) -> bool {
         C::Copy { uid, .. } | C::Move { uid, .. } => !uid,
         C::Replace(replace) => !replace.uid,
         C::Search { uid, search } => !uid || search.key.uses_sequence_numbers(),
+        C::MultiSearch(what) => what.search.key.uses_sequence_numbers(),
         C::Order { uid, key, .. } => !uid || key.uses_sequence_numbers(),
         // The message sequence match data of QRESYNC (RFC 9586 §3.7).
         C::Select(select) | C::Examine(select) => {

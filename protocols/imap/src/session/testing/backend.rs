@@ -1,11 +1,13 @@
 //! An in-memory backend.
 
+use super::events::Watched;
 use super::subject::Subject;
 use super::uid;
 use crate::codec::command::{Mailbox, Secret, StoreAction};
 use crate::codec::date::DateTime;
 use crate::codec::flag::SpecialUse;
 use crate::codec::framer::PART_BYTES;
+use crate::codec::response::Progress;
 use crate::session::request::{
     BlobKey, Changed, Changes, Counts, Failure, FetchItems, MailboxInfo, Message, ModSeqScope, Quota,
     Refusal, Selected,
@@ -15,7 +17,7 @@ use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
 use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
@@ -67,6 +69,10 @@ pub(in crate::session) struct Backend {
     pub(in crate::session) alive: Arc<()>,
     /// A failure to inject into the next request.
     pub(in crate::session) fail_next: Option<Failure>,
+    /// The reports that precede the response to the next request.
+    pub(in crate::session) progress: VecDeque<Option<Progress>>,
+    running: Option<Request>,
+    pub(super) watched: Watched,
     /// The blobs of fetched messages, which remain readable after an expunge.
     handed_out: Vec<(BlobKey, Bytes)>,
 }
@@ -154,6 +160,11 @@ impl Backend {
         self.requested.push(text.split([' ', '(']).next().unwrap_or_default().to_owned());
         if let Some(failure) = self.fail_next.take() {
             return Response::Failed(failure);
+        }
+        let request = self.running.take_if(|_| matches!(request, Request::Continue)).unwrap_or(request);
+        if let Some(progress) = self.progress.pop_front() {
+            self.running = Some(request);
+            return Response::InProgress(progress);
         }
         match request {
             Request::Authenticate { user, password, authorization, .. } => {
@@ -275,7 +286,7 @@ impl Backend {
         }
     }
 
-    fn mailboxes(&self, counts: bool) -> Response {
+    pub(super) fn mailboxes(&self, counts: bool) -> Response {
         let mut all: Vec<MailboxInfo> = self
             .folders
             .iter()
@@ -331,7 +342,7 @@ impl Backend {
         }
     }
 
-    fn select(&mut self, name: &Mailbox, read_only: bool, claim_recent: bool) -> Response {
+    pub(super) fn select(&mut self, name: &Mailbox, read_only: bool, claim_recent: bool) -> Response {
         let Some(folder) = self.folders.get_mut(name.as_str()) else {
             return Response::Failed(Failure::NonExistent);
         };

@@ -22,7 +22,10 @@ const ENTRIES_MAX: usize = 5;
 impl Backend {
     pub(super) fn respond_extension(&mut self, request: Request) -> Response {
         match request {
-            Request::Unauthenticate => Response::Done,
+            Request::Unauthenticate | Request::Unwatch => Response::Done,
+            Request::Watch => self.watch(),
+            Request::Events { also, .. } => self.events(also),
+            Request::Peek { name } => self.select(&name, true, false),
             Request::AppendAll { name, messages, replaces, limit_bytes } => {
                 self.append_all(name.as_str(), messages, replaces, limit_bytes)
             }

@@ -3,6 +3,7 @@
 
 mod backend;
 mod client;
+mod events;
 mod extensions;
 mod subject;
 

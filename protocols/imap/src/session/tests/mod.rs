@@ -11,6 +11,8 @@ mod login;
 mod mailboxes;
 mod messages;
 mod metadata;
+mod multisearch;
+mod notify;
 mod order;
 mod parts;
 mod random;

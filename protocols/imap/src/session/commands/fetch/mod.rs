@@ -14,16 +14,18 @@ use super::super::core::{Core, Next, Outcome, refused, uid_numbers};
 use super::super::flags::{Flags, SystemFlags};
 use super::super::request::{BlobKey, Changed, FetchItems, Message, Request, Response};
 use super::super::share::{Share, id_suffix};
+use super::super::sync::Then;
 use super::Pending;
 use crate::codec::command::{Fetch, StoreAction, Tag};
 use crate::codec::fetch::FetchAttribute;
 use crate::codec::fetch_encode::without_nul;
 use crate::codec::response::Code;
-use crate::codec::sequence::SequenceSet;
+use crate::codec::sequence::{SequenceNumber, SequenceRange, SequenceSet};
 use bytes::Bytes;
 use estafette_mime::Global;
 use estafette_types::{EmailId, ModSeq, Rights, ThreadId, Uid, UidSet};
 use std::collections::{HashMap, VecDeque};
+use std::num::NonZeroU32;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -72,7 +74,7 @@ struct Ready {
 /// A FETCH in progress.
 #[derive(Debug)]
 pub(crate) struct Fetching {
-    tag: Tag,
+    purpose: Purpose,
     plan: Plan,
     /// The messages that have not been requested yet.
     rest: UidSet,
@@ -87,6 +89,23 @@ pub(crate) struct Fetching {
     undecodable: bool,
     /// The result of the SELECT, if this is its resynchronization.
     selecting: Option<Outcome>,
+}
+
+/// What the FETCH responses belong to.
+#[derive(Debug)]
+enum Purpose {
+    Command(Tag),
+    /// A MessageNew event (RFC 5465 §5.2).
+    Event(Then),
+}
+
+impl Purpose {
+    fn end(self, core: &mut Core, outcome: Outcome, by_uid: bool) -> Next {
+        match self {
+            Purpose::Command(tag) => Next::Finish(outcome.finished(tag).deferring_expunges(!by_uid)),
+            Purpose::Event(then) => then.next(core),
+        }
+    }
 }
 
 /// The outstanding backend request.
@@ -108,7 +127,22 @@ enum Outstanding {
 }
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
-    begin(core, tag, what, None)
+    begin(core, Purpose::Command(tag), what, None)
+}
+
+/// Sends the items of new messages, and continues with `then`.
+pub(crate) fn start_unsolicited(
+    core: &mut Core,
+    uids: &UidSet,
+    attributes: Vec<FetchAttribute>,
+    then: Then,
+) -> Next {
+    let number = |uid: Uid| NonZeroU32::new(uid.value()).map(SequenceNumber::Value);
+    let ranges =
+        uids.runs().filter_map(|(from, to)| Some(SequenceRange { from: number(from)?, to: number(to)? }));
+    let set = SequenceSet::Ranges(ranges.collect());
+    let what = Fetch { uid: true, set, attributes, changed_since: None, vanished: false, partial: None };
+    begin(core, Purpose::Event(then), what, None)
 }
 
 /// Sends the changes to `set` after `since`, and then completes a SELECT (RFC 7162 §3.2.5.1).
@@ -122,16 +156,16 @@ pub(super) fn start_resync(
     let attributes = vec![FetchAttribute::Flags];
     let what =
         Fetch { uid: true, set, attributes, changed_since: Some(since), vanished: true, partial: None };
-    begin(core, tag, what, Some(selecting))
+    begin(core, Purpose::Command(tag), what, Some(selecting))
 }
 
-fn begin(core: &mut Core, tag: Tag, what: Fetch, selecting: Option<Outcome>) -> Next {
-    let Some(view) = &core.view else { return Outcome::bad("No mailbox selected").of(tag) };
+fn begin(core: &mut Core, purpose: Purpose, what: Fetch, selecting: Option<Outcome>) -> Next {
+    let Some(view) = &core.view else { return purpose.end(core, Outcome::bad("No mailbox selected"), true) };
     if what.vanished && !core.enabled.qresync {
-        return Outcome::bad("QRESYNC is not enabled").of(tag);
+        return purpose.end(core, Outcome::bad("QRESYNC is not enabled"), true);
     }
     let Ok(rest) = view.resolve(&what.set, what.uid) else {
-        return Outcome::bad("Invalid message sequence number").of(tag);
+        return purpose.end(core, Outcome::bad("Invalid message sequence number"), true);
     };
     let rest = what.partial.map(|range| range.of(&rest)).unwrap_or(rest);
     let mailbox = view.id;
@@ -158,7 +192,7 @@ fn begin(core: &mut Core, tag: Tag, what: Fetch, selecting: Option<Outcome>) -> 
         core.enable_condstore();
     }
     let mut fetching = Box::new(Fetching {
-        tag,
+        purpose,
         plan,
         rest,
         ready: VecDeque::new(),
@@ -194,7 +228,9 @@ impl Fetching {
             return self.request_parts(core);
         }
         let requested = self.rest.split_off_first(core.config.fetch_batch_messages.max(1));
-        let Some(view) = core.view.as_ref().filter(|_| !requested.is_empty()) else { return self.complete() };
+        let Some(view) = core.view.as_ref().filter(|_| !requested.is_empty()) else {
+            return self.complete(core);
+        };
         let request = Request::Fetch {
             mailbox: view.id,
             uids: requested.clone(),
@@ -250,7 +286,10 @@ impl Fetching {
         if self.selecting.is_some() {
             core.view = None;
         }
-        refused(self.tag, response)
+        match self.purpose {
+            Purpose::Command(tag) => refused(tag, response),
+            Purpose::Event(then) => then.failed(core, response),
+        }
     }
 
     fn mark_seen(mut self: Box<Self>, core: &mut Core, messages: Vec<Message>) -> Next {
@@ -357,7 +396,7 @@ impl Fetching {
         Next::Request(Request::Read { ranges: vec![(blob, range.start..end)] }, Pending::Fetch(self))
     }
 
-    fn complete(self) -> Next {
+    fn complete(self, core: &mut Core) -> Next {
         let outcome = if let Some(outcome) = self.selecting {
             outcome
         } else if self.undecodable {
@@ -370,6 +409,6 @@ impl Fetching {
         } else {
             Outcome::ok("FETCH completed")
         };
-        Next::Finish(outcome.finished(self.tag).deferring_expunges(!self.plan.by_uid))
+        self.purpose.end(core, outcome, self.plan.by_uid)
     }
 }
