@@ -358,7 +358,9 @@ def test_a_full_mailbox_gets_copies_and_defers_no_other_recipient(node, people):
     assert client.data("From: a@x.test\r\nSubject: for both\r\n\r\n" + "The meeting is at ten. " * 100 + "\r\n")[0] == 250
     assert client.getreply()[0] == 250
     client.quit()
-    assert subjects(node, person) == subjects(node, full) == ["for both"]
+    # The quota warning follows in the background.
+    copies = [subject for subject in subjects(node, full) if not subject.startswith("Your mailbox is")]
+    assert subjects(node, person) == copies == ["for both"]
 
 
 def test_user_rules_are_not_revealed_to_others(node, people):
