@@ -1,6 +1,9 @@
 // Signing in and out, sessions, linked accounts, API tokens and the operator's access screen.
 
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
 import { axe, screenshot, useSite, type Page } from './harness';
 
 const site = useSite({ settings: { login: { failure_delay: 0, failures_per_address: 8 } } });
@@ -67,6 +70,43 @@ test('a token is created across an ended session, works, and is revoked', async 
   await press(page, 'Revoke');
   await page.getByText('No tokens').waitFor();
   expect(await status('aliases')).toBe(401);
+});
+
+test('an owner gives a JMAP token to another site, which cannot use the cookie', async () => {
+  const login = await site.createAccount(`reader@${site.domain}`);
+  const page = await site.signIn(login, `/accounts/${login.username}/security?tab=tokens`);
+  await press(page, 'Create a token');
+  await fill(page, 'name', 'Web client');
+  await fill(page, 'current_password', login.password);
+  await axe(page);
+  await screenshot(page, 'owner-token-dialog');
+  await press(page, 'Create');
+  const secret = await page.getByText(/^est_/).innerText();
+  await press(page, 'Done');
+  await page.getByText('Own mail (JMAP)').waitFor();
+  await axe(page);
+  await screenshot(page, 'owner-tokens');
+
+  const elsewhere = createServer((_, response) => response.end('Web client'));
+  onTestFinished(() => void elsewhere.close());
+  await once(elsewhere.listen(0, '127.0.0.1'), 'listening');
+  const other = await page.context().newPage();
+  await other.goto(`http://127.0.0.1:${(elsewhere.address() as AddressInfo).port}/`);
+  const ask = (path: string, options: RequestInit) =>
+    other.evaluate(
+      ([url, init]) =>
+        fetch(url, init).then(
+          (response) => response.status,
+          () => 'blocked',
+        ),
+      [new URL(path, site.url).href, options] as const,
+    );
+  const headers = { authorization: `Bearer ${secret}`, 'content-type': 'application/json' };
+  const body = '{"using": [], "methodCalls": []}';
+  expect(await ask('/jmap/api', { method: 'POST', headers, body })).toBe(200);
+  expect(await ask('/.well-known/jmap', { credentials: 'include' })).toBe('blocked');
+  expect(await ask('/.well-known/jmap', {})).toBe(401);
+  expect(await ask('/api/v1/me', { headers })).toBe('blocked');
 });
 
 test('an owner links an account, switches to it, and uses the shared sign-in', async () => {

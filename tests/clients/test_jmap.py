@@ -259,8 +259,8 @@ def test_the_newest_conversations_read_as_many_rows_in_a_large_mailbox(server, t
     costs = []
     with Talk(server, tenant.ann, timeout=120) as talk:
         for numbers in (range(200), range(200, 2000)):
-            for first in numbers[::200]:
-                texts = (message(f"Topic {n // 2}", parent=f"t{n // 2}") for n in range(first, first + 200))
+            for first in numbers[::100]:
+                texts = (message(f"Topic {n // 2}", parent=f"t{n // 2}") for n in range(first, first + 100))
                 talk.ok(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in texts))
             listed, page = rows("Email/query", **query)
             assert (len(page["ids"]), page["total"]) == (50, numbers.stop // 2)
