@@ -267,5 +267,6 @@ def test_three_nodes(tmp_path):
     assert report["findings"] == [], (report["seed"], report["cluster"]["failed"], report["findings"][:5], report["folder"])
     assert status == 0 and report["holds"]
     assert report["reported"]["acknowledged"] > 0 and report["cluster"]["probes"] > 0
+    assert report["reported"]["resynced"] > 0
     assert report["outbound"]["relayed"] > 0 and report["outbound"]["bounced"] > 0
     shutil.rmtree(tmp_path / "chaos")

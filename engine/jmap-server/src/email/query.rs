@@ -218,13 +218,20 @@ impl Query {
         visit: Visit<'_>,
     ) -> Result<(), Error> {
         let mut matcher = (!scope.is_exact).then(|| Matcher::new(context, view, &self.filter)).transpose()?;
-        let entries: Box<dyn Iterator<Item = Result<Received, estafette_mailbox::Error>> + '_> = match matcher
+        // Without a text, every email is a candidate, and the date index finds a page with fewer rows.
+        let has_text =
+            self.filter.mentions(&|one| matches!(one, Condition::Text(..) | Condition::Header(..)));
+        let candidates = matcher
             .as_ref()
-            .and_then(|matcher| matcher.search.candidates(CANDIDATES_MAX))
-        {
-            Some(ids) => Box::new(by_date(view, ids, &scope.range_ms, direction)?.into_iter().map(Ok)),
-            None => Box::new(view.received(&scope.mailboxes, scope.range_ms.clone(), direction).or_fail()?),
-        };
+            .filter(|_| has_text)
+            .and_then(|matcher| matcher.search.candidates(CANDIDATES_MAX));
+        let entries: Box<dyn Iterator<Item = Result<Received, estafette_mailbox::Error>> + '_> =
+            match candidates {
+                Some(ids) => Box::new(by_date(view, ids, &scope.range_ms, direction)?.into_iter().map(Ok)),
+                None => {
+                    Box::new(view.received(&scope.mailboxes, scope.range_ms.clone(), direction).or_fail()?)
+                }
+            };
         let mut seen: HashSet<ThreadId> = HashSet::new();
         for entry in entries {
             context.check_time()?;
