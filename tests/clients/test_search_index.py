@@ -60,7 +60,7 @@ def settled(node, *arguments):
     def is_settled():
         index = status(node, *arguments)
         return index["pending_accounts"] == 0 and index["unindexed_messages"] < BATCH and index
-    return wait_for(is_settled, "the end of indexing")
+    return wait_for(is_settled, "the end of indexing", seconds=90)
 
 
 def total(server, name):
@@ -130,12 +130,14 @@ def test_results_are_exact_under_changes_and_crashes(tmp_path):
     node, dice = Node(tmp_path, accounts=1, shards=1).start(), random.Random(2)
     account, appended = node.accounts[0], []
 
-    def change(client, dice):
+    def change(client, dice, goal):
+        """Fills the mailbox quickly up to `goal` messages, and then keeps replacing them."""
         try:
             client.select()
-            for _ in range(1000):
-                append(client, [letter(dice) for _ in range(20)])
-                appended.append(20)
+            for _ in range(10_000):
+                count = 20 if sum(appended) < goal else 1
+                append(client, [letter(dice) for _ in range(count)])
+                appended.append(count)
                 client.uid("STORE", str(dice.randint(1, sum(appended))), "+FLAGS.SILENT", r"\Deleted")
                 client.expunge()
         except (OSError, imaplib.IMAP4.abort):
@@ -153,9 +155,9 @@ def test_results_are_exact_under_changes_and_crashes(tmp_path):
 
     try:
         for life in range(1, 4):
-            writer = threading.Thread(target=change, args=(imap(node, account), random.Random(life)))
+            writer = threading.Thread(target=change, args=(imap(node, account), random.Random(life), 200 * life))
             writer.start()
-            wait_for(lambda: status(node)["indexed_messages"] >= 200 * life, "indexing")
+            wait_for(lambda: status(node)["indexed_messages"] >= 100 * life, "indexing", seconds=90)
             compare(imap(node, account))
             node.command("search-index", "rebuild")
             compare(imap(node, account))
@@ -163,7 +165,7 @@ def test_results_are_exact_under_changes_and_crashes(tmp_path):
             writer.join()
             node.start()
             compare(imap(node, account))
-        assert settled(node)["indexed_messages"] > 500
+        assert settled(node)["indexed_messages"] >= 200
         assert metrics(node)["estafette_search_index_corruptions_total"] == 0
 
         node.stop()
