@@ -32,7 +32,7 @@ pub struct SortFields {
 /// The sort keys of a message. Of a repeated header, the first one counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SortKeys<'a> {
-    /// The Date header in seconds since 1970; `None` if it is missing or invalid.
+    /// The Date header in seconds since 1970; `None` if it is missing or names no valid day.
     pub sent: Option<i64>,
     /// The decoded subject, of at most 512 bytes.
     pub subject: &'a str,
@@ -89,10 +89,7 @@ impl Column {
             |name| fields(&header).find(|field| field.is(name)).map_or(&[][..], |field| field.value());
         let mut record = Vec::new();
         match self {
-            Column::Date => {
-                let sent = date::parse(first("Date")).map(|sent| sent.unix_timestamp().to_be_bytes());
-                put_optional(&mut record, sent);
-            }
+            Column::Date => put_optional(&mut record, sent(first("Date")).map(i64::to_be_bytes)),
             Column::Subject => {
                 put_bytes(&mut record, decode_words(first("Subject"), SUBJECT_MAX_BYTES).as_bytes());
             }
@@ -165,6 +162,25 @@ fn optional(rest: &mut Cursor<'_>) -> Result<Option<[u8; 8]>, Damaged> {
     if rest.number()? == 0 { Ok(None) } else { Ok(rest.take(8)?.try_into().ok()) }
 }
 
+/// A Date header in seconds since 1970. An invalid zone counts as UTC, and an invalid time as midnight
+/// (RFC 5256 §2.2).
+fn sent(value: &[u8]) -> Option<i64> {
+    if let Some(time) = date::parse(value) {
+        return Some(time.unix_timestamp());
+    }
+    let midnight = date::parse_day(value)?.midnight().assume_utc().unix_timestamp();
+    let clock = value.split(u8::is_ascii_whitespace).find(|word| word.contains(&b':'));
+    Some(midnight + clock.and_then(seconds_of_day).unwrap_or(0))
+}
+
+/// Reads `hh:mm` or `hh:mm:ss`.
+fn seconds_of_day(clock: &[u8]) -> Option<i64> {
+    let mut parts = std::str::from_utf8(clock).ok()?.split(':').map(|part| part.parse::<u8>().ok());
+    let numbers = [parts.next()??, parts.next()??, parts.next().unwrap_or(Some(0))?];
+    let [hour, minute, second] = numbers.map(i64::from);
+    (hour < 24 && minute < 60 && second <= 60).then_some((hour * 60 + minute) * 60 + second)
+}
+
 /// The texts between angle brackets that have an `@` (RFC 5322 §3.6.4).
 fn message_ids(value: &[u8]) -> impl Iterator<Item = &[u8]> {
     value.split_inclusive(|byte| *byte == b'>').filter_map(|part| {
@@ -178,4 +194,23 @@ fn hash(id: &[u8]) -> [u8; 8] {
     let is_kept = |byte: &u8| !byte.is_ascii_whitespace() && !matches!(byte, b'"' | b'\\');
     let id: Vec<u8> = id.iter().copied().filter(is_kept).collect();
     blake3::hash(&id).as_bytes().first_chunk().copied().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_zone_is_utc_and_an_invalid_time_is_midnight() {
+        for (value, expected) in [
+            ("Thu, 1 Jan 1970 02:00:05 +0100", Some(3605)),
+            ("Thu, 1 Jan 1970 02:00:05", Some(7205)),
+            ("1 Jan 70 2:00 Eastern Daylight Time", Some(7200)),
+            ("2 Jan 1970 25:00:00 +0000", Some(86_400)),
+            ("2 Jan 1970", Some(86_400)),
+            ("yesterday 02:00", None),
+        ] {
+            assert_eq!(sent(value.as_bytes()), expected, "{value}");
+        }
+    }
 }
