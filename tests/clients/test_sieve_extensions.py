@@ -16,7 +16,7 @@ from test_message_log import search
 from test_relay import Relay, queued, settings
 from test_user_rules import SPAM, folder, rules, subjects, write
 
-REQUIRE = ('require ["copy", "duplicate", "editheader", "enotify", "environment", "ereject", "fileinto", "include", '
+REQUIRE = ('require ["body", "copy", "duplicate", "editheader", "enotify", "environment", "ereject", "fileinto", "include", '
            '"mailbox", "reject", "spamtestplus", "special-use", "variables", "virustest"];\n')
 STRANGER = "ann@other.test"
 
@@ -32,7 +32,7 @@ def relay():
 def node(tmp_path_factory, relay):
     config = CONFIG.replace("bulk_recipients = 5", "bulk_recipients = 1000")
     config += settings(relay.port, '[limits]\n[storage]\nspool_threshold = "256KiB"')
-    made = Server(tmp_path_factory.mktemp("sieve-extensions"), accounts=32, shards=2, config=config).start()
+    made = Server(tmp_path_factory.mktemp("sieve-extensions"), accounts=40, shards=2, config=config).start()
     yield made
     made.stop()
 
@@ -165,6 +165,27 @@ def test_a_redirect_cannot_name_another_author(node, relay, account):
         install(node, editing, f'deleteheader "From"; addheader "From" "{author}"; redirect "author@elsewhere.test";')
         accepted(node, [editing], text("authored"))
         assert parsed(arrival(relay, "author@elsewhere.test")[1])["From"] == shown
+
+
+def test_a_redirect_cannot_change_what_another_author_wrote(node, relay, account):
+    editing, edit = account(), 'deleteheader "Subject"; addheader "Subject" "changed"; redirect "reader@elsewhere.test";'
+    as_author = f'deleteheader "From"; addheader "From" "{editing["address"]}";'
+    for script, subject in ((edit, "written"), (as_author + edit, "changed")):
+        install(node, editing, script)
+        accepted(node, [editing], text("written"))
+        assert parsed(arrival(relay, "reader@elsewhere.test")[1])["Subject"] == subject
+
+
+def test_repeated_runs_of_one_script_leave_work_for_other_recipients(node, account):
+    costly = 'if body :raw :contains ["no such text", "nor this one"] { stop; }' * 48  # Most of the work of one script.
+    nested = "".join(f'if mailboxexists "{name}" {{ ' for name in "ABCDEF")
+    scripts = (costly + 'fileinto "Filed";', costly + nested + "keep;" + "}" * 6, costly + 'fileinto "Filed";')
+    before, repeated, after = recipients = [account(script) for script in scripts]
+    with mail.imap(node, repeated) as client:
+        assert [client.create(name)[0] for name in "ABCDEF"] == ["OK"] * 6
+    accepted(node, recipients, text("costly", body="A line of text.\r\n" * 58_000))
+    assert [subjects(node, before), subjects(node, repeated), subjects(node, after)] == [[], ["costly"], []]
+    assert subjects(node, before, "Filed") == subjects(node, after, "Filed") == ["costly"]
 
 
 def test_a_notification_is_sent_and_causes_no_other(node, relay, account):

@@ -8,7 +8,7 @@
 use bytes::Bytes;
 use estafette_directory::Directory;
 use estafette_mailstore::{Error, NewRecipient, Spool};
-use estafette_mime::field_values;
+use estafette_mime::{field_values, fields};
 use estafette_queue::LocalAction;
 use estafette_raft::NewBlob;
 use estafette_storage::Store;
@@ -26,6 +26,8 @@ const COPY_BYTES: usize = 1024 * 1024;
 const ORIGINATOR_FIELDS: [&str; 4] = ["From", "Sender", "Resent-From", "Resent-Sender"];
 /// The fields that report an authentication, on which recipients rely.
 const RESULT_FIELDS: [&str; 2] = ["Authentication-Results", "X-Authenticated-Domain"];
+/// The prefixes of the fields that an account may change in the mail of another author.
+const ANNOTATION_PREFIXES: [&[u8]; 2] = [b"X-", b"List-"];
 
 /// The number of an edited version, from 0. `None` is the unedited message.
 pub(crate) type Version = Option<u32>;
@@ -152,6 +154,7 @@ pub(crate) fn by_version<T>(items: Vec<T>, version: impl Fn(&T) -> Version) -> B
 
 /// Returns whether an account may pass on a message with the header `edited` in place of `received`.
 /// As in a submission, it may name only itself as an originator, and may add no authentication result.
+/// Under the name of another author it may only annotate, because the recipient trusts that name.
 pub(crate) fn may_pass_on(directory: &Directory, account: AccountId, received: &[u8], edited: &[u8]) -> bool {
     let added = |name: &'static str| {
         let known: HashSet<&[u8]> = field_values(received, name).collect();
@@ -162,8 +165,19 @@ pub(crate) fn may_pass_on(directory: &Directory, account: AccountId, received: &
     };
     let names_self =
         |value: &[u8]| estafette_message::originators(value).is_some_and(|all| all.iter().all(is_own));
-    ORIGINATOR_FIELDS.into_iter().flat_map(added).all(names_self)
+    let is_author = field_values(edited, "From").next().is_some() && field_values(edited, "From").all(names_self);
+    (is_author || without_annotations(received).eq(without_annotations(edited)))
+        && ORIGINATOR_FIELDS.into_iter().flat_map(added).all(names_self)
         && RESULT_FIELDS.into_iter().flat_map(added).next().is_none()
+}
+
+/// Returns the name and the value of each field that is no annotation.
+fn without_annotations(header: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
+    let has_prefix =
+        |name: &[u8], prefix: &[u8]| name.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix));
+    fields(header)
+        .map(|field| (field.name(), field.value()))
+        .filter(move |(name, _)| !ANNOTATION_PREFIXES.iter().any(|prefix| has_prefix(name, prefix)))
 }
 
 #[cfg(test)]

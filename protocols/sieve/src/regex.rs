@@ -19,6 +19,8 @@ use std::str::Chars;
 const AUTOMATON_MAX_BYTES: usize = 256 * 1024;
 /// The memory limit of the transitions that matching computes for one pattern.
 const CACHE_MAX_BYTES: usize = 512 * 1024;
+/// The maximum product of states and groups for match variables. Each unit takes 32 bytes.
+const CAPTURE_SLOTS_MAX: usize = 256 * 1024;
 /// The maximum nesting depth of groups, repetitions and their sequences.
 const DEPTH_MAX: u32 = 50;
 /// The cost of compiling a pattern, in steps, apart from that of its states.
@@ -95,6 +97,9 @@ impl Regex {
         let nfa = self.dfa.get_nfa();
         // Each state holds the offsets of all groups.
         let groups = nfa.group_info().all_group_len();
+        if nfa.states().len().saturating_mul(groups) > CAPTURE_SLOTS_MAX {
+            return Err(Problem::TooMuchWork);
+        }
         let per_byte = nfa.states().len().saturating_mul(1 + groups / 8);
         spend(work, per_byte.saturating_mul(text.len() + 8))?;
         let matcher = PikeVM::new_from_nfa(nfa.clone()).map_err(|_| INVALID)?;
@@ -255,6 +260,16 @@ mod tests {
         ] {
             assert_eq!(found(pattern, true, "a"), Err(INVALID), "{pattern}");
         }
+    }
+
+    #[test]
+    fn match_variables_take_bounded_memory() {
+        let groups = |count: usize| {
+            let mut work = WORK_MAX;
+            let found = Regex::new(&"(a?)".repeat(count), false, &mut work)?.captures("a", &mut work)?;
+            Ok(found.len())
+        };
+        assert_eq!([groups(50), groups(400)], [Ok(51), Err(Problem::TooMuchWork)]);
     }
 
     #[test]

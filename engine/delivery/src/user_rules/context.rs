@@ -78,11 +78,15 @@ impl Runner<'_> {
         work: &mut usize,
     ) -> (Outcome, Vec<SeenId>) {
         let mut answers = Answers::new();
+        // The runs share one allowance, so that repetitions do not spend that of other recipients.
+        let mut allowance = estafette_sieve::WORK_MAX.min(*work);
         for _ in 0..RUNS_MAX {
             let (outcome, open) = {
                 let (facts, host, open) = (self.facts, self.acceptor.hostname(), RefCell::default());
                 let context = Account { scripts, facts, host, answers: &answers, open };
-                let outcome = sieve::run(script, environment, &context, work);
+                let before = allowance;
+                let outcome = sieve::run(script, environment, &context, &mut allowance);
+                *work -= before - allowance;
                 (outcome, context.open.into_inner())
             };
             let mut found = self.query(account, &open).await.map(Vec::into_iter);
