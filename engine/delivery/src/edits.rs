@@ -165,7 +165,8 @@ pub(crate) fn may_pass_on(directory: &Directory, account: AccountId, received: &
     };
     let names_self =
         |value: &[u8]| estafette_message::originators(value).is_some_and(|all| all.iter().all(is_own));
-    let is_author = field_values(edited, "From").next().is_some() && field_values(edited, "From").all(names_self);
+    let is_author =
+        field_values(edited, "From").next().is_some() && field_values(edited, "From").all(names_self);
     (is_author || without_annotations(received).eq(without_annotations(edited)))
         && ORIGINATOR_FIELDS.into_iter().flat_map(added).all(names_self)
         && RESULT_FIELDS.into_iter().flat_map(added).next().is_none()
@@ -173,8 +174,9 @@ pub(crate) fn may_pass_on(directory: &Directory, account: AccountId, received: &
 
 /// Returns the name and the value of each field that is no annotation.
 fn without_annotations(header: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
-    let has_prefix =
-        |name: &[u8], prefix: &[u8]| name.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix));
+    let has_prefix = |name: &[u8], prefix: &[u8]| {
+        name.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix))
+    };
     fields(header)
         .map(|field| (field.name(), field.value()))
         .filter(move |(name, _)| !ANNOTATION_PREFIXES.iter().any(|prefix| has_prefix(name, prefix)))
