@@ -52,6 +52,13 @@ def cookie(server, account):
     return {"cookie": ask(server, PAGE, "POST", "/api/v1/session", login).headers["set-cookie"].split(";")[0]}
 
 
+def test_a_credential_without_access_to_mail_cannot_share_folders(server, tenant):
+    path = f"/api/v1/accounts/{tenant.ann['address']}/mailboxes/acl/{tenant.bob['address']}"
+    for headers in token(server, tenant.admin, areas=["mail"]), app_password(server, tenant.ann, "http"):
+        refusal = json.load(ask(server, headers, "PUT", path, json.dumps({"rights": "lr"})))
+        assert refusal["code"] == "direct-sign-in-required"
+
+
 def test_a_credential_needs_the_scope_jmap_and_gets_no_other_with_it(server, tenant):
     ann, admin = tenant.ann, tenant.admin
     refused = [{}, basic(ann | {"password": "x"}), app_password(server, ann), app_password(server, ann, "http", "imap", "submission")]

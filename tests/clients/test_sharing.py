@@ -18,7 +18,7 @@ MEMBER = "lrswite"
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    node = Server(tmp_path_factory.mktemp("sharing"), accounts=24, shards=2).start()
+    node = Server(tmp_path_factory.mktemp("sharing"), accounts=26, shards=2).start()
     yield node
     node.stop()
 
@@ -310,6 +310,14 @@ def test_open_sessions_lose_their_access(server, pair, team):
             assert listed(guest) == {}
         if undo:
             run(server, "account", *undo)
+
+
+def test_a_guest_cannot_rename_the_inbox_under_any_spelling(team):
+    team.owner.ok("CREATE Team")
+    team.grant("INBOX", "lx")
+    team.grant("Team", MEMBER + "k")
+    for name in ("INBOX", "inbox", "INBOX/"):
+        team.guest.no(f'RENAME "{team.root}/{name}" "{team.root}/Team/taken"', b"[NOPERM]")
 
 
 def test_operators_share_a_team_mailbox(server, pair, team):

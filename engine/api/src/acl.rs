@@ -35,8 +35,8 @@ pub(super) async fn list(
     Ok(Json(grants(&api, account, &names)))
 }
 
-/// Shares mailboxes with another account of the same domain, or with all of them. A delegate may only
-/// take rights away.
+/// Shares mailboxes with another account of the same domain, or with all of them. A delegate, a token
+/// or an app password may only take rights away.
 #[utoipa::path(
     put, path = "/accounts/{account}/mailboxes/acl/{grantee}", operation_id = "grant_mailbox_rights",
     tag = "mailboxes",
@@ -54,6 +54,8 @@ pub(super) async fn grant(
     JsonBody(input): JsonBody<wire::NewMailboxGrant>,
 ) -> Result<Json<wire::Page<wire::MailboxGrant>>, ApiError> {
     let account = caller.account(&api.directory(), &account)?.id;
+    // The grant would outlive the token or app password, and lets its holder read mail.
+    caller.require_direct()?;
     let edit = RightsEdit::parse(&input.rights)
         .map_err(|error| ApiError::invalid("rights", "invalid-rights", error))?;
     set(&api, caller, account, &grantee, input.mailbox.as_deref(), edit).await.map(Json)

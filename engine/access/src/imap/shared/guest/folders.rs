@@ -71,7 +71,7 @@ impl Guest {
             Request::Rename { from, to } => {
                 self.open(session, &from, Rights::DELETE_MAILBOX).await?;
                 // That would move messages away, which `x` does not allow.
-                if from.is_inbox() {
+                if convert::existing_name(&from).is_ok_and(|name| name.is_inbox()) {
                     return Err(Failure::NoPermission.into());
                 }
                 self.ancestry(session, &to).await?.require_create()?;
