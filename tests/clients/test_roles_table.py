@@ -148,7 +148,8 @@ class World:
         others = tuple(right for right in RIGHTS if right not in rights)
         by_owner = bool(who & {"user", "owner", "self"})
         by_administrator = not who & {"operator", "self", "console"}
-        is_plain = not CREDENTIALS.search(path.replace("{token}", ""))
+        is_grant = request.startswith("PUT") and "/mailboxes/acl/" in path
+        is_plain = not is_grant and not CREDENTIALS.search(path.replace("{token}", ""))
         on_phone = path.startswith("/accounts/{account}") and by_owner and is_plain and (is_read or bool(MAIL.search(path)))
         administrator, owner = basic(self.ours.admin), basic(self.owner)
         yield "anonymous", None, self.open, False
