@@ -182,6 +182,8 @@ def test_interimap_synchronizes_on_notifications(server, account, talk, tmp_path
                      f"username = {user['username']}\npassword = {user['password']}\n")
     (tmp_path / "interimap").mkdir()
     (tmp_path / "interimap" / "config").write_text(settings)
+    # With --notify, InterIMAP does not create its database.
+    (tmp_path / "interimap" / "state.db").touch()
     talk.append("INBOX", TEXT)
     # InterIMAP polls only every 15 minutes, so each later step needs a notification.
     environment = {**os.environ, "XDG_CONFIG_HOME": str(tmp_path), "XDG_DATA_HOME": str(tmp_path)}
