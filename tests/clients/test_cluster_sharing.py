@@ -1,5 +1,7 @@
 """Repeats the tests of shared folders on a cluster in which no node has the shards of both accounts."""
 
+import itertools
+
 import pytest
 
 from clustered import CONFIG, group_of
@@ -7,9 +9,10 @@ from imap_talk import Talk
 from mail import wait_for
 from nodes import Cluster
 from test_sharing import *  # noqa: F403 (the tests, which then use the fixtures below)
-from test_sharing import MEMBER, contents, idle, listed, text
+from test_sharing import MEMBER, contents, idle, listed, run, text
 
 SPREAD_SECONDS_MAX = 240
+NUMBERS = itertools.count()
 
 
 def holders(cluster):
@@ -18,13 +21,17 @@ def holders(cluster):
     return {group["group"]: [member["node"] for member in group["members"]] for group in groups}
 
 
+def node_of(cluster, account):
+    (number,) = holders(cluster)[group_of(cluster, account)]
+    return cluster.nodes[number - 1]
+
+
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     made = Cluster(tmp_path_factory.mktemp("sharing"), nodes=3, accounts=48, shards=1, config=CONFIG).start()
     try:
         made.command("cluster", "set", "--replicas", "1")
         wait_for(lambda: sorted(holders(made).values()) == [[1], [2], [3]], "one shard per node", SPREAD_SECONDS_MAX)
-        made.unused = made.accounts[1:]
         yield made
     finally:
         made.stop()
@@ -32,20 +39,22 @@ def server(tmp_path_factory):
 
 @pytest.fixture
 def pair(server):
-    """An owner whose shard is on the third node, and a guest on the second."""
-    shard_on = {nodes[0]: name for name, nodes in holders(server).items()}
-    accounts = server.unused.pop(), server.unused.pop()
-    for account, node in zip(accounts, (3, 2)):
-        if group_of(server, account) != shard_on[node]:
-            server.command("cluster", "migrate", account["username"], "--to", shard_on[node].removeprefix("shard-"))
-            wait_for(lambda: group_of(server, account) == shard_on[node], "the migration", SPREAD_SECONDS_MAX)
-    return accounts
+    """Two accounts on different nodes. Each new account goes to the emptiest shard."""
+    by_node = {}
+    for _ in range(8):
+        address = f"member{next(NUMBERS)}@{server.domain}"
+        made = run(server, "account", "create", address, "--quota", "100M")
+        account = {"address": address, "username": made["account"]["username"], "password": made["password"]}
+        by_node[node_of(server, account).number] = account
+        if len(by_node) == 2:
+            return list(by_node.values())
+    pytest.fail("all new accounts went to one node")
 
 
 def test_the_loss_of_the_owners_node_loses_no_mail(server, pair, team):
-    inbox, far = f"{team.root}/INBOX", server.nodes[2]
+    inbox, far, near = f"{team.root}/INBOX", node_of(server, pair[0]), node_of(server, pair[1])
     team.grant("INBOX", MEMBER)
-    with Talk(server.nodes[1], pair[1]) as guest, Talk(server.nodes[0], pair[1]) as waiting:
+    with Talk(near, pair[1]) as guest, Talk(near, pair[1]) as waiting:
         guest.append("INBOX", text("stays"))
         guest.select("INBOX")
         waiting.select(inbox)
@@ -53,8 +62,8 @@ def test_the_loss_of_the_owners_node_loses_no_mail(server, pair, team):
         far.kill()
         assert waiting.update().startswith(b"* BYE [UNAVAILABLE]")
         guest.no(f'MOVE 1 "{inbox}"', b"[UNAVAILABLE]")
-    wait_for(lambda: not server.nodes[1].command("account", "list", check=False).returncode, "a leader")
-    with Talk(server.nodes[1], pair[1]) as guest:
+    wait_for(lambda: not near.command("account", "list", check=False).returncode, "a leader")
+    with Talk(near, pair[1]) as guest:
         assert list(listed(guest, 'LIST "" "*INBOX"')) == ["INBOX"]
         guest.select("INBOX")
         far.start()

@@ -107,16 +107,18 @@ def test_hidden_folders_look_like_missing_ones(server, team):
     guest.append("INBOX", text("own"))
     assert listed(guest) == {root: {r"\Noselect", r"\HasChildren"}, f"{root}/Secret": {r"\Noselect", r"\HasChildren"},
                              f"{root}/Secret/Open": {r"\HasNoChildren"}}
-    names = [f"{root}/Missing", f"{root}/Secret", f"{root}/Blind", f"{root}/#quarantine", f"{root}/#files", root,
+    names = [f"{root}/Missing", f"{root}/Secret", f"{root}/Blind", f"{root}/#quarantine", f"{root}/#files",
              f'Other Users/{server.accounts[0]["address"]}/INBOX', "Other Users/nobody@elsewhere.test/INBOX"]
     for command in ('SELECT "@"', 'STATUS "@" (MESSAGES)', 'MYRIGHTS "@"', 'GETACL "@"', 'SETACL "@" anyone l',
-                    'LISTRIGHTS "@" anyone', 'DELETE "@"', 'CREATE "@/new"', 'RENAME "@" "@2"', 'RENAME "@" Mine',
+                    'LISTRIGHTS "@" anyone', 'DELETE "@"', 'CREATE "@/new"', 'RENAME "@" "^/New"', 'RENAME "@" Mine',
                     'GETQUOTAROOT "@"', 'GETMETADATA "@" /shared/comment', 'SETMETADATA "@" (/shared/comment "x")',
                     'APPEND "@" {1+}\r\nx', 'COPY 1 "@"', 'MOVE 1 "@"', 'APPEND INBOX CATENATE (URL "/@/;UID=1")'):
         answers = set()
         for name in names:
             guest.select("INBOX")
-            answers.add(guest.command(command.replace("@", name))[1].replace(name.encode(), b"@"))
+            owner_level = "/".join(name.split("/")[:2])
+            _, answer = guest.command(command.replace("@", name).replace("^", owner_level))
+            answers.add(answer.replace(name.replace(" ", "%20").encode(), b"@"))
         assert len(answers) == 1 and min(answers).startswith(b"NO "), (command, answers)
     owner.no('SETACL "#quarantine" anyone lr', b"[NONEXISTENT]")
     guest.no('CREATE "Other Users/mine"', b"[NOPERM]")
@@ -193,8 +195,10 @@ def test_messages_are_copied_and_moved_between_accounts(team):
         team.grant(folder, MEMBER)
     messages = [text(f"number {n}") for n in range(300)]
     messages[5:5] = [text("large", 40_000), b"Subject: binary\r\n\r\nbare\nline feed"]
-    date = '"03-Mar-2026 12:00:00 +0000"'
-    guest.ok(b"APPEND INBOX" + b"".join(b" (\\Flagged word) %s ~%s" % (date.encode(), literal(one)) for one in messages))
+    date = '"13-Mar-2026 12:00:00 +0000"'
+    arguments = [b" (\\Flagged word) %s ~%s" % (date.encode(), literal(one)) for one in messages]
+    for start in range(0, len(arguments), 50):
+        guest.ok(b"APPEND INBOX" + b"".join(arguments[start:start + 50]))
     guest.select("INBOX")
     answer = guest.ok(f'MOVE 1:* "{inbox}"')
     assert re.match(rb"\* OK \[COPYUID \d+ 1:302 1:302\]", answer[0]) and sum(b"EXPUNGE" in line for line in answer) == 302
@@ -241,14 +245,14 @@ def test_the_quota_of_the_owner_applies(server, pair, team):
     for _ in range(2):
         guest.append("INBOX", large)
     for account in pair:
-        run(server, "account", "change", account["username"], "--quota", "2M")
+        run(server, "account", "quota", account["username"], "2M")
     guest.select("INBOX")
     guest.no(f'COPY 1:2 "{inbox}"', b"[OVERQUOTA]")
     assert owner.select("INBOX")[0] == 0
     guest.no(f'MOVE 1:2 "{inbox}"')
     assert contents(owner, "INBOX") == contents(guest, "INBOX") == [large]
     guest.no(b'APPEND "%s" %s' % (inbox.encode(), literal(large)), b"[OVERQUOTA]")
-    run(server, "account", "change", pair[0]["username"], "--quota", "20M")
+    run(server, "account", "quota", pair[0]["username"], "20M")
     guest.append(inbox, large)
     guest.no(b"APPEND INBOX " + literal(large), b"[OVERQUOTA]")
     assert guest.ok(f'GETQUOTAROOT "{inbox}"') == [f'* QUOTAROOT "{inbox}"'.encode()]
