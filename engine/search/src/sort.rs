@@ -168,7 +168,9 @@ fn sent(value: &[u8]) -> Option<i64> {
     if let Some(time) = date::parse(value) {
         return Some(time.unix_timestamp());
     }
-    let midnight = date::parse_day(value)?.midnight().assume_utc().unix_timestamp();
+    // RFC 5322 §3.3 knows no earlier year. Faulty programs wrote 2002 as `0102`.
+    let day = date::parse_day(value).filter(|day| day.year() >= 1900)?;
+    let midnight = day.midnight().assume_utc().unix_timestamp();
     let clock = value.split(u8::is_ascii_whitespace).find(|word| word.contains(&b':'));
     Some(midnight + clock.and_then(seconds_of_day).unwrap_or(0))
 }
@@ -208,6 +210,7 @@ mod tests {
             ("1 Jan 70 2:00 Eastern Daylight Time", Some(7200)),
             ("2 Jan 1970 25:00:00 +0000", Some(86_400)),
             ("2 Jan 1970", Some(86_400)),
+            ("2 Feb 0102 11:39:51 +0200", None),
             ("yesterday 02:00", None),
         ] {
             assert_eq!(sent(value.as_bytes()), expected, "{value}");
