@@ -49,7 +49,8 @@ fn literal(line: &str) -> Option<(&str, usize)> {
 }
 
 fn assert_paired(response: &str) {
-    let data = ["FETCH (", "LIST (", "LSUB (", "STATUS ", "ID (", "ESEARCH ", "NAMESPACE ", "THREAD ", "METADATA "];
+    let data =
+        ["FETCH (", "LIST (", "LSUB (", "STATUS ", "ID (", "ESEARCH ", "NAMESPACE ", "THREAD ", "METADATA "];
     let Some(text) = response.strip_prefix("* ") else { return };
     let text = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == ' ');
     if !data.iter().any(|name| text.starts_with(name)) {
