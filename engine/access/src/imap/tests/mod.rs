@@ -146,6 +146,8 @@ impl Client {
             .await
         {
             Response::Appended { uid, .. } => uid,
+            // The response for a shared mailbox, which the session treats alike.
+            Response::AppendedAll { uids, .. } if uids.len() == 1 => uids.first().unwrap(),
             other => panic!("{other:?}"),
         }
     }
