@@ -80,8 +80,11 @@ fn a_late_scram_verifier_of_an_old_secret_is_ignored() {
 fn deleting_all_scram_verifiers_covers_accounts_that_can_be_restored() {
     let (mut bench, zoe, _) = bench();
     let (delete, restore) = (HostingChange::DeleteAccount(zoe), HostingChange::RestoreAccount(zoe));
+    assert!(bench.directory.login("zoe@example.org").is_some());
     bench.done(Change::Hosting(delete.clone()));
-    assert_eq!(bench.directory.scram_verifiers(zoe).count(), 0);
+    // The verifiers are kept for a restore, but no login name leads to them.
+    assert!(bench.directory.login("zoe@example.org").is_none());
+    assert_eq!(stored(&bench), ["password", "app"]);
     bench.done(Change::Hosting(restore));
     assert_eq!(bench.directory.scram_verifiers(zoe).count(), 2);
     bench.done(Change::Hosting(delete));

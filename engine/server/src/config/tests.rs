@@ -111,8 +111,8 @@ fn the_port_offset_shifts_only_default_ports() {
 #[test]
 fn the_port_offset_cannot_overflow() {
     let mut config = Config::default();
-    assert!(config.listen.shift_default_ports(64_541).unwrap_err().to_string().contains("--port-offset"));
-    assert!(Config::default().listen.shift_default_ports(64_540).is_ok());
+    assert!(config.listen.shift_default_ports(61_346).unwrap_err().to_string().contains("--port-offset"));
+    assert!(Config::default().listen.shift_default_ports(61_345).is_ok());
 }
 
 #[test]
