@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 
+/// The longest ID, in bytes (RFC 8620 §1.2).
+pub(crate) const ID_MAX_BYTES: usize = 255;
 /// The most levels of attached messages that a blob ID can descend.
 const BLOB_DEPTH_MAX: usize = 16;
 
@@ -57,6 +59,11 @@ impl CreatedIds {
     /// Records a new object.
     pub fn insert(&mut self, creation_id: &str, id: &str) {
         self.0.insert(creation_id.to_owned(), id.to_owned());
+    }
+
+    /// Whether any ID is too long. Each use of a creation ID copies its ID.
+    pub(crate) fn has_long_id(&self) -> bool {
+        self.0.values().any(|id| id.len() > ID_MAX_BYTES)
     }
 
     /// Replaces a known `#creationId` with its ID.

@@ -121,6 +121,9 @@ impl Request {
         if wire.method_calls.iter().any(|(name, _, id)| name.len().max(id.len()) > NAME_MAX_BYTES) {
             return Err(Problem::request("notRequest", "a method name or call ID is too long"));
         }
+        if wire.created_ids.as_ref().is_some_and(CreatedIds::has_long_id) {
+            return Err(Problem::request("notRequest", "an ID in createdIds is too long"));
+        }
         let capability = |uri: &String| {
             let unknown = || Problem::request("unknownCapability", format!("{uri} is not supported"));
             Capability::ALL.into_iter().find(|known| known.uri() == uri).ok_or_else(unknown)

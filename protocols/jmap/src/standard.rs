@@ -1,13 +1,11 @@
 //! The arguments and responses of `/get`, `/changes` and `/set` (RFC 8620 §5.1 to §5.3), without
 //! `accountId`.
 
+use crate::id::ID_MAX_BYTES;
 use crate::limits::{GET_OBJECTS_MAX, PROPERTIES_MAX, SET_OBJECTS_MAX};
 use crate::{Budget, CreatedIds, Error, Fields, Id, Object, object};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The longest ID, in bytes (RFC 8620 §1.2).
-const ID_MAX_BYTES: usize = 255;
 
 fn distinct(mut names: Vec<String>) -> Vec<String> {
     let mut seen = BTreeSet::new();

@@ -32,6 +32,16 @@ fn malformed_requests_get_the_errors_of_the_rfc() {
 }
 
 #[test]
+fn the_created_ids_of_a_request_have_the_length_of_ids() {
+    let parse = |bytes: usize| {
+        let body = json!({"using": [], "methodCalls": [], "createdIds": {"a": "x".repeat(bytes)}});
+        Request::parse(body.to_string().as_bytes()).map(drop).map_err(|problem| problem.kind)
+    };
+    assert_eq!(parse(255), Ok(()));
+    assert_eq!(parse(256), Err(Some("notRequest")));
+}
+
+#[test]
 fn references_map_through_arrays_and_are_charged() {
     let list = json!({"list": [{"ids": ["a", "b"], "a/b": 1}, {"ids": ["c"], "a/b": 2}], "none": []});
     let responses = [Invocation { name: "Thread/get".into(), arguments: object(list), id: "0".into() }];
