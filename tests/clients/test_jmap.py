@@ -366,6 +366,13 @@ def test_identities_and_the_checks_of_submission(server, tenant, ann):
     assert ann("EmailSubmission/get")["list"] == Jmap(server, tenant.bob).subjects() == []
 
 
+def test_the_recipients_of_submissions_count_towards_the_size_of_the_response(tenant, ann):
+    email = ann.draft(tenant.ann["address"], "invalid", "many", cc=[{"email": f"r{n}"} for n in range(999)])
+    new = {"emailId": email, "identityId": ann("Identity/get")["list"][0]["id"]}
+    errors = ann("EmailSubmission/set", create={str(n): new for n in range(40)})["notCreated"]
+    assert {error["type"] for error in errors.values()} == {"invalidRecipients", "requestTooLarge"}
+
+
 def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
     own, bob, gone = tenant.ann["address"], tenant.bob["address"], tenant.create("gone")
     drafts = [ann.draft(own, bob, subject) for subject in ("cancelled", "failed", "sent")]

@@ -20,6 +20,8 @@ const LEASE_MS: u64 = 120 * 1000;
 const RETRY_MAX_MS: u64 = 24 * 3600 * 1000;
 /// The room in a record for what is not its envelope, in bytes.
 const RECORD_MARGIN_BYTES: usize = 4096;
+/// The memory that a recipient takes in a response besides its address, in bytes.
+const RECIPIENT_RESPONSE_BYTES: usize = 2048;
 
 fn claim(queue_id: Option<[u8; 16]>) -> Result<Stage, Error> {
     let now_ms = now_ms();
@@ -95,12 +97,13 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
     let sender = originators.into_iter().next().unwrap_or(identity.email);
     let envelope = envelope.unwrap_or_else(|| Envelope::of_header(&header, sender));
     let max = context.jmap.inbound.get().settings.max_recipients;
-    if envelope.rcpt_to.len() > max
-        || serde_json::json!(envelope).to_string().len() > OBJECT_MAX_BYTES - RECORD_MARGIN_BYTES
-    {
+    let envelope_bytes = serde_json::json!(envelope).to_string().len();
+    if envelope.rcpt_to.len() > max || envelope_bytes > OBJECT_MAX_BYTES - RECORD_MARGIN_BYTES {
         let error = Error::new("tooManyRecipients", "send the message to fewer recipients at a time");
         return Err(error.with("maxRecipients", max.min(envelope.rcpt_to.len().saturating_sub(1))));
     }
+    // The response names each recipient up to twice. It is charged before the message is sent.
+    context.budget.spend(2 * envelope_bytes + envelope.rcpt_to.len() * RECIPIENT_RESPONSE_BYTES)?;
     envelope.to_smtp()?;
     let now_ms = now_ms();
     let send_ms = envelope.release_ms(now_ms)?;
