@@ -318,6 +318,14 @@ fn no_property_can_add_a_field() {
 }
 
 #[test]
+fn the_text_of_a_new_field_is_limited() {
+    let longest = "a".repeat(estafette_mime::FIELD_MAX_BYTES);
+    let kind = |subject: &str| compose(json!({"subject": subject})).map(drop).map_err(|error| error.kind);
+    assert_eq!(kind(&longest), Ok(()));
+    assert_eq!(kind(&format!("{longest} a")), Err("invalidProperties"));
+}
+
+#[test]
 fn envelopes_follow_smtp() {
     let header = b"To: a@example.org, G: b@example.org;\r\nBcc: A@example.org, c@example.org\r\n\r\n";
     let mut envelope = Envelope::of_header(header, "me@example.org".to_owned());

@@ -5,7 +5,7 @@
 use super::header::{Address, Form, Group};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
-use estafette_mime::{CrlfConverter, Scanner};
+use estafette_mime::{CrlfConverter, FIELD_MAX_BYTES, Scanner};
 use mail_builder::encoders::QuotedPrintableEncoder;
 use serde_json::Value;
 use time::format_description::well_known::Rfc2822;
@@ -122,7 +122,11 @@ fn raw_field(name: &str, value: &str) -> Option<String> {
 pub(super) fn field_of(name: &str, form: Form, value: Value) -> Option<String> {
     let words = match form {
         Form::Raw => return raw_field(name, value.as_str()?),
-        Form::Text => return Some(field(name, &text_words(value.as_str()?))),
+        // A list of words takes many times the memory of their text.
+        Form::Text => {
+            let text = value.as_str().filter(|text| text.len() <= FIELD_MAX_BYTES)?;
+            return Some(field(name, &text_words(text)));
+        }
         Form::Date => vec![crate::date::parse(value.as_str()?)?.format(&Rfc2822).ok()?],
         Form::Addresses => {
             listed(serde_json::from_value::<Vec<Address>>(value).ok()?.iter().map(address_words))?
