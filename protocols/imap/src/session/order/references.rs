@@ -3,6 +3,7 @@
 use super::Summary;
 use crate::codec::order::ThreadItem;
 use estafette_types::Uid;
+use foldhash::fast::RandomState;
 use std::collections::HashMap;
 
 /// The average number of ancestors per message that the tests for loops may visit. Beyond it, a link
@@ -29,14 +30,17 @@ struct Container<'a> {
 /// Step 1: the containers with their parents. The links never form a loop.
 struct Links<'a> {
     containers: Vec<Container<'a>>,
-    by_id: HashMap<u64, usize>,
+    by_id: HashMap<u64, usize, RandomState>,
     steps_left: usize,
 }
 
 impl<'a> Links<'a> {
     fn of(messages: &'a [Summary]) -> Links<'a> {
         let steps_left = messages.len().saturating_mul(LOOP_STEPS_PER_MESSAGE);
-        let mut links = Links { containers: Vec::new(), by_id: HashMap::new(), steps_left };
+        // Most references name a message of the mailbox, so there are few dummies.
+        let expected = messages.len() + messages.len() / 4;
+        let by_id = HashMap::with_capacity_and_hasher(expected, RandomState::default());
+        let mut links = Links { containers: Vec::with_capacity(expected), by_id, steps_left };
         for message in messages {
             // A message without an ID, or with that of an earlier one, cannot be referred to.
             let named = message.message_id.map(|id| links.named(id));
@@ -181,7 +185,7 @@ impl<'a> Forest<'a> {
     fn merge_subjects(&mut self) {
         let subject_of = |root: &usize| (*root, self.leader(*root).map_or("", Summary::subject));
         let roots: Vec<(usize, &str)> = self.roots.iter().map(subject_of).collect();
-        let mut table: HashMap<&str, usize> = HashMap::new();
+        let mut table = HashMap::with_capacity_and_hasher(roots.len(), RandomState::default());
         for &(root, subject) in roots.iter().filter(|(_, subject)| !subject.is_empty()) {
             let head = table.entry(subject).or_insert(root);
             let is_better = match (self.message(*head), self.message(root)) {

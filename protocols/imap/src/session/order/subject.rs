@@ -8,6 +8,18 @@ const KEY_MAX_BYTES: usize = 512;
 /// Returns a string whose bytes compare as `text` does under `i;unicode-casemap` (RFC 5051): in
 /// upper case and decomposed. White space is collapsed and trimmed (RFC 5256 §2.1).
 pub(super) fn collation_key(text: &str) -> String {
+    if is_plain(text) { text.to_ascii_uppercase() } else { normalized(text) }
+}
+
+/// Whether only the case of a text differs from its key. That holds for most subjects.
+fn is_plain(text: &str) -> bool {
+    text.len() <= KEY_MAX_BYTES
+        && text.bytes().all(|byte| matches!(byte, b' '..=b'~'))
+        && text.trim_ascii().len() == text.len()
+        && !text.contains("  ")
+}
+
+fn normalized(text: &str) -> String {
     let mut key = String::with_capacity(text.len().min(KEY_MAX_BYTES));
     let push = |c: char| match c {
         _ if key.len() >= KEY_MAX_BYTES => {}
@@ -82,6 +94,13 @@ mod tests {
             ("", "", false),
         ] {
             assert_eq!(base_subject(&collation_key(subject)), (base, is_reply), "{subject}");
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn the_shortcut_for_plain_text_gives_the_same_key(text in "[aZ~ \té]{0,6}") {
+            proptest::prop_assert_eq!(collation_key(&text), normalized(&text));
         }
     }
 
