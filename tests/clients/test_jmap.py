@@ -444,7 +444,9 @@ def test_changes_and_qresync_span_the_death_of_the_leader(tmp_path):
     cluster = Cluster(tmp_path, nodes=3, accounts=1, shards=1, config=CONFIG).start()
     try:
         account = cluster.accounts[0]
-        first = leader(cluster, group_of(cluster, account))
+        # `account show` reads from the shard, so it can fail while that has no leader.
+        group = group_of(cluster, account)
+        first = leader(cluster, group)
         deliver(first, account, *(text(f"m{number}") for number in range(1, 6)))
         client = Jmap(first, account)
         before = client("Email/get", properties=["subject"])
@@ -455,7 +457,7 @@ def test_changes_and_qresync_span_the_death_of_the_leader(tmp_path):
         assert client.destroy("Email", ids["m2"]) is None
         first.kill()
         one, other = (node for node in cluster.nodes if node.runs)
-        mail.wait_for(lambda: leader(cluster, group_of(cluster, account)) is not first and Jmap.is_served(one, account), "a new leader", 60)
+        mail.wait_for(lambda: leader(cluster, group) is not first and Jmap.is_served(one, account), "a new leader", 60)
         client = Jmap(one, account)
         assert client.update("Email", ids["m3"], {"keywords/$seen": True}) is None
         assert client.update("Email", ids["m4"], {"mailboxIds": {client.mailbox("trash"): True}}) is None
