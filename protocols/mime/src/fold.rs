@@ -45,18 +45,20 @@ impl Folded {
 
     /// Whether the unfolded `text` contains this one. The empty text always matches.
     pub fn is_in(&self, text: &str) -> bool {
-        if text.len() <= PLAIN_MAX_BYTES && text.is_ascii() {
-            return self.is_in_ascii(text.as_bytes());
-        }
-        self.0.is_empty() || memchr::memmem::find(fold(text).as_bytes(), self.0.as_bytes()).is_some()
+        contains(text, &self.0)
     }
 
     /// Like [`Folded::is_in`], but a run of white space in `value` also matches a single space.
     /// Folding leaves such runs in headers, and clients do not show them.
     pub fn is_in_header(&self, value: &str) -> bool {
-        let has_runs = || self.0.contains(' ') && (value.contains('\t') || value.contains("  "));
-        self.is_in(value)
-            || (has_runs() && self.is_in(&value.split_ascii_whitespace().collect::<Vec<_>>().join(" ")))
+        let longest_word = self.0.split(' ').max_by_key(|word| word.len()).unwrap_or_default();
+        if longest_word.len() == self.0.len() {
+            return self.is_in(value);
+        }
+        // Most headers have runs, and joining them costs far more than looking for one word.
+        let joined = || value.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
+        let has_runs = || value.contains('\t') || value.contains("  ");
+        contains(value, longest_word) && (self.is_in(value) || (has_runs() && self.is_in(&joined())))
     }
 
     /// Whether this text occurs in `Name <local@domain>` or `"Name" <local@domain>`.
@@ -65,18 +67,24 @@ impl Folded {
         let Some(name) = address.display_name() else { return self.is_in(&format!("<{addr_spec}>")) };
         self.is_in(&format!("{name} <{addr_spec}>")) || self.is_in(&format!("\"{name}\" <{addr_spec}>"))
     }
+}
 
-    /// The fast path for ASCII, which avoids a copy. The worst case is the product of both lengths.
-    fn is_in_ascii(&self, text: &[u8]) -> bool {
-        let wanted = self.0.as_bytes();
-        let Some(first) = wanted.first() else { return true };
-        let Some(last_start) = text.len().checked_sub(wanted.len()) else { return false };
-        let starts = text.get(..=last_start).unwrap_or_default();
-        memchr::memchr2_iter(*first, first.to_ascii_uppercase(), starts).any(|at| {
-            text.get(at..at.saturating_add(wanted.len()))
-                .is_some_and(|part| part.eq_ignore_ascii_case(wanted))
-        })
+/// Whether the unfolded `text` contains `folded`.
+fn contains(text: &str, folded: &str) -> bool {
+    if text.len() <= PLAIN_MAX_BYTES && text.is_ascii() {
+        return contains_ascii(text.as_bytes(), folded.as_bytes());
     }
+    folded.is_empty() || memchr::memmem::find(fold(text).as_bytes(), folded.as_bytes()).is_some()
+}
+
+/// The fast path for ASCII, which avoids a copy. The worst case is the product of both lengths.
+fn contains_ascii(text: &[u8], wanted: &[u8]) -> bool {
+    let Some(first) = wanted.first() else { return true };
+    let Some(last_start) = text.len().checked_sub(wanted.len()) else { return false };
+    let starts = text.get(..=last_start).unwrap_or_default();
+    memchr::memchr2_iter(*first, first.to_ascii_uppercase(), starts).any(|at| {
+        text.get(at..at.saturating_add(wanted.len())).is_some_and(|part| part.eq_ignore_ascii_case(wanted))
+    })
 }
 
 /// The folded form of a text.
@@ -118,6 +126,18 @@ mod tests {
             let whole: String = upper_case.flat_map(char::to_lowercase).collect();
             let expected = whole.replace("i\u{307}", "i");
             prop_assert_eq!(fold(&text).into_owned(), expected);
+        }
+
+        #[test]
+        fn a_header_matches_as_it_is_or_with_its_runs_joined(
+            wanted in "[aé \t]{0,5}",
+            value in "[aAÉ \t]{0,12}",
+        ) {
+            let wanted = Folded::new(&wanted);
+            let has_runs = wanted.as_str().contains(' ') && (value.contains('\t') || value.contains("  "));
+            let joined = value.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
+            let expected = wanted.is_in(&value) || (has_runs && wanted.is_in(&joined));
+            prop_assert_eq!(wanted.is_in_header(&value), expected);
         }
     }
 
