@@ -14,10 +14,12 @@ const pending = new WeakMap<Page, Set<unknown>>();
 export function watch(page: Page, problems: string[]) {
   const requests = new Set<unknown>();
   pending.set(page, requests);
-  page.on(
-    'request',
-    (request) => (request.isNavigationRequest() && requests.clear(), requests.add(request)),
-  );
+  page.on('request', (request) => {
+    const isInFrame = request.frame() !== page.mainFrame();
+    if (request.isNavigationRequest() && !isInFrame) requests.clear();
+    // An event stream never ends, and the requests of a frame that is removed get no last event.
+    if (request.resourceType() !== 'eventsource' && !isInFrame) requests.add(request);
+  });
   page.on('requestfinished', (request) => requests.delete(request));
   page.on('requestfailed', (request) => requests.delete(request));
   page.on('pageerror', (error) => problems.push(`${page.url()}: ${error.stack}`));
@@ -49,7 +51,9 @@ export async function violations(page: Page): Promise<string[]> {
   return page.evaluate(async () => {
     const { axe } = window as unknown as { axe: typeof axeCore };
     const runOnly = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
-    const results = await axe.run({ runOnly, resultTypes: ['violations'], preload: false });
+    // The frames hold mail, which others have written, and run no script.
+    const options = { runOnly, preload: false, iframes: false };
+    const results = await axe.run({ ...options, resultTypes: ['violations'] });
     return results.violations.flatMap(({ id, nodes }) =>
       nodes.map((node) => `${id}: ${node.html.slice(0, 160)} ${node.failureSummary}`),
     );

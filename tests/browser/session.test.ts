@@ -136,7 +136,8 @@ test('an owner links an account, switches to it, and uses the shared sign-in', a
   await axe(phone);
   await screenshot(phone, 'sign-in-choice');
   await press(phone, 'Continuer');
-  await phone.waitForURL(`**/accounts/${other.username}`);
+  await phone.waitForURL('**/webmail');
+  await phone.getByRole('button', { name: `Menu de ${other.address}` }).waitFor();
 });
 
 test('an owner sees the sign-ins, and ends the other sessions', async () => {

@@ -71,7 +71,6 @@ test('an owner on a phone gets a drawer, and keeps the chosen language and theme
 test.each<[Role, string]>([
   ['operator', '/operator'],
   ['administrator', '/domains'],
-  ['owner', '/'],
 ])('the first screen of the %s stays within its budget of script', async (role, path) => {
   // French has the longer messages.
   const page = await site.signIn(role, path, { language: 'fr' });

@@ -5,6 +5,9 @@
 //!
 //! The name of an asset contains a hash of its content, so browsers keep it for ever. The start page
 //! answers for every URL of the application, and is never cached.
+//!
+//! The webmail puts the HTML of a message into an empty page that has a policy of its own, because a
+//! frame without a URL would inherit the application's, which allows no inline style.
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
@@ -23,7 +26,7 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
     (
         "content-security-policy",
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
-         base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
+         frame-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
     ),
     ("x-content-type-options", "nosniff"),
     ("x-frame-options", "DENY"),
@@ -31,6 +34,15 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
     ("cross-origin-opener-policy", "same-origin"),
     ("cross-origin-resource-policy", "same-origin"),
     ("permissions-policy", "camera=(), microphone=(), geolocation=()"),
+];
+
+const FRAME: &str = "<!doctype html><meta charset=\"utf-8\">";
+/// The paths of the frames for mail, with the sources from which each may load images and fonts.
+const FRAMES: [(&str, &str); 2] = [("mail/frame", ""), ("mail/frame-remote", " https: http:")];
+const FRAME_HEADERS: [(&str, &str); 3] = [
+    ("x-content-type-options", "nosniff"),
+    ("x-dns-prefetch-control", "off"),
+    ("referrer-policy", "no-referrer"),
 ];
 
 type Content = Cow<'static, [u8]>;
@@ -74,6 +86,9 @@ fn respond(
         return None;
     }
     let path = path.strip_prefix('/')?;
+    if let Some((_, remote)) = FRAMES.iter().find(|(name, _)| *name == path) {
+        return Some(frame(remote));
+    }
     let mut response = if let Some(name) = path.strip_prefix("assets/") {
         asset(name, accepts_gzip(headers), read)?
     } else if RESERVED.contains(&path.split('/').next()?) {
@@ -87,6 +102,17 @@ fn respond(
         response.headers_mut().insert(HeaderName::from_static(name), HeaderValue::from_static(value));
     }
     Some(response)
+}
+
+/// The page for a message, which can neither run a script nor send a form.
+fn frame(remote: &str) -> Response {
+    let policy = format!(
+        "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data: blob:{remote}; \
+         font-src data:{remote}; base-uri 'none'; form-action 'none'; frame-ancestors 'self'; \
+         sandbox allow-same-origin allow-popups allow-popups-to-escape-sandbox"
+    );
+    let page = file(Cow::Borrowed(FRAME.as_bytes()), "text/html; charset=utf-8", "public, max-age=3600");
+    (FRAME_HEADERS, [(header::CONTENT_SECURITY_POLICY, policy)], page).into_response()
 }
 
 fn asset(name: &str, gzip: bool, read: impl Fn(&str) -> Option<Content>) -> Option<Response> {

@@ -65,8 +65,16 @@ export const hasAddress: Allow = (access, { account }) =>
 
 export const useIsOwner = () => isOwner(useAccess(), { account: useAccount() });
 
+export const hasMailbox = (access: Access) => Boolean(access.address);
+
 /** The screen that a user starts on. */
 export function home(access: Access) {
+  const manages = access.operator || access.domains.length > 0;
+  return !manages && hasMailbox(access) ? '/webmail' : managerHome(access);
+}
+
+/** The first screen outside the webmail. */
+export function managerHome(access: Access) {
   if (access.operator) return '/operator';
   return access.domains.length > 0 ? '/domains' : path`/accounts/${access.account}`;
 }

@@ -22,6 +22,7 @@ declare module '@tanstack/react-router' {
 }
 
 const Layout = lazy(() => import('./Layout'));
+const WebmailLayout = lazy(() => import('./WebmailLayout'));
 const OverlayHost = lazy(() => import('@/ui/OverlayHost'));
 
 function Redirect({ to }: { to: string }) {
@@ -38,6 +39,7 @@ function SignedIn({ screen }: { screen?: Screen }) {
       <Redirect to={href === '/' ? '/sign-in' : `/sign-in?next=${encodeURIComponent(href)}`} />
     );
   }
+  if (query.data && screen?.webmail) return <WebmailLayout screen={screen} />;
   if (query.data) return <Layout screen={screen} />;
   return (
     query.error && (

@@ -25,6 +25,8 @@ export interface Screen {
   light?: boolean;
   /** Has no navigation. */
   bare?: boolean;
+  /** Fills the window below the bar that leads to mail, contacts and calendar. */
+  webmail?: boolean;
 }
 
 export interface Slots {

@@ -32,3 +32,5 @@ permissions-title = Permissions
 support-title = Support
 support-tickets = Tickets
 support-ticket = Ticket
+wm-title = Mail
+wm-manager = Administration

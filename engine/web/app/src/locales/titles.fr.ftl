@@ -32,3 +32,5 @@ permissions-title = Autorisations
 support-title = Assistance
 support-tickets = Tickets
 support-ticket = Ticket
+wm-title = Courrier
+wm-manager = Administration

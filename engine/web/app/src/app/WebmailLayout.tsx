@@ -1,0 +1,68 @@
+// The frame of mail, contacts, calendar and their settings: a top bar above the whole window.
+
+import { useT } from '@/i18n';
+import '@/styles/webmail.css';
+import { Link } from '@/ui';
+import { Outlet } from '@tanstack/react-router';
+import { CalendarDays, Mail, Settings, UserRoundCog, UsersRound } from 'lucide-react';
+import { Suspense, useRef } from 'react';
+import { managerHome, useAccess } from './access';
+import { Brand } from './Bare';
+import { bannerSlots, isWithin, screens, type Screen } from './screens';
+import { SessionEnded } from './SessionEnded';
+import { UserMenu } from './UserMenu';
+
+const SECTIONS = [
+  ['/webmail', Mail],
+  ['/contacts', UsersRound],
+  ['/calendar', CalendarDays],
+  ['/webmail/settings', Settings],
+] as const;
+
+export default function WebmailLayout({ screen }: { screen: Screen }) {
+  const [t, access] = [useT(), useAccess()];
+  const main = useRef<HTMLElement>(null);
+  const current = SECTIONS.findLast(([path]) => isWithin(screen.path, path))?.[0];
+  const manages = access.operator || access.domains.length > 0;
+  return (
+    <div className="app webmail">
+      <a
+        className="skip button primary"
+        href="#content"
+        onClick={(event) => (event.preventDefault(), main.current?.focus())}
+      >
+        {t('skip-to-content')}
+      </a>
+      <header className="webmail-bar">
+        <Brand />
+        <nav aria-label={t('navigation')}>
+          {SECTIONS.map(([path, Icon]) => {
+            const title = screens.find((other) => other.path === path)?.title;
+            return (
+              title && (
+                <Link key={path} to={path} aria-current={path === current ? 'page' : undefined}>
+                  <Icon aria-hidden />
+                  <span>{t(title)}</span>
+                </Link>
+              )
+            );
+          })}
+          <Link to={managerHome(access)}>
+            <UserRoundCog aria-hidden />
+            <span>{t(manages ? 'wm-manager' : 'my-account')}</span>
+          </Link>
+        </nav>
+        <UserMenu />
+      </header>
+      <main id="content" ref={main} tabIndex={-1}>
+        <Suspense>
+          {bannerSlots.map((Banner, index) => (
+            <Banner key={index} />
+          ))}
+        </Suspense>
+        <Outlet />
+      </main>
+      <SessionEnded />
+    </div>
+  );
+}

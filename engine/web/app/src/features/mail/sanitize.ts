@@ -1,0 +1,146 @@
+// Makes the HTML of a message safe to show, and keeps its styling.
+//
+// There are three independent barriers: DOMPurify, the frame's sandbox, and the frame's content
+// security policy. URLs are rewritten here so that the browser does not even try a request that the
+// policy would refuse. The result is a tree and is never parsed again.
+
+import { ApiError } from '@/api';
+import DOMPurify, { type WindowLike } from 'dompurify';
+
+/** An empty page whose policy allows inline styles and embedded images, and nothing else. */
+export const FRAME_PATH = '/mail/frame';
+/** The same, but its policy also allows remote images and fonts. */
+export const REMOTE_FRAME_PATH = '/mail/frame-remote';
+export const FRAME_SANDBOX = 'allow-same-origin allow-popups allow-popups-to-escape-sandbox';
+
+const FORBIDDEN_TAGS = ['form', 'audio', 'video', 'source', 'track', 'template', 'dialog'];
+const FORBIDDEN_ATTRIBUTES = ['srcset', 'action', 'poster', 'autofocus', 'popover', 'download'];
+const LINK = /^(https?:\/\/|mailto:|tel:)/i;
+/** The frame grows with its content, so the height of the viewport is taken to be this. */
+const VIEWPORT_PX = 600;
+
+export interface SanitizeOptions {
+  /** Returns the URL of the part with a Content-ID or a Content-Location. */
+  embedded?: (cid: string) => string | undefined;
+  /** Keeps the URLs of remote images and fonts. */
+  remote?: boolean;
+  /** Keeps `cid:` URLs, for HTML that will be sent. */
+  keepCid?: boolean;
+}
+
+export interface Sanitized {
+  /** The `html` element, in a document that loads nothing. */
+  root: HTMLElement;
+  /** Whether the HTML refers to remote images. */
+  hasRemote: boolean;
+  /** The references to embedded parts that were resolved or kept. */
+  cids: Set<string>;
+}
+
+function decoded(text: string) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+function rewriteCss(css: string, resolve: (url: string) => string | undefined) {
+  return css
+    .replace(/<!--|-->/g, '')
+    .replace(/@import\s*(url\([^)]*\)|"[^"]*"|'[^']*')[^;{}]*;?/gi, '')
+    .replace(/image-set\(/gi, 'unsupported(')
+    .replace(/url\(\s*(?:"([^"]*)"\s*|'([^']*)'\s*|([^)]*))(?:\)|$)/gi, (_, a, b, c) => {
+      const url = resolve((a ?? b ?? c) as string);
+      return url ? `url("${url.replace(/["\\\n<>]/g, encodeURIComponent)}")` : 'none';
+    })
+    .replace(/(:\s*)(\d{1,3})[dsl]?vh\b/gi, (_, before: string, share: string) => {
+      return `${before}${(Number(share) * VIEWPORT_PX) / 100}px`;
+    });
+}
+
+function removeComments(document: Document) {
+  const walker = document.createTreeWalker(document, NodeFilter.SHOW_COMMENT);
+  const comments: Node[] = [];
+  while (walker.nextNode()) comments.push(walker.currentNode);
+  for (const comment of comments) (comment as Comment).remove();
+}
+
+/**
+ * Sanitizes a document or a fragment. `view` is the window of a frame from `FRAME_PATH`, because
+ * the policy of the page itself would reject the styles while they are parsed.
+ */
+export function sanitize(view: Window, html: string, options: SanitizeOptions = {}): Sanitized {
+  const result = { hasRemote: false, cids: new Set<string>() };
+  const resolve = (text: string) => {
+    const url = text.trim().replace(/^\/\//, 'https://');
+    if (/^data:(image|font)\//i.test(url)) return url;
+    const isCid = /^cid:/i.test(url);
+    const name = isCid ? decoded(url.slice(4)) : url;
+    const part = options.embedded?.(name) ?? (isCid && options.keepCid ? url : undefined);
+    if (part) {
+      result.cids.add(name);
+      return part;
+    }
+    if (!/^https?:\/\//i.test(url)) return undefined;
+    result.hasRemote = true;
+    return options.remote ? url : undefined;
+  };
+  const realm = view as unknown as typeof globalThis;
+  // The policy reports a base element as soon as it is parsed.
+  const source = html.replace(/<base(?=[\s/>])/gi, '<meta');
+  const parsed = new realm.DOMParser().parseFromString(source, 'text/html');
+  // DOMPurify would drop a paragraph with a comment, and a style sheet inside one.
+  removeComments(parsed);
+  for (const sheet of parsed.querySelectorAll('style')) {
+    sheet.textContent = rewriteCss(sheet.textContent ?? '', resolve);
+  }
+  const purifier = DOMPurify(view as unknown as WindowLike);
+  purifier.addHook('afterSanitizeAttributes', (element) => {
+    const rewrite = (name: string, change: (value: string) => string | undefined) => {
+      const value = element.getAttribute(name);
+      const changed = value === null ? undefined : change(value);
+      if (changed) element.setAttribute(name, changed);
+      else element.removeAttribute(name);
+    };
+    rewrite('src', resolve);
+    rewrite('background', resolve);
+    rewrite('style', (css) => rewriteCss(css, resolve));
+    rewrite('href', (url) => (LINK.test(url.trim()) || url.startsWith('#') ? url : undefined));
+    if (element.hasAttribute('href') && !options.keepCid) {
+      element.setAttribute('target', '_blank');
+      element.setAttribute('rel', 'noopener noreferrer');
+    }
+  });
+  const root = purifier.sanitize(parsed.documentElement, {
+    USE_PROFILES: { html: true },
+    WHOLE_DOCUMENT: true,
+    RETURN_DOM: true,
+    ALLOW_DATA_ATTR: false,
+    ADD_ATTR: ['text', 'link', 'vlink', 'alink', 'bordercolor', 'hspace', 'vspace'],
+    ADD_URI_SAFE_ATTR: ['text', 'link', 'vlink', 'alink', 'bgcolor', 'color', 'face'],
+    FORBID_TAGS: FORBIDDEN_TAGS,
+    FORBID_ATTR: FORBIDDEN_ATTRIBUTES,
+  }) as HTMLElement;
+  return { root, ...result };
+}
+
+let inert: Promise<Window> | undefined;
+
+/** The window of a hidden frame, for `sanitize`. */
+export function inertWindow(): Promise<Window> {
+  inert ??= new Promise((resolve, reject) => {
+    const frame = document.createElement('iframe');
+    frame.setAttribute('sandbox', 'allow-same-origin');
+    frame.hidden = true;
+    frame.src = FRAME_PATH;
+    frame.onload = () => {
+      if (frame.contentDocument && frame.contentWindow) return resolve(frame.contentWindow);
+      inert = undefined;
+      frame.remove();
+      reject(new ApiError(0, { code: 'network' }));
+    };
+    document.body.append(frame);
+  });
+  return inert;
+}

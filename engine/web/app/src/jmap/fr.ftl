@@ -1,0 +1,10 @@
+error-jmap-alreadyExists = Un dossier porte déjà ce nom. Choisissez-en un autre.
+error-jmap-mailboxHasChild = Ce dossier en contient d’autres. Déplacez-les ou supprimez-les d’abord.
+error-jmap-notFound = Cet élément n’existe plus. Il a peut-être été supprimé ailleurs.
+error-jmap-overQuota = Votre compte n’a plus assez de place. Supprimez des messages et videz la corbeille.
+error-jmap-serverUnavailable = Le serveur n’a pas accès à votre courrier pour l’instant. Réessayez sous peu.
+error-jmap-tooLarge = La taille dépasse ce que le serveur accepte.
+error-jmap-tooManyKeywords = Il y a trop d’étiquettes. Retirez-en une d’abord.
+error-jmap-unsupportedFilter = Cette recherche contient trop de mots. Retirez-en quelques-uns.
+error-jmap-unsupportedSort = Il y a trop de messages pour ce tri. Triez par date, ou faites une recherche.
+error-jmap-other = Le serveur a refusé : { $message }

@@ -1,0 +1,76 @@
+// What the tests of the webmail share: users, stored mail, and finding it on the screen.
+
+import { ImapFlow } from 'imapflow';
+import nodemailer, { type SendMailOptions } from 'nodemailer';
+import type { Login, Page, Site, View } from './harness';
+
+let users = 0;
+
+/** Creates an account with an empty mailbox. `more` goes into the request. */
+export const newUser = (site: Site, more: object = {}) =>
+  site.createAccount(`user${++users}@${site.domain}`, more);
+
+/** Signs in, and waits for the screen. */
+export async function openMail(site: Site, login: Login, path = '/webmail', view: View = {}) {
+  const page = await site.signIn(login, path, view);
+  await page.locator('main [aria-busy=true]').first().waitFor({ state: 'detached' });
+  return page;
+}
+
+/** Runs `work` in an IMAP session. */
+export async function imap<T>(site: Site, login: Login, work: (client: ImapFlow) => Promise<T>) {
+  const client = new ImapFlow({
+    host: '127.0.0.1',
+    port: site.node.port('imaps'),
+    secure: true,
+    auth: { user: login.username, pass: login.password },
+    tls: { rejectUnauthorized: false },
+    logger: false,
+  });
+  try {
+    await client.connect();
+    return await work(client);
+  } finally {
+    client.close();
+  }
+}
+
+const composer = nodemailer.createTransport({
+  streamTransport: true,
+  buffer: true,
+  newline: 'windows',
+});
+
+/** Writes a message. */
+export async function message(mail: SendMailOptions): Promise<Buffer> {
+  const text = mail.html ? undefined : 'Hello.';
+  const defaults = { from: 'Ann Sender <ann@example.net>', to: 'you@example.org', text };
+  return (await composer.sendMail({ ...defaults, ...mail })).message as Buffer;
+}
+
+type Raw = string | Buffer | Promise<Buffer>;
+export type Stored = Raw | { raw: Raw; flags?: string[]; date?: Date };
+
+/** Stores messages over IMAP, in a folder that is created if it is missing. */
+export function append(site: Site, login: Login, messages: Stored[], folder = 'INBOX') {
+  return imap(site, login, async (client) => {
+    if (folder !== 'INBOX') await client.mailboxCreate(folder);
+    for (const one of messages) {
+      const { raw, flags, date } = typeof one === 'object' && 'raw' in one ? one : { raw: one };
+      await client.append(folder, await raw, flags, date);
+    }
+  });
+}
+
+/** The row of the list that contains a text. */
+export const row = (page: Page, text: string | RegExp) =>
+  page.locator('.wm-row').filter({ hasText: text });
+
+/** Opens a message of the list, and returns the expanded message that is last in its conversation. */
+export async function openMessage(page: Page, subject: string) {
+  await row(page, subject).first().click();
+  await page.locator('.wm-reader h2').filter({ hasText: subject }).waitFor();
+  const opened = page.locator('.wm-reader .wm-message.open').last();
+  await opened.locator('.wm-body').first().waitFor({ state: 'attached' });
+  return opened;
+}
