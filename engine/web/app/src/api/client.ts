@@ -30,6 +30,7 @@ let signInAgain: () => Promise<boolean> = async () => false;
 export function onSessionEnded(handler: () => Promise<boolean>) {
   signInAgain = handler;
 }
+export const renewSession = () => signInAgain();
 
 let batches = 0;
 const changes = new WeakSet<Response>();

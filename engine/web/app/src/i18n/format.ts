@@ -52,6 +52,7 @@ export function createFormat(language: Language, timeZone?: string) {
     return date.toLocaleString(locale, { ...options, timeZone: isDay ? 'UTC' : timeZone });
   };
   return {
+    locale,
     timeZone,
     number,
     percent: (share: number) => share.toLocaleString(locale, { style: 'percent' }),

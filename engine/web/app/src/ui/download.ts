@@ -25,3 +25,15 @@ export function toCsv(rows: Cell[][]): string {
 export function downloadCsv(name: string, rows: Cell[][]) {
   download(name.endsWith('.csv') ? name : `${name}.csv`, `\ufeff${toCsv(rows)}`, 'text/csv');
 }
+
+/** Spreadsheets save text as UTF-8, as UTF-16 with a byte order mark, or in a Windows code page. */
+export async function textOf(file: File) {
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  try {
+    return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8', {
+      fatal: true,
+    }).decode(bytes);
+  } catch {
+    return new TextDecoder('windows-1252').decode(bytes);
+  }
+}

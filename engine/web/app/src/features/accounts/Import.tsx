@@ -19,6 +19,7 @@ import {
   TextArea,
   confirm,
   downloadCsv,
+  textOf,
   useForm,
   type Column,
 } from '@/ui';
@@ -33,18 +34,6 @@ type Request = Schemas['AccountImport'];
 const BATCH = 10;
 const EXAMPLE =
   'address,name,quota,password,send_to\nann,Ann Lee,2 GB,,ann@example.net\nbob,Bob Roy,,,';
-
-/** Spreadsheets save text as UTF-8, as UTF-16 with a byte order mark, or in a Windows code page. */
-async function textOf(file: File) {
-  const bytes = new Uint8Array(await file.arrayBuffer());
-  try {
-    return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8', {
-      fatal: true,
-    }).decode(bytes);
-  } catch {
-    return new TextDecoder('windows-1252').decode(bytes);
-  }
-}
 
 const secretOf = (row: Line) => row.password ?? row.onboarding?.invitation_url ?? null;
 function problemOf({ error, onboarding }: Line) {
