@@ -389,7 +389,7 @@ def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
         (found,) = ann.get("EmailSubmission", id)["deliveryStatus"].values()
         return found["delivered"], found["smtpReply"][:3]
 
-    mail.wait_for(lambda: [status(sent), status(failed)] == [("unknown", "250"), ("no", "550")], "both outcomes")
+    mail.wait_for(lambda: [status(sent), status(failed)] == [("yes", "250"), ("no", "550")], "both outcomes")
     assert (Jmap(server, tenant.bob).subjects(), ann.subjects()) == (["sent"], ["Your message was not sent"])
     assert ann.update("EmailSubmission", sent, {"undoStatus": "canceled"}) == "cannotUnsend"
     assert ann.destroy("EmailSubmission", sent) is None

@@ -30,6 +30,7 @@ mod identity;
 mod mailbox;
 mod methods;
 mod quota;
+mod settings;
 mod submission;
 mod vacation;
 

@@ -48,6 +48,8 @@ const METHODS: &[(&str, Capability, Handler)] = &[
     ("EmailSubmission/query", Submission, submission::query),
     ("EmailSubmission/queryChanges", Submission, submission::query_changes),
     ("EmailSubmission/set", Submission, submission::set),
+    ("MailSettings/get", Capability::Webmail, crate::settings::get),
+    ("MailSettings/set", Capability::Webmail, crate::settings::set),
     ("VacationResponse/get", Vacation, vacation::get),
     ("VacationResponse/set", Vacation, vacation::set),
     ("Quota/get", Quota, quota::get),

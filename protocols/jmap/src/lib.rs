@@ -22,6 +22,7 @@ mod patch;
 mod query;
 mod range;
 mod request;
+pub mod settings;
 mod standard;
 pub mod submission;
 #[cfg(test)]

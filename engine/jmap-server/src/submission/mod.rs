@@ -4,9 +4,13 @@
 //! it on condition that no other has: sending begins with a claim, so a submission is either cancelled
 //! or sent, never both. A claim has a lease. When that runs out, `schedule` sends the message again
 //! under the same queue ID, which mailboxes and queues recognize.
+//!
+//! The ID of a submission with an `idempotencyKey` is a digest of that key, so a repeated request finds
+//! the first one on any node, and sends nothing.
 
 mod schedule;
 mod send;
+mod status;
 
 pub(crate) use schedule::run_schedule;
 
@@ -70,6 +74,9 @@ struct Record {
     send_ms: u64,
     client: IpAddr,
     stage: Stage,
+    /// The queue ID of a message that was sent, by which the message log finds it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    queue_id: Option<[u8; 16]>,
     #[serde(skip)]
     blob: Option<HeldBlob>,
 }
@@ -166,8 +173,17 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     let view = context.view()?;
     let is_wanted = |id: u64| call.ids.as_ref().is_none_or(|ids| ids.contains(&Id::Submission.of(id)));
     let mut found = Vec::new();
-    for (id, record) in all(&view)?.iter().filter(|(id, _)| is_wanted(*id)) {
-        found.push(object(context.budget.charge(record.render(*id).into())?));
+    let mut wanted = all(&view)?;
+    wanted.retain(|(id, _)| is_wanted(*id));
+    wanted.sort_by_key(|(_, record)| std::cmp::Reverse(record.send_ms));
+    let has_status = call.properties.as_ref().is_none_or(|all| all.iter().any(|one| one == "deliveryStatus"));
+    for (index, (id, record)) in wanted.iter().enumerate() {
+        let mut rendered = record.render(*id);
+        let is_traced = has_status && index < status::TRACED_MAX;
+        if let Some(statuses) = rendered.get_mut("deliveryStatus").filter(|_| is_traced) {
+            status::refresh(context, record, statuses)?;
+        }
+        found.push(object(context.budget.charge(rendered.into())?));
     }
     call.among(found, &PROPERTIES, &state(&view), &context.budget)
 }

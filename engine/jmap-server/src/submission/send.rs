@@ -1,6 +1,6 @@
 //! Creates submissions, and passes their messages to the submission pipeline.
 
-use super::{Record, SUBMISSIONS, Stage, all, step};
+use super::{ATTEMPTS_MAX, Record, SUBMISSIONS, Stage, all, step};
 use crate::blob::Content;
 use crate::context::Context;
 use crate::error::{OrFail, unavailable};
@@ -8,8 +8,10 @@ use crate::{identity, random};
 use estafette_inbound::{Rejected, StoredMessage};
 use estafette_jmap::email::{chunks, header_block};
 use estafette_jmap::submission::{Envelope, addresses_in};
-use estafette_jmap::{Error, Fields, Id, Object};
-use estafette_mailbox::{DeliveryId, Edit, Flags, HeldBlob, MailboxName, OBJECT_MAX_BYTES, ObjectKind};
+use estafette_jmap::{Capability, Error, Fields, Id, Object};
+use estafette_mailbox::{
+    AccountView, DeliveryId, Edit, Flags, HeldBlob, MailboxName, OBJECT_MAX_BYTES, ObjectKind,
+};
 use estafette_mailstore::ImportedMessage;
 use estafette_storage::now_ms;
 use estafette_types::{Address, BodyType, EmailId};
@@ -115,6 +117,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
         send_ms,
         client: context.user.client,
         stage: if send_ms > now_ms { Stage::Pending } else { claim(None)? },
+        queue_id: None,
         blob: Some(HeldBlob { hash: email.blob, size: email.size }),
     })
 }
@@ -125,28 +128,88 @@ fn finish(context: &mut Context, id: u64, stage: &Stage) -> Result<Record, Error
         if matches!(record.stage, Stage::Sent(_)) {
             return Ok(None);
         }
+        if let Stage::Sending { queue_id, .. } = record.stage {
+            record.queue_id = Some(queue_id);
+        }
         record.stage = stage.clone();
         Ok(Some(record.put(id)))
     })
 }
 
-/// Creates a submission, and sends its message unless it is delayed.
-pub(super) fn create(context: &mut Context, properties: Object) -> Result<(u64, Record), Error> {
-    let (id, record) = (u64::from_be_bytes(random()?), prepare(context, properties)?);
-    if record.stage == Stage::Pending {
-        // A recipient may have room again, and a limit may have passed, when the time comes.
-        match submit(context, &record)? {
-            Err(rejected) if rejected.reply().code >= 500 => return Err(set_error(&rejected, context)),
-            _ => return context.edit_one(None, record.put(id)).map(|_| (id, record)),
+/// Removes `idempotencyKey` from the properties, and returns the ID that it stands for.
+fn keyed_id(context: &Context, properties: &mut Object) -> Result<Option<u64>, Error> {
+    const NAME: &str = "idempotencyKey";
+    match context.using.contains(&Capability::Webmail).then(|| properties.remove(NAME)).flatten() {
+        None | Some(serde_json::Value::Null) => Ok(None),
+        Some(serde_json::Value::String(key)) if !key.is_empty() => Ok(Some(crate::digest(&key))),
+        Some(_) => Err(Error::property(NAME, "expected a text that is not empty")),
+    }
+}
+
+/// Finds the submission that an earlier request with the same key has made. One that was cancelled or
+/// has failed is an error, so that its email is not filed as sent.
+fn earlier(view: &AccountView, id: u64) -> Result<Option<Record>, Error> {
+    let stored = view.object(ObjectKind::Submission, id).or_fail()?;
+    let Some(record) = stored.as_ref().map(Record::of).transpose()? else { return Ok(None) };
+    let reason = match &record.stage {
+        Stage::Cancelled => "the submission was cancelled",
+        Stage::Failed(reply) => reply.as_str(),
+        Stage::Pending | Stage::Sending { .. } | Stage::Sent(_) => return Ok(Some(record)),
+    };
+    Err(Error::new("alreadyExists", reason).with("existingId", Id::Submission.of(id)))
+}
+
+/// Stores a new submission, or returns the one that a concurrent request with the same key has stored.
+fn insert(context: &mut Context, id: u64, record: &Record) -> Result<Option<Record>, Error> {
+    for _ in 0..ATTEMPTS_MAX {
+        let view = context.view()?;
+        if let Some(first) = earlier(&view, id)? {
+            return Ok(Some(first));
+        }
+        let is_guarded = context.writes.is_guarded();
+        match context.edit_one(Some(view.states().of(SUBMISSIONS)), record.put(id)) {
+            Err(error) if error.kind == "stateMismatch" && !is_guarded => {}
+            result => return result.map(|_| None),
         }
     }
-    context.edit_one(None, record.put(id))?;
+    Err(unavailable("the submissions are changing too fast"))
+}
+
+/// Creates a submission, and sends its message unless it is delayed.
+pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u64, Record), Error> {
+    let keyed = keyed_id(context, &mut properties)?;
+    if let Some(id) = keyed
+        && let Some(first) = earlier(&context.view()?, id)?
+    {
+        return Ok((id, first));
+    }
+    let (id, record) = (keyed.unwrap_or(u64::from_be_bytes(random()?)), prepare(context, properties)?);
+    // A recipient may have room again, and a limit may have passed, when the time comes.
+    if record.stage == Stage::Pending
+        && let Err(rejected) = submit(context, &record)?
+        && rejected.reply().code >= 500
+    {
+        return Err(set_error(&rejected, context));
+    }
+    if keyed.is_none() {
+        context.edit_one(None, record.put(id))?;
+    } else if let Some(first) = insert(context, id, &record)? {
+        return Ok((id, first));
+    }
+    if record.stage == Stage::Pending {
+        return Ok((id, record));
+    }
     // From here on, a failure of the server leaves the message to the schedule. Reporting it would make
     // the client send the message a second time.
     match submit(context, &record) {
         Ok(Ok(reply)) => Ok((id, finish(context, id, &Stage::Sent(reply)).unwrap_or(record))),
         Ok(Err(rejected)) if !rejected.may_be_delivered() => {
-            context.edit_one(None, Edit::DestroyObject { kind: ObjectKind::Submission, id })?;
+            if keyed.is_some() {
+                // A repeated request may have seen the claim, and must be able to learn the outcome.
+                finish(context, id, &Stage::Failed(rejected.reply().to_string()))?;
+            } else {
+                context.edit_one(None, Edit::DestroyObject { kind: ObjectKind::Submission, id })?;
+            }
             Err(set_error(&rejected, context))
         }
         Ok(Err(_)) | Err(_) => Ok((id, record)),

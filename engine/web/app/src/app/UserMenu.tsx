@@ -5,14 +5,15 @@ import { ChevronDown, LogOut, Monitor, Moon, Sun } from 'lucide-react';
 import { Suspense, useEffect } from 'react';
 import { signOut, useAccess } from './access';
 import { applyPreferences } from './preferences';
-import { userMenuSlots } from './screens';
+import { signOutSlots, userMenuSlots } from './screens';
 import { THEMES, useTheme, type Theme } from './theme';
 
 const THEME_ICONS = { system: Monitor, light: Sun, dark: Moon };
 
 export function UserMenu() {
   const [t, language, theme] = [useT(), useLanguage(), useTheme()];
-  const { account, address } = useAccess();
+  const access = useAccess();
+  const { account, address } = access;
   const params = { path: { account } };
   const { data: stored } = useGet('/accounts/{account}/preferences', { params });
   useEffect(() => {
@@ -23,6 +24,14 @@ export function UserMenu() {
   const choose = async (body: { language?: Language; theme?: Theme }) => {
     await applyPreferences({ time_zone: stored?.time_zone, ...body });
     await call(api.PATCH('/accounts/{account}/preferences', { params, body }));
+  };
+  const leave = async () => {
+    for (const load of signOutSlots) {
+      // A script that does not load must not keep the user signed in.
+      const step = await load().catch(() => undefined);
+      if (step && !(await step.default(access))) return;
+    }
+    await signOut();
   };
   const name = address ?? account;
   const trigger = (
@@ -61,7 +70,7 @@ export function UserMenu() {
         ))}
       </MenuSection>
       <MenuSection>
-        <MenuItem icon={LogOut} label={t('sign-out')} onAction={signOut} />
+        <MenuItem icon={LogOut} label={t('sign-out')} onAction={leave} />
       </MenuSection>
     </Menu>
   );

@@ -2,7 +2,7 @@
 
 import type { LucideIcon } from 'lucide-react';
 import { lazy, type ComponentType } from 'react';
-import type { Allow } from './access';
+import type { Access, Allow } from './access';
 import { encode, type Params } from './url';
 
 type Loader<Props = object> = () => Promise<{ default: ComponentType<Props> }>;
@@ -36,6 +36,8 @@ export interface Slots {
   signInAgain?: Loader<{ onDone: () => void }>;
   /** A notice above every screen. */
   banner?: Loader;
+  /** Runs before the user signs out, and returns false to stop that. */
+  beforeSignOut?: () => Promise<{ default: (access: Access) => Promise<boolean> }>;
 }
 
 const features = Object.values(
@@ -52,6 +54,7 @@ const filled = <P extends object>(pick: (slots: Slots) => Loader<P> | undefined)
 export const userMenuSlots = filled((slots) => slots.userMenu);
 export const bannerSlots = filled((slots) => slots.banner);
 export const signInAgainSlots = filled((slots) => slots.signInAgain);
+export const signOutSlots = features.flatMap(({ slots }) => slots?.beforeSignOut ?? []);
 
 /** Puts values into the parameters of a screen's path. */
 export const fill = (pattern: string, params: Params) =>

@@ -32,5 +32,6 @@ permissions-title = Permissions
 support-title = Support
 support-tickets = Tickets
 support-ticket = Ticket
+mail-settings-title = Settings
 wm-title = Mail
 wm-manager = Administration

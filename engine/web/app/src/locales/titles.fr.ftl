@@ -32,5 +32,6 @@ permissions-title = Autorisations
 support-title = Assistance
 support-tickets = Tickets
 support-ticket = Ticket
+mail-settings-title = Réglages
 wm-title = Courrier
 wm-manager = Administration

@@ -1,0 +1,341 @@
+// One message that is being written, from its opening until it is sent, closed or discarded.
+//
+// Invariants:
+// - Saving, sending, closing and discarding take turns, so none of them overtakes another.
+// - The browser has a copy until the server is known to have everything.
+// - The copy records a submission before it is requested. From then on the draft cannot change, and
+//   only that same submission is repeated, until the server has accepted or refused it.
+
+import { errorText, translate } from '@/i18n';
+import { JmapError, uploadBlob, type Address } from '@/jmap';
+import { createStore } from '@/store';
+import { cidUrl, RECIPIENT_FIELDS, recipients, storedParts, toEmail } from './draft';
+import type { Attachment, Draft } from './draft';
+import { randomId, removeLocal, writeLocal } from './local';
+import { isTransient, retrying, type Submission } from './submission';
+import { createVersion, destroyVersions, findVersions, submit, type Sending } from './versions';
+
+/** A save follows a pause in typing, or else the first unsaved change by the longer time. */
+const SAVE_MS = { pause: 2000, max: 15_000, retry: 5000 };
+const COPY_MS = 300;
+
+/** The browser's copy. */
+export interface Copy {
+  draft: Draft;
+  /** The latest version on the server. */
+  emailId?: string;
+  /** Whether the draft has changes that this version lacks. */
+  isDirty: boolean;
+  sending?: Sending;
+}
+
+export interface State {
+  draft: Draft;
+  /** In `unconfirmed`, the server could not be asked whether it has the message. */
+  phase: 'editing' | 'closing' | 'sending' | 'unconfirmed' | 'done';
+  saved: 'untouched' | 'unsaved' | 'saving' | 'saved' | 'failed';
+  /** The latest failure, and the step in which it happened. */
+  problem?: { step: 'save' | 'send' | 'attach' | 'discard'; error: unknown };
+  /** The share that has been uploaded, by the key of the attachment. */
+  uploads: Record<string, number>;
+}
+
+export interface Owner {
+  /** The window from `inertWindow`. */
+  view: Window;
+  onSent: (composition: Composition, submission: Submission, sending: Sending) => void;
+  onDone: (composition: Composition) => void;
+}
+
+export class Composition {
+  readonly key: string;
+  readonly state: ReturnType<typeof createStore<State>>;
+  /** All versions that this composer has had, by which a stale list still finds it. */
+  readonly emailIds: string[] = [];
+  private owner: Owner;
+  private sending?: Sending;
+  private revision = 0;
+  private savedRevision = 0;
+  private queue: Promise<unknown> = Promise.resolve();
+  private uploads = new Map<string, { done: Promise<void>; controller: AbortController }>();
+  private timers: Partial<Record<'pause' | 'max' | 'copy', ReturnType<typeof setTimeout>>> = {};
+
+  constructor(key: string, { draft, emailId, isDirty, sending }: Copy, owner: Owner) {
+    [this.key, this.owner, this.sending] = [key, owner, sending];
+    if (emailId) this.emailIds.push(emailId);
+    const saved = emailId ? 'saved' : 'untouched';
+    this.state = createStore<State>({ draft, phase: 'editing', saved, uploads: {} });
+    if (sending) void this.resume();
+    else if (isDirty) this.edit({});
+    else this.keepCopy();
+  }
+
+  get draft() {
+    return this.state.get().draft;
+  }
+
+  get isDirty() {
+    return this.revision !== this.savedRevision;
+  }
+
+  get isUploading() {
+    return this.uploads.size > 0;
+  }
+
+  private get phase() {
+    return this.state.get().phase;
+  }
+
+  private set(change: Partial<State>) {
+    this.state.set({ ...this.state.get(), ...change });
+  }
+
+  private inTurn<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.queue.then(task);
+    this.queue = result.catch(() => undefined);
+    return result;
+  }
+
+  private clearTimers(...names: (keyof Composition['timers'])[]) {
+    for (const name of names) {
+      clearTimeout(this.timers[name]);
+      delete this.timers[name];
+    }
+  }
+
+  /** Writes the browser's copy. Returns false if leaving the page now would lose something. */
+  keepCopy(): boolean {
+    this.clearTimers('copy');
+    const { draft, isDirty, sending } = this;
+    const emailId = this.emailIds.at(-1);
+    if (this.phase === 'done' || (!isDirty && !emailId)) return true;
+    const copy: Copy = { draft, emailId, isDirty, sending };
+    return writeLocal(this.key, copy) || (!isDirty && !sending);
+  }
+
+  /** Applies a change by the user. */
+  edit(change: Partial<Draft>) {
+    if (this.phase === 'editing') this.change(change);
+  }
+
+  private change(change: Partial<Draft>) {
+    this.revision++;
+    const saved = this.state.get().saved === 'failed' ? 'failed' : 'unsaved';
+    this.set({ draft: { ...this.draft, ...change }, saved });
+    this.timers.copy ??= setTimeout(() => this.keepCopy(), COPY_MS);
+    this.timers.max ??= setTimeout(() => void this.save(), SAVE_MS.max);
+    this.saveIn(SAVE_MS.pause);
+  }
+
+  private saveIn(delayMs: number) {
+    this.clearTimers('pause');
+    this.timers.pause = setTimeout(() => void this.save(), delayMs);
+  }
+
+  private withBlobs(blobOf: (attachment: Attachment) => string | undefined) {
+    return this.draft.attachments.map((one) => ({ ...one, blobId: blobOf(one) }));
+  }
+
+  /** Starts an upload. An image that the HTML shows is `isInline`. */
+  attach(file: File, isInline: boolean): Attachment {
+    const [key, controller] = [randomId(), new AbortController()];
+    const type = /^(?!multipart)[\w.+-]+\/[\w.+-]+$/.test(file.type) ? file.type : '';
+    const attachment: Attachment = {
+      ...{ key, name: file.name, size: file.size, type: type || 'application/octet-stream' },
+      cid: isInline ? `${key}@image` : undefined,
+    };
+    const onProgress = (share: number) =>
+      this.set({ uploads: { ...this.state.get().uploads, [key]: share } });
+    const upload = async () => {
+      try {
+        const options = { onProgress, signal: controller.signal };
+        const { blobId } = await retrying(() => uploadBlob(file, options));
+        if (this.phase === 'done') return;
+        this.change({ attachments: this.withBlobs((one) => (one.key === key ? blobId : one.blobId)) });
+      } catch (error) {
+        if (controller.signal.aborted) return;
+        const text = translate('compose-upload-failed', { name: file.name, reason: errorText(error) });
+        this.set({ problem: { step: 'attach', error: new Error(text) } });
+      } finally {
+        this.uploads.delete(key);
+        const { [key]: _, ...uploads } = this.state.get().uploads;
+        this.set({ uploads });
+      }
+    };
+    onProgress(0);
+    this.edit({ attachments: [...this.draft.attachments, attachment] });
+    this.uploads.set(key, { controller, done: upload() });
+    return attachment;
+  }
+
+  detach(key: string) {
+    this.uploads.get(key)?.controller.abort();
+    this.edit({ attachments: this.draft.attachments.filter((one) => one.key !== key) });
+  }
+
+  /** Waits for the uploads, and drops the images that were deleted from the text. */
+  private async settle() {
+    await Promise.all([...this.uploads.values()].map(({ done }) => done));
+    const { attachments, body } = this.draft;
+    const used = attachments.filter(({ cid }) => !cid || body.includes(`"${cidUrl(cid)}"`));
+    if (used.length < attachments.length) this.change({ attachments: used });
+  }
+
+  /** Finds the attachments again after another tab or client has replaced our version. */
+  private async recoverBlobs(missing: unknown) {
+    const parts = (await findVersions(this.draft.messageId)).flatMap((one) => one.attachments);
+    const attachments = this.withBlobs(({ blobId, name, size }) =>
+      Array.isArray(missing) && missing.includes(blobId)
+        ? parts.find((part) => part.name === name && part.size === size)?.blobId
+        : blobId,
+    );
+    this.set({ draft: { ...this.draft, attachments } });
+  }
+
+  /** Stores a version, and returns its ID. */
+  private async store(sentAt?: Date, mayRecover = true): Promise<string> {
+    this.clearTimers('pause', 'max');
+    this.keepCopy();
+    this.set({ saved: 'saving' });
+    const { draft, revision } = this;
+    const lost = sentAt && draft.attachments.find(({ blobId }) => !blobId);
+    if (lost) throw new Error(translate('compose-attachment-lost', { name: lost.name }));
+    const email = toEmail(this.owner.view, draft, sentAt);
+    let version;
+    try {
+      version = await createVersion(email, draft.messageId, this.emailIds.at(-1));
+    } catch (error) {
+      if (!(mayRecover && error instanceof JmapError && error.type === 'blobNotFound')) throw error;
+      await this.recoverBlobs(error.details.notFound);
+      return this.store(sentAt, false);
+    }
+    // The blobs of the earlier versions end with them.
+    const blobs = new Map(storedParts(draft).map(({ key }, at) => [key, version.attachments[at]]));
+    const attachments = this.withBlobs(({ key, blobId }) => blobs.get(key)?.blobId ?? blobId);
+    this.emailIds.push(version.id);
+    this.set({ draft: { ...this.draft, attachments } });
+    this.keepCopy();
+    await destroyVersions(version.earlier);
+    this.savedRevision = revision;
+    const { problem } = this.state.get();
+    const saved = this.isDirty ? 'unsaved' : 'saved';
+    this.set({ saved, problem: problem?.step === 'save' ? undefined : problem });
+    this.keepCopy();
+    return version.id;
+  }
+
+  /** Returns to editing after a failure. */
+  private fail(step: 'save' | 'send' | 'discard', error: unknown) {
+    const saved = this.isDirty ? 'failed' : this.emailIds.length > 0 ? 'saved' : 'untouched';
+    this.set({ phase: 'editing', saved, problem: { step, error } });
+    if (this.isDirty) this.saveIn(SAVE_MS.retry);
+    this.keepCopy();
+  }
+
+  /** Saves the changes, if there are any. A transient failure is retried without a message. */
+  save(): Promise<void> {
+    this.clearTimers('pause', 'max');
+    return this.inTurn(async () => {
+      if (this.phase !== 'editing' || !this.isDirty) return;
+      try {
+        await this.store();
+      } catch (error) {
+        const isBrief = isTransient(error);
+        this.set({ saved: 'failed', ...(!isBrief && { problem: { step: 'save', error } }) });
+        if (isBrief) this.saveIn(SAVE_MS.retry);
+      }
+    });
+  }
+
+  /** Ends without a word to the server. */
+  abandon() {
+    this.clearTimers('pause', 'max', 'copy');
+    this.uploads.forEach(({ controller }) => controller.abort());
+    this.set({ phase: 'done' });
+    removeLocal(this.key);
+    this.owner.onDone(this);
+  }
+
+  /** Saves and ends. Returns false, and stays open, if the draft could not be saved. */
+  async close(): Promise<boolean> {
+    if (this.phase !== 'editing') return this.inTurn(async () => this.phase === 'done');
+    this.set({ phase: 'closing', problem: undefined });
+    return this.inTurn(async () => {
+      try {
+        await this.settle();
+        const { problem } = this.state.get();
+        if (problem?.step === 'attach') throw problem.error;
+        if (this.isDirty) await this.store();
+        this.abandon();
+        return true;
+      } catch (error) {
+        this.fail('save', error);
+        return false;
+      }
+    });
+  }
+
+  /** Destroys all versions, and ends. */
+  async discard() {
+    if (this.phase !== 'editing') return;
+    this.set({ phase: 'closing', problem: undefined });
+    this.uploads.forEach(({ controller }) => controller.abort());
+    await this.inTurn(async () => {
+      try {
+        if (this.revision > 0 || this.emailIds.length > 0) {
+          await destroyVersions(await findVersions(this.draft.messageId, this.emailIds.at(-1)));
+        }
+        this.abandon();
+      } catch (error) {
+        this.fail('discard', error);
+      }
+    });
+  }
+
+  /** Sends at a time, or after so many seconds in which it can be undone. */
+  async send(when: Date | number) {
+    if (this.phase !== 'editing') return;
+    const fields = RECIPIENT_FIELDS.map((name) => [name, recipients(this.draft, name)]);
+    const lists = Object.fromEntries(fields) as Record<string, Address[]>;
+    this.change({ ...lists, typed: { to: '', cc: '', bcc: '' } });
+    this.set({ phase: 'sending', problem: undefined });
+    await this.inTurn(async () => {
+      try {
+        await this.settle();
+        const isTimed = when instanceof Date;
+        const emailId = await retrying(() => this.store(isTimed ? when : new Date()));
+        const hold = isTimed
+          ? { HOLDUNTIL: when.toISOString().replace(/\.\d+/, '') }
+          : when > 0
+            ? { HOLDFOR: String(when) }
+            : null;
+        this.sending = { emailId, hold, since: Date.now() };
+        this.keepCopy();
+      } catch (error) {
+        return this.fail('send', error);
+      }
+      await this.confirm();
+    });
+  }
+
+  /** Repeats a submission whose outcome is unknown. */
+  resume() {
+    this.set({ phase: 'sending', problem: undefined });
+    return this.inTurn(() => this.confirm());
+  }
+
+  private async confirm() {
+    const { sending } = this;
+    if (!sending) return;
+    let outcome;
+    try {
+      outcome = await retrying(() => submit(this.draft, sending));
+    } catch (error) {
+      return this.set({ phase: 'unconfirmed', problem: { step: 'send', error } });
+    }
+    this.sending = undefined;
+    if (outcome instanceof JmapError) return this.fail('send', outcome);
+    this.abandon();
+    this.owner.onSent(this, outcome, sending);
+  }
+}

@@ -1,0 +1,151 @@
+// A draft, and the Email object that stores it (RFC 8621 §4.6).
+
+import { jmap, type Address, type GetResponse } from '@/jmap';
+import { distinct, parseAddresses } from './addresses';
+import { cleanHtml, htmlToText, parseBody, SIGNATURE_CLASS, textToHtml } from './html';
+import type { Source } from './requests';
+
+export const RECIPIENT_FIELDS = ['to', 'cc', 'bcc'] as const;
+export type RecipientField = (typeof RECIPIENT_FIELDS)[number];
+/** Names the source in a saved draft. The message that is sent does not have it. */
+export const SOURCE_HEADER = 'header:X-Draft-Source:asText';
+
+export interface Identity {
+  id: string;
+  name: string;
+  email: string;
+  replyTo: Address[] | null;
+  bcc: Address[] | null;
+  textSignature: string;
+  htmlSignature: string;
+  mayDelete: boolean;
+}
+
+export interface Attachment {
+  key: string;
+  name: string;
+  type: string;
+  size: number;
+  charset?: string | null;
+  /** Set for an image that the HTML shows. */
+  cid?: string;
+  /** Missing during the upload, and if the content is lost. */
+  blobId?: string;
+}
+
+export interface Draft extends Record<RecipientField, Address[]> {
+  /** The same in all saved versions, which is how they are found. */
+  messageId: string;
+  identityId: string;
+  from: Address;
+  replyTo: Address[];
+  /** The text in each field of recipients that has not become an address yet. */
+  typed: Record<RecipientField, string>;
+  subject: string;
+  isHtml: boolean;
+  body: string;
+  attachments: Attachment[];
+  inReplyTo: string[];
+  references: string[];
+  source?: Source;
+}
+
+export const getIdentities = async () => (await jmap<GetResponse<Identity>>('Identity/get')).list;
+
+export const recipients = (draft: Draft, field: RecipientField) =>
+  distinct([...draft[field], ...parseAddresses(draft.typed[field])]);
+
+export const allRecipients = (draft: Draft) =>
+  distinct(RECIPIENT_FIELDS.flatMap((field) => recipients(draft, field)));
+
+export const cidUrl = (cid: string) => `cid:${encodeURIComponent(cid).replaceAll('%40', '@')}`;
+
+/** The attachments that have content, in the order in which the server will list them. */
+export function storedParts({ attachments }: Draft) {
+  const ready = attachments.filter(({ blobId }) => blobId);
+  return [...ready.filter(({ cid }) => cid), ...ready.filter(({ cid }) => !cid)];
+}
+
+/** The properties of a version. `sentAt` is given for the one that is sent. */
+export function toEmail(view: Window, draft: Draft, sentAt?: Date) {
+  const { source, body } = draft;
+  const orNull = <T>(list: T[]) => (list.length > 0 ? list : null);
+  // A header cannot hold every text that may have been typed.
+  const field = (name: RecipientField) =>
+    orNull(recipients(draft, name).filter(({ email }) => /^("[^"]+"@)?[^\s<>"]+$/.test(email)));
+  const text = draft.isHtml ? htmlToText(view, body) : body;
+  return {
+    keywords: { $draft: true, $seen: true },
+    messageId: [draft.messageId],
+    inReplyTo: orNull(draft.inReplyTo),
+    references: orNull(draft.references),
+    sentAt: localDate(sentAt ?? new Date()),
+    from: [draft.from],
+    replyTo: orNull(draft.replyTo),
+    ...{ to: field('to'), cc: field('cc'), bcc: field('bcc') },
+    subject: draft.subject.replace(/\p{Cc}+/gu, ' '),
+    [SOURCE_HEADER]: source && !sentAt ? `${source.keyword} ${source.id}` : null,
+    textBody: [{ partId: 'text' }],
+    htmlBody: draft.isHtml ? [{ partId: 'html' }] : null,
+    bodyValues: {
+      text: { value: text },
+      ...(draft.isHtml && { html: { value: `<!DOCTYPE html><html><body>${body}</body></html>` } }),
+    },
+    attachments: storedParts(draft).map(({ blobId, name, type, charset, cid }) => {
+      return { blobId, name, type, charset, cid, disposition: cid ? 'inline' : 'attachment' };
+    }),
+  };
+}
+
+/** A time with the browser's offset from UTC, as `Date` headers have it. */
+function localDate(date: Date) {
+  const minutes = -date.getTimezoneOffset();
+  const clock = (ms: number) => new Date(ms).toISOString();
+  const offset = (minutes < 0 ? '-' : '+') + clock(Math.abs(minutes) * 60_000).slice(11, 16);
+  return clock(date.getTime() + minutes * 60_000).slice(0, 19) + offset;
+}
+
+/** The signature of an identity, or '' if it has none. */
+export function signature(view: Window, identity: Identity | undefined, isHtml: boolean) {
+  const { textSignature = '', htmlSignature = '' } = identity ?? {};
+  if (!textSignature.trim() && !htmlSignature.trim()) return '';
+  const html = htmlSignature ? cleanHtml(view, htmlSignature) : textToHtml(textSignature);
+  if (isHtml) return `<div class="${SIGNATURE_CLASS}">${html}</div>`;
+  return `-- \n${textSignature || htmlToText(view, html)}`;
+}
+
+/** The changes that another sender brings: its name, Reply-To, Bcc and signature. */
+export function withIdentity(view: Window, draft: Draft, old: Identity | undefined, next: Identity) {
+  const [before, after] = [old, next].map((one) => signature(view, one, draft.isHtml));
+  let body: string;
+  if (draft.isHtml) {
+    const root = parseBody(view, draft.body);
+    const present = root.querySelector(`:scope > .${SIGNATURE_CLASS}`);
+    // The line before a quote introduces it.
+    const quote = root.querySelector(':scope > blockquote[type=cite]')?.previousElementSibling;
+    if (present) present.outerHTML = after;
+    else if (quote) quote.insertAdjacentHTML('beforebegin', after);
+    else root.insertAdjacentHTML('beforeend', after);
+    body = root.innerHTML;
+  } else if (before && draft.body.includes(before)) {
+    body = draft.body.replace(before, () => after);
+  } else {
+    body = after ? `${draft.body}\n\n${after}` : draft.body;
+  }
+  return {
+    body,
+    identityId: next.id,
+    from: { name: next.name || null, email: next.email },
+    replyTo: next.replyTo ?? [],
+    bcc: distinct([...distinct(draft.bcc, old?.bcc ?? []), ...(next.bcc ?? [])]),
+  };
+}
+
+/** Whether the user's own words, outside quotes and forwarded text, speak of an attachment. */
+export function mentionsAttachment(subject: string, text: string) {
+  const own = text.split(/^(?:-- |-{8} .*)$/m)[0].replace(/^>.*$/gm, '');
+  const fresh = /^\w{2,3}\s?:/.test(subject) ? '' : subject;
+  return /\b(attach(ed|ing|ments?)|enclosed|ci-joint|pi[eè]ces? jointes?|je (te |vous )?joins|PJ\b)/i.test(
+    `${fresh}\n${own}`,
+  );
+}

@@ -1,0 +1,6 @@
+// What the other screens use of writing. The composer itself loads when it is first needed.
+
+export { DeliveryStatus } from './DeliveryStatus';
+export { ComposeHost } from './Host';
+export { compose, type ComposeRequest } from './requests';
+export * from './settings';

@@ -1,0 +1,121 @@
+// The settings of the webmail, which the server keeps in the object `MailSettings`.
+
+import { checked, jmap, onChange, type GetResponse, type SetResponse } from '@/jmap';
+import { createStore } from '@/store';
+import { useEffect } from 'react';
+import './labels.css';
+
+export const LABEL_COLORS = [
+  'red',
+  'orange',
+  'yellow',
+  'green',
+  'teal',
+  'blue',
+  'purple',
+  'pink',
+  'grey',
+] as const;
+
+export interface Label {
+  keyword: string;
+  name: string;
+  /** One of `LABEL_COLORS`. The style sheet defines `--label-COLOR`. */
+  color: string;
+}
+
+export interface MailSettings {
+  layout: 'right' | 'below' | 'off';
+  conversations: boolean;
+  /** Null if opening a message never marks it as read. */
+  markReadSeconds: number | null;
+  undoSeconds: number;
+  /** Addresses in lower case. */
+  remoteContentSenders: string[];
+  labels: Label[];
+  notifications: boolean;
+  emptyTrashAtSignOut: boolean;
+  composeHtml: boolean;
+}
+
+const DEFAULTS: MailSettings = {
+  layout: 'right',
+  conversations: true,
+  markReadSeconds: 0,
+  undoSeconds: 10,
+  remoteContentSenders: [],
+  labels: [],
+  notifications: false,
+  emptyTrashAtSignOut: false,
+  composeHtml: true,
+};
+
+const shown = createStore<{ data?: MailSettings; error?: unknown }>({});
+let stored: MailSettings | undefined;
+/** The changes that the server has not confirmed, oldest first. They are shown already. */
+const pending = new Set<Partial<MailSettings>>();
+/** Reads and writes take turns, so that an older response never replaces a newer one. */
+let queue: Promise<unknown> = Promise.resolve();
+let waitingRead: Promise<MailSettings> | undefined;
+
+const publish = () => shown.set({ data: stored && Object.assign({}, stored, ...pending) });
+
+function inTurn<T>(task: () => Promise<T>) {
+  const result = queue.then(task);
+  queue = result.catch(() => undefined);
+  return result;
+}
+
+/** Reads the settings from the server. */
+export function reloadMailSettings(): Promise<MailSettings> {
+  return (waitingRead ??= inTurn(async () => {
+    waitingRead = undefined;
+    try {
+      [stored] = (await jmap<GetResponse<MailSettings>>('MailSettings/get')).list;
+      publish();
+      return stored;
+    } catch (error) {
+      shown.set({ ...shown.get(), error });
+      throw error;
+    }
+  }));
+}
+
+export const getMailSettings = async () => shown.get().data ?? reloadMailSettings();
+
+/** Shows a change at once. If the server refuses it, it is taken back and the error is thrown. */
+export function saveMailSettings(change: Partial<MailSettings>): Promise<void> {
+  const patch = { ...change };
+  pending.add(patch);
+  publish();
+  return inTurn(async () => {
+    try {
+      checked(await jmap<SetResponse>('MailSettings/set', { update: { singleton: patch } }));
+      stored &&= { ...stored, ...patch };
+    } finally {
+      pending.delete(patch);
+      publish();
+    }
+  });
+}
+
+const reload = () => void reloadMailSettings().catch(() => undefined);
+let users = 0;
+let unsubscribe: (() => void) | undefined;
+
+export function useMailSettingsQuery() {
+  useEffect(() => {
+    if (users++ === 0) {
+      reload();
+      unsubscribe = onChange(['MailSettings'], reload);
+    }
+    return () => {
+      if (--users === 0) unsubscribe?.();
+    };
+  }, []);
+  const { data, error } = shown.use();
+  return { data, error, isPending: !data && !error, refetch: reload };
+}
+
+/** The settings, kept current. The defaults stand in until they have been read. */
+export const useMailSettings = () => useMailSettingsQuery().data ?? DEFAULTS;

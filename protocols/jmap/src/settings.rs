@@ -1,0 +1,76 @@
+//! The properties of `MailSettings`, the one object in which the webmail keeps a user's choices.
+//!
+//! Each property is checked alone, so that one invalid stored value does not hide the others.
+
+use crate::{Error, Object, object};
+use estafette_types::Address;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+/// The longest delay before a message counts as read, or before it is sent, in seconds.
+const DELAY_MAX_SECONDS: u64 = 60;
+/// The most senders whose remote content loads.
+const SENDERS_MAX: usize = 1000;
+/// The most labels.
+const LABELS_MAX: usize = 100;
+/// The longest keyword, name and colour of a label, in bytes.
+const LABEL_TEXT_MAX_BYTES: usize = 200;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Label {
+    keyword: String,
+    name: String,
+    color: String,
+}
+
+impl Label {
+    /// A keyword has the syntax of RFC 8621 §4.1.1, in lower case.
+    fn is_valid(&self) -> bool {
+        let is_allowed = |byte: u8| {
+            byte.is_ascii_graphic() && !byte.is_ascii_uppercase() && !br#"(){]%*"\"#.contains(&byte)
+        };
+        let fits = |text: &&String| (1..=LABEL_TEXT_MAX_BYTES).contains(&text.len());
+        [&self.keyword, &self.name, &self.color].iter().all(fits) && self.keyword.bytes().all(is_allowed)
+    }
+}
+
+/// All properties but `id`, with the values that they have until they are set.
+pub fn defaults() -> Object {
+    object(json!({
+        "layout": "right", "conversations": true, "markReadSeconds": 0, "undoSeconds": 10,
+        "remoteContentSenders": [], "labels": [], "notifications": false, "emptyTrashAtSignOut": false,
+        "composeHtml": true,
+    }))
+}
+
+/// Checks the value of a property.
+///
+/// # Errors
+/// `invalidProperties`, which says what is expected.
+pub fn check(name: &str, value: &Value) -> Result<(), Error> {
+    let is_delay = value.as_u64().is_some_and(|seconds| seconds <= DELAY_MAX_SECONDS);
+    let is_list = |max: usize, is_item: fn(&Value) -> bool| {
+        value.as_array().is_some_and(|items| items.len() <= max && items.iter().all(is_item))
+    };
+    let (is_valid, expected) = match name {
+        "layout" => {
+            (matches!(value.as_str(), Some("right" | "below" | "off")), "right, below or off".to_owned())
+        }
+        "markReadSeconds" => (is_delay || value.is_null(), format!("0 to {DELAY_MAX_SECONDS}, or null")),
+        "undoSeconds" => (is_delay, format!("0 to {DELAY_MAX_SECONDS}")),
+        "remoteContentSenders" => (
+            is_list(SENDERS_MAX, |item| item.as_str().is_some_and(|text| Address::parse(text).is_ok())),
+            format!("at most {SENDERS_MAX} addresses"),
+        ),
+        "labels" => (
+            is_list(LABELS_MAX, |item| Label::deserialize(item).is_ok_and(|label| label.is_valid())),
+            format!("at most {LABELS_MAX} objects with a lower-case keyword, a name and a color"),
+        ),
+        "conversations" | "notifications" | "emptyTrashAtSignOut" | "composeHtml" => {
+            (value.is_boolean(), "true or false".to_owned())
+        }
+        _ => return Err(Error::property(name, "unknown, or cannot be set")),
+    };
+    if is_valid { Ok(()) } else { Err(Error::property(name, format!("expected {expected}"))) }
+}
