@@ -87,7 +87,10 @@ const EDGES: &[(&str, &str)] = &[
         "auth directory imap machine mailbox mailstore managesieve mesh message mime peers pop3 raft reactor sieve storage types",
     ),
     // Layers 7 and 8.
-    ("jmap-server", "directory inbound jmap mailbox mailstore mesh mime peers raft reactor storage types"),
+    (
+        "jmap-server",
+        "directory inbound jmap mailbox mailstore mesh mime net peers raft reactor storage types",
+    ),
     (
         "api",
         "acme jmap-server proxy reactor web \

@@ -4,7 +4,7 @@ use crate::context::Context;
 use crate::error::OrFail;
 use bytes::Bytes;
 use estafette_jmap::email::{Source, chunks};
-use estafette_jmap::{BlobId, BlobRoot, Error};
+use estafette_jmap::{BlobId, BlobRoot, Error, tnef};
 use estafette_mailbox::{AccountView, ObjectKind};
 use estafette_mailstore::AccountSession;
 use estafette_mime::{BodyDecoder, Kind, Scanner, Structure};
@@ -124,16 +124,19 @@ impl Context {
         })
     }
 
-    /// Reads content as a message.
+    /// Reads content as a message. A part that is TNEF is converted into one.
     pub(crate) fn message(&self, mut content: Content) -> Result<(Content, Arc<Structure>), Error> {
-        if content.encoding.is_some() {
+        let is_whole = matches!(&content.origin, Origin::Stored(blob) if content.raw_size() == blob.len());
+        let signature = 0..tnef::SIGNATURE.len() as u64;
+        if content.encoding.is_some() || (!is_whole && *content.read(signature)? == tnef::SIGNATURE) {
             if content.raw_size() > ENCODED_MESSAGE_MAX_BYTES {
                 return Err(Error::new(
                     "tooLarge",
                     "the encoded message is too large; upload it to parse it",
                 ));
             }
-            content = Content::memory(content.decoded().collect::<Result<Vec<_>, _>>()?.concat().into());
+            let decoded = content.decoded().collect::<Result<Vec<_>, _>>()?.concat();
+            content = Content::memory(tnef::to_mime(&decoded).unwrap_or(decoded).into());
         }
         if let Origin::Stored(blob) = &content.origin
             && content.raw_size() == blob.len()

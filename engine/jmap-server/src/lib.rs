@@ -13,10 +13,12 @@
 //! ```no_run
 //! use estafette_inbound::Inbound;
 //! use estafette_jmap_server::Jmap;
+//! use estafette_net::Net;
 //! use estafette_reactor::Current;
+//! use tokio::task::JoinSet;
 //!
-//! fn start(inbound: &Current<Inbound>, tasks: &mut tokio::task::JoinSet<()>) -> std::sync::Arc<Jmap> {
-//!     Jmap::start(inbound, tasks)
+//! fn start(inbound: &Current<Inbound>, net: &Net, tasks: &mut JoinSet<()>) -> std::sync::Arc<Jmap> {
+//!     Jmap::start(inbound, net, tasks)
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -30,7 +32,9 @@ mod identity;
 mod mailbox;
 mod methods;
 mod quota;
+mod snooze;
 mod submission;
+mod unsubscribe;
 mod vacation;
 
 pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
@@ -38,6 +42,7 @@ pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
 use estafette_inbound::Inbound;
 use estafette_jmap::Pool;
 use estafette_mailstore::MailStore;
+use estafette_net::Net;
 use estafette_peers::StreamService;
 use estafette_reactor::Current;
 use estafette_types::AccountId;
@@ -58,6 +63,7 @@ const RESPONSES_MAX_BYTES: usize = 1 << 30;
 pub struct Jmap {
     mail: Arc<MailStore>,
     inbound: Current<Inbound>,
+    net: Net,
     workers: Arc<Semaphore>,
     bodies: Arc<Semaphore>,
     responses: Arc<Pool>,
@@ -87,12 +93,13 @@ pub struct Login {
 }
 
 impl Jmap {
-    /// Starts serving the requests that other nodes proxy here, and sending delayed mail, until `tasks`
-    /// is aborted.
-    pub fn start(inbound: &Current<Inbound>, tasks: &mut JoinSet<()>) -> Arc<Jmap> {
+    /// Starts serving the requests that other nodes proxy here, sending delayed mail and waking snoozed
+    /// mail, until `tasks` is aborted.
+    pub fn start(inbound: &Current<Inbound>, net: &Net, tasks: &mut JoinSet<()>) -> Arc<Jmap> {
         let jmap = Arc::new(Jmap {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
+            net: net.clone(),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
             bodies: Arc::new(Semaphore::new(BODIES_MAX_BYTES)),
             responses: Pool::new(RESPONSES_MAX_BYTES),

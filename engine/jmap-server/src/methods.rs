@@ -54,6 +54,9 @@ const METHODS: &[(&str, Capability, Handler)] = &[
     ("Quota/changes", Quota, quota::changes),
     ("Quota/query", Quota, quota::query),
     ("Quota/queryChanges", Quota, quota::query_changes),
+    ("Snooze/get", Capability::Webmail, crate::snooze::get),
+    ("Snooze/set", Capability::Webmail, crate::snooze::set),
+    ("Email/unsubscribe", Capability::Webmail, crate::unsubscribe::unsubscribe),
 ];
 
 /// Runs the calls of a request, and returns the response object without `sessionState`.

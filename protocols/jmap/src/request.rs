@@ -26,12 +26,20 @@ pub enum Capability {
     Vacation,
     /// RFC 9425.
     Quota,
+    /// The methods that this server adds for its webmail.
+    Webmail,
 }
 
 impl Capability {
     /// All capabilities.
-    pub const ALL: [Capability; 5] =
-        [Capability::Core, Capability::Mail, Capability::Submission, Capability::Vacation, Capability::Quota];
+    pub const ALL: [Capability; 6] = [
+        Capability::Core,
+        Capability::Mail,
+        Capability::Submission,
+        Capability::Vacation,
+        Capability::Quota,
+        Capability::Webmail,
+    ];
 
     /// The identifier in `using` and in the session object.
     pub fn uri(self) -> &'static str {
@@ -41,6 +49,7 @@ impl Capability {
             Capability::Submission => "urn:ietf:params:jmap:submission",
             Capability::Vacation => "urn:ietf:params:jmap:vacationresponse",
             Capability::Quota => "urn:ietf:params:jmap:quota",
+            Capability::Webmail => "urn:estafette:jmap:webmail",
         }
     }
 }

@@ -53,6 +53,7 @@ impl Events {
             ("Mailbox", DataType::Mailbox),
             ("Thread", DataType::Thread),
             ("Email", DataType::Email),
+            ("Snooze", crate::snooze::SNOOZES),
             ("EmailDelivery", DataType::Delivery),
             ("EmailSubmission", submission::SUBMISSIONS),
         ];

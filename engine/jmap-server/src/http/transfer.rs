@@ -39,6 +39,17 @@ const DOWNLOAD_HEADERS: [(&str, &str); 5] = [
     ("cache-control", "no-store"),
 ];
 
+/// Browsers show no PDF in a sandbox. Their viewers have an origin of their own, and `nosniff` keeps
+/// any other content from being taken for a page.
+const PDF_PREVIEW_HEADERS: [(HeaderName, &str); 3] = [
+    (header::CONTENT_TYPE, "application/pdf"),
+    (header::CONTENT_DISPOSITION, "inline"),
+    (
+        header::CONTENT_SECURITY_POLICY,
+        "default-src 'none'; object-src 'self'; style-src 'unsafe-inline'; frame-ancestors 'self'",
+    ),
+];
+
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
 ) -> Result<T, Problem> {
@@ -138,9 +149,14 @@ impl Jmap {
         let (content, size, budget) = found.and_then(|found| found).map_err(problem)?;
         let mut headers = download_headers(name, parameter(&head.uri, "type"));
         let mut set = |name: HeaderName, text: String| {
-            headers.extend(HeaderValue::try_from(text).ok().map(|value| (name, value)));
+            if let Ok(value) = HeaderValue::try_from(text) {
+                headers.insert(name, value);
+            }
         };
         set(header::ETAG, tag);
+        if parameter(&head.uri, "preview").is_some_and(|kind| kind == "pdf") {
+            PDF_PREVIEW_HEADERS.into_iter().for_each(|(name, value)| set(name, value.to_owned()));
+        }
         let part = range.zip(size).and_then(|(range, size)| Some((byte_range(range, size)?, size)));
         let (status, range) = match part {
             Some((range, size)) if range.is_empty() => {

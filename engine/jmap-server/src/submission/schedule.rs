@@ -1,4 +1,4 @@
-//! Sends delayed submissions when their time comes.
+//! Sends delayed submissions, and wakes snoozed emails, when their time comes.
 //!
 //! The leader of a shard keeps the earliest time of each account in memory. It reads all accounts of
 //! the shard when it becomes the leader, and afterwards those that change. Two nodes that both act on
@@ -6,9 +6,10 @@
 
 use super::{SUBMISSIONS, all, send};
 use crate::error::OrFail;
+use crate::snooze::{self, SNOOZES};
 use crate::{Jmap, User};
 use estafette_jmap::Error;
-use estafette_mailbox::{AccountRef, Listener, Notification, Refusal, Topic, read};
+use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Refusal, Topic, read};
 use estafette_mailstore::{Error as StoreError, MailStore};
 use estafette_storage::now_ms;
 use estafette_types::ShardId;
@@ -40,10 +41,15 @@ impl Listener for Changed {
     }
 }
 
-/// What is known of the accounts that have ever had a submission, in the shards that this node leads.
+/// The number of the latest change of a submission or a snooze; 0 if there was none.
+fn state_of(view: &AccountView) -> u64 {
+    view.states().of(SUBMISSIONS).max(view.states().of(SNOOZES))
+}
+
+/// What is known of the accounts that have ever had either, in the shards that this node leads.
 #[derive(Default)]
 struct Times {
-    /// The state of the submissions when they were last read.
+    /// The state when the account was last read.
     states: BTreeMap<AccountRef, u64>,
     /// The earliest time at which one is due, in ms since 1970.
     due: BTreeMap<AccountRef, u64>,
@@ -54,16 +60,21 @@ impl Times {
     fn refresh(&mut self, mail: &MailStore, at: AccountRef) -> Result<(), Error> {
         let view = match mail.account_view(at) {
             Err(StoreError::Relocated | StoreError::Refused(Refusal::NoAccount)) => None,
-            view => Some(view.or_fail()?).filter(|view| view.states().of(SUBMISSIONS) > 0),
+            view => Some(view.or_fail()?).filter(|view| state_of(view) > 0),
         };
         let Some(view) = view else {
             self.states.remove(&at);
             self.due.remove(&at);
             return Ok(());
         };
-        let state = view.states().of(SUBMISSIONS);
+        let state = state_of(&view);
         if self.states.get(&at) != Some(&state) {
-            match all(&view)?.iter().filter_map(|(_, record)| record.due_ms()).min() {
+            match all(&view)?
+                .iter()
+                .filter_map(|(_, record)| record.due_ms())
+                .chain(snooze::due_ms(&view)?)
+                .min()
+            {
                 Some(due_ms) => self.due.insert(at, due_ms),
                 None => self.due.remove(&at),
             };
@@ -94,7 +105,8 @@ async fn send_for(jmap: &Arc<Jmap>, at: AccountRef) -> Result<(), Error> {
         return Err(Error::new("accountNotFound", "the account is deleted"));
     }
     let at = jmap.mail.read_barrier(at).await.or_fail()?;
-    jmap.work(user, at, send::send_due).await?
+    let woken = jmap.work(user, at, snooze::wake_due).await?;
+    jmap.work(user, at, send::send_due).await?.and(woken)
 }
 
 /// Runs until the task is aborted.

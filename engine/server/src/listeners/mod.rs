@@ -189,7 +189,7 @@ pub(crate) fn start(
     let managesieve = |listener| Access::serve_managesieve(access, listener, sessions);
     opener.open("managesieve", &listen.managesieve, false, managesieve)?;
     opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
-    let jmap = estafette_jmap_server::Jmap::start(inbound, tasks);
+    let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, tasks);
     opener.open_http("http", &listen.http, |socket| {
         estafette_api::serve_network(services, &jmap, socket, tasks)
     })?;

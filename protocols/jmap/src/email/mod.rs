@@ -8,6 +8,7 @@ pub mod header;
 mod keywords;
 mod parts;
 mod read;
+pub mod unsubscribe;
 
 pub use compose::{Draft, Piece};
 pub use condition::{Condition, SORT_PROPERTIES, TextField, base_subject};

@@ -23,6 +23,7 @@ mod imap_utf7;
 mod import_batch;
 mod jmap_email;
 mod jmap_request;
+mod jmap_tnef;
 mod join_token;
 mod list_cursor;
 mod mailbox_apply;
@@ -83,6 +84,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("import_batch", import_batch::run),
     ("jmap_email", jmap_email::run),
     ("jmap_request", jmap_request::run),
+    ("jmap_tnef", jmap_tnef::run),
     ("join_token", join_token::run),
     ("list_cursor", list_cursor::run),
     ("mailbox_apply", mailbox_apply::run),
