@@ -6,9 +6,9 @@ import { Link } from '@/ui';
 import { Outlet } from '@tanstack/react-router';
 import { CalendarDays, Mail, Settings, UserRoundCog, UsersRound } from 'lucide-react';
 import { Suspense, useRef } from 'react';
-import { managerHome, useAccess } from './access';
+import { hasMailbox, managerHome, useAccess } from './access';
 import { Brand } from './Bare';
-import { bannerSlots, isWithin, screens, type Screen } from './screens';
+import { bannerSlots, isWithin, screens, webmailSlots, type Screen } from './screens';
 import { SessionEnded } from './SessionEnded';
 import { UserMenu } from './UserMenu';
 
@@ -62,6 +62,7 @@ export default function WebmailLayout({ screen }: { screen: Screen }) {
         </Suspense>
         <Outlet />
       </main>
+      <Suspense>{hasMailbox(access) && webmailSlots.map((Host, index) => <Host key={index} />)}</Suspense>
       <SessionEnded />
     </div>
   );

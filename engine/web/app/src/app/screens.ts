@@ -1,5 +1,6 @@
 // The screens and slots that the features declare in their `routes.tsx`.
 
+import { loadAllMessages } from '@/i18n';
 import type { LucideIcon } from 'lucide-react';
 import { lazy, type ComponentType } from 'react';
 import type { Allow } from './access';
@@ -36,6 +37,8 @@ export interface Slots {
   signInAgain?: Loader<{ onDone: () => void }>;
   /** A notice above every screen. */
   banner?: Loader;
+  /** What stays while the user moves between the screens of the webmail. */
+  webmail?: Loader;
 }
 
 const features = Object.values(
@@ -51,6 +54,9 @@ const filled = <P extends object>(pick: (slots: Slots) => Loader<P> | undefined)
 
 export const userMenuSlots = filled((slots) => slots.userMenu);
 export const bannerSlots = filled((slots) => slots.banner);
+export const webmailSlots = filled(
+  ({ webmail }) => webmail && (async () => (await Promise.all([webmail(), loadAllMessages()]))[0]),
+);
 export const signInAgainSlots = filled((slots) => slots.signInAgain);
 
 /** Puts values into the parameters of a screen's path. */

@@ -107,7 +107,7 @@ function Event({ event }: { event: Schemas['TraceEvent'] }) {
   );
 }
 
-function Outcome({ recipient, scope }: { recipient: Recipient; scope: Scope }) {
+export function Outcome({ recipient, scope }: { recipient: Recipient; scope: Scope }) {
   const [t, nameOf] = [useT(), useCheckName()];
   const { status, verdict, events } = recipient;
   const cause = causeOf(recipient);

@@ -1,4 +1,4 @@
-import { hasMailbox, type Screen } from '@/app';
+import { hasMailbox, type Screen, type Slots } from '@/app';
 import { Mail } from 'lucide-react';
 
 export default [
@@ -11,3 +11,5 @@ export default [
     webmail: true,
   },
 ] satisfies Screen[];
+
+export const slots = { webmail: () => import('./Host') } satisfies Slots;

@@ -58,7 +58,7 @@ interface Values {
   [control: `${'value' | 'header'}-${number}`]: undefined;
 }
 
-function valuesOf(rule?: Rule): Values {
+function valuesOf(rule?: Rule, sender = ''): Values {
   const {
     move_to,
     discard,
@@ -69,9 +69,9 @@ function valuesOf(rule?: Rule): Values {
     stop = true,
   } = rule?.actions ?? {};
   return {
-    name: rule?.name ?? '',
+    name: rule?.name ?? sender,
     match: rule?.any ? 'any' : 'all',
-    conditions: rule?.conditions.map((one) => ({ ...NEW_CONDITION, ...one })) ?? [NEW_CONDITION],
+    conditions: rule?.conditions.map((one) => ({ ...NEW_CONDITION, ...one })) ?? [{ ...NEW_CONDITION, value: sender }],
     place: move_to ? `/${move_to}` : discard ? 'discard' : 'stay',
     move_to: '',
     ...{ labels, forward_to, flag, mark_read, stop, run: false },
@@ -91,6 +91,8 @@ function ruleOf(values: Values, enabled = true): Rule {
 
 export function RuleDialog(props: {
   stored?: Rule;
+  /** The address that a new rule begins with. */
+  sender?: string;
   /** The index of the rule in the list that is saved. */
   place: number;
   /** Whether the stored rule was changed or deleted elsewhere. */
@@ -104,7 +106,7 @@ export function RuleDialog(props: {
   const [previewed, setPreviewed] = useState<Rule>();
   const fields: Record<string, keyof Values> = { 'forward-outside': 'forward_to' };
   const form = useForm<Values, Rule>({
-    initial: valuesOf(stored),
+    initial: valuesOf(stored, props.sender),
     async submit(values) {
       values.conditions.forEach((_, index) => {
         fields[`rules.${props.place}.conditions.${index}.value`] = `value-${index}`;

@@ -74,7 +74,9 @@ export default function Rules() {
 
 function List({ revision, rules }: { revision: number; rules: Rule[] }) {
   const [t, params] = [useT(), useParamsOfAccount()];
-  const [editing, setEditing] = useState<{ rule?: Rule }>();
+  // The webmail leads here to make a rule for a sender.
+  const [sender] = useSearchParam('sender');
+  const [editing, setEditing] = useState<{ rule?: Rule; sender?: string } | undefined>(sender ? { sender } : undefined);
   const [running, setRunning] = useState<Rule>();
   const put = (body: Schemas['RulesUpdate']) =>
     call(api.PUT('/accounts/{account}/rules', { params, body })).catch(async (error: unknown) => {
@@ -200,6 +202,7 @@ function List({ revision, rules }: { revision: number; rules: Rule[] }) {
       </Card>
       {editing && (
         <RuleDialog
+          sender={editing.sender}
           stored={original}
           place={place}
           isGone={Boolean(original) && found < 0}

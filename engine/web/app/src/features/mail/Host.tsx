@@ -1,0 +1,51 @@
+// What goes on behind every screen of the webmail: the composer, and the notification of new mail.
+
+import { useNavigate } from '@/app';
+import { ComposeHost, useMailSettings } from '@/features/compose';
+import { translate } from '@/i18n';
+import { mailboxByRole, onChange, ref, request, type Email, type GetResponse } from '@/jmap';
+import { useEffect } from 'react';
+
+/** The most notifications for one change. */
+const NEWEST = 5;
+
+async function newest() {
+  const { id } = await mailboxByRole('inbox');
+  const properties = ['from', 'subject', 'keywords', 'receivedAt'];
+  const results = await request([
+    ['Email/query', { filter: { inMailbox: id }, limit: NEWEST }],
+    ['Email/get', { '#ids': ref(0, 'Email/query', '/ids'), properties }],
+  ]);
+  return results.get<GetResponse<Email>>(1).list;
+}
+
+function useNotifications(isOn: boolean) {
+  const navigate = useNavigate();
+  useEffect(() => {
+    if (!isOn || !('Notification' in window)) return;
+    let before: Email[] | undefined;
+    const check = async () => {
+      const emails = await newest();
+      const old = before;
+      before = emails;
+      if (!old || Notification.permission !== 'granted' || document.hasFocus()) return;
+      const isNew = ({ id, receivedAt }: Email) => old.every((one) => one.id !== id && one.receivedAt <= receivedAt);
+      for (const { id, from, subject } of emails.filter((one) => isNew(one) && !one.keywords.$seen)) {
+        const title = from?.[0]?.name || from?.[0]?.email || translate('wm-no-sender');
+        // The tag keeps several tabs from each showing one.
+        new Notification(title, { body: subject ?? '', tag: id }).onclick = () => {
+          window.focus();
+          void navigate(`/webmail?email=${id}`);
+        };
+      }
+    };
+    const quietly = () => void check().catch(() => undefined);
+    quietly();
+    return onChange(['EmailDelivery'], quietly);
+  }, [isOn]);
+}
+
+export default function Host() {
+  useNotifications(useMailSettings().notifications);
+  return <ComposeHost />;
+}

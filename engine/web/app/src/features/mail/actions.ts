@@ -1,0 +1,118 @@
+// What the user can do with emails. Each action shows at once, and offers Undo where it can.
+
+import { translate } from '@/i18n';
+import { ensureMailbox, JmapError, mailboxByRole, type Mailbox } from '@/jmap';
+import { attempt, confirm, toast, toasts } from '@/ui';
+import { keywordPath, type Meta, type Patch } from './cache';
+import { change, moved, type Edit } from './change';
+import { nameOf, SNOOZED } from './folders';
+import { setSnoozes } from './snoozes';
+import type { Target, View } from './view';
+
+/** Shows what was done while the server is still asked. A refusal withdraws the toast. */
+async function announce(ids: string[], edit: Edit, text: string) {
+  const done = change(ids, edit);
+  const undo = async () => (await done)();
+  const withdraw = (which: unknown) => toasts.set(toasts.get().filter((one) => one.undo !== which));
+  if (lastUndo) withdraw(lastUndo);
+  lastUndo = undo;
+  toast(text, { undo });
+  await done.catch((error: unknown) => {
+    withdraw(undo);
+    throw error;
+  });
+}
+
+let lastUndo: (() => Promise<unknown>) | undefined;
+
+/** Undoes the latest action, while its toast is shown. */
+export async function undoLast() {
+  const shown = toasts.get().find((one) => lastUndo && one.undo === lastUndo);
+  if (!shown) return;
+  toasts.set(toasts.get().filter((one) => one !== shown));
+  await shown.undo?.();
+  toast(translate('undone'));
+}
+
+async function file(view: View, target: Target, ids: string[], to: Mailbox, more: Patch = {}) {
+  if (to.id === view.folder?.id && target.known.every((one) => one.mailboxIds[to.id])) return;
+  target.leave();
+  const text = translate('wm-moved', { count: ids.length, folder: nameOf(to) });
+  await announce(ids, (email) => ({ ...moved(email, view.folder?.id, to.id), ...more }), text);
+}
+
+export const moveTo = async (view: View, target: Target, to: Mailbox, more?: Patch) =>
+  file(view, target, await target.ids(), to, more);
+
+export async function copyTo(target: Target, to: Mailbox) {
+  const ids = await target.ids();
+  const text = translate('wm-copied', { count: ids.length, folder: nameOf(to) });
+  await announce(ids, () => ({ [`mailboxIds/${to.id}`]: true }), text);
+}
+
+export const archive = async (view: View, target: Target) =>
+  moveTo(view, target, await mailboxByRole('archive'));
+
+/** Removes emails from a folder. Those that are in no other folder are destroyed. */
+export const expunge =
+  (folderId?: string): Edit =>
+  (email) =>
+    folderId && email.mailboxIds[folderId] && Object.keys(email.mailboxIds).length > 1
+      ? { [`mailboxIds/${folderId}`]: null }
+      : 'destroy';
+
+async function destroy(target: Target, ids: string[], folderId?: string, isFull = false) {
+  const agreed = await confirm({
+    title: translate('wm-destroy-title', { count: ids.length }),
+    body: translate(isFull ? 'wm-destroy-full' : 'wm-destroy-body'),
+    action: translate('wm-destroy'),
+    danger: true,
+  });
+  if (!agreed) return;
+  target.leave();
+  await change(ids, expunge(folderId));
+  toast(translate('deleted'));
+}
+
+/** Moves to the Trash, or deletes for good what is there already. */
+export async function remove(view: View, target: Target) {
+  const [trash, ids] = await Promise.all([mailboxByRole('trash'), target.ids()]);
+  const isTrashed = (email: Meta) => Object.keys(email.mailboxIds).join() === trash.id;
+  const areTrashed = target.known.length === ids.length && target.known.every(isTrashed);
+  const isInTrash = view.folder?.id === trash.id && target.known.every((one) => one.mailboxIds[trash.id]);
+  if (isInTrash || areTrashed) return destroy(target, ids, trash.id);
+  await file(view, target, ids, trash).catch((error: unknown) => {
+    if (!(error instanceof JmapError && error.type === 'overQuota')) throw error;
+    return destroy(target, ids, view.folder?.id, true);
+  });
+}
+
+/** The server's filter learns from the move and from the keywords (RFC 9051 §2.3.2). */
+export async function report(view: View, target: Target, isSpam: boolean) {
+  const marks: Patch = { 'keywords/$junk': isSpam || null, 'keywords/$notjunk': !isSpam || null };
+  await moveTo(view, target, await mailboxByRole(isSpam ? 'junk' : 'inbox'), marks);
+}
+
+export async function forgetReport(target: Target) {
+  const marks = { 'keywords/$junk': null, 'keywords/$notjunk': null };
+  await announce(await target.ids(), () => marks, translate('wm-forgotten'));
+}
+
+export const mark = async (target: Target, keyword: string, isSet: boolean) =>
+  change(await target.ids(), () => ({ [keywordPath(keyword)]: isSet || null }));
+
+/** Marks as read or unread. An open conversation is closed, or it would be read again. */
+export function markRead(view: View, target: Target, isRead: boolean) {
+  if (!isRead && target.known.some(({ id }) => id === view.openId)) view.go({ email: '' }, true);
+  return mark(target, '$seen', isRead);
+}
+
+export async function snooze(view: View, target: Target, until: Date) {
+  const [folder, ids] = await Promise.all([ensureMailbox(SNOOZED, null), target.ids()]);
+  // The times are stored first, so that no email waits without one.
+  await setSnoozes(ids, folder.id, until);
+  await file(view, target, ids, folder);
+}
+
+/** For an action whose caller does not wait: its error becomes a toast. */
+export const start = (action: () => unknown) => void attempt(action);

@@ -1,0 +1,104 @@
+// Changes emails: on the screen at once, and then on the server. What it refuses is rolled back.
+
+import { checked, jmap, limiter, mailboxes, reloadMailboxes } from '@/jmap';
+import type { GetResponse, SetResponse } from '@/jmap';
+import { batches, changed, confirm, emailOf, generation, invalidate } from './cache';
+import { isKnownSince, memberOf, META, patched, unconfirmed } from './cache';
+import type { Change, Meta, Patch } from './cache';
+
+/** Decides the change of one email. */
+export type Edit = (email: Meta) => Change;
+
+/** Changes reach the server in the order in which the user made them. */
+const inOrder = limiter(1);
+
+function inverseOf(email: Meta, patch: Patch): Patch {
+  const differing = Object.entries(patch).filter(([path, value]) => {
+    const [property, member] = memberOf(path);
+    return Boolean(email[property][member]) !== Boolean(value);
+  });
+  return Object.fromEntries(differing.map(([path, value]) => [path, value ? null : true]));
+}
+
+function adjustCounts(pairs: [before: Meta, after: Meta | null][]) {
+  const unread = new Map<string, number>();
+  const count = (email: Meta | null, step: number) => {
+    if (!email || email.keywords.$seen || email.keywords.$draft) return;
+    for (const id of Object.keys(email.mailboxIds)) unread.set(id, (unread.get(id) ?? 0) + step);
+  };
+  for (const [before, after] of pairs) {
+    count(before, -1);
+    count(after, 1);
+  }
+  const adjusted = mailboxes.get()?.map((one) => ({
+    ...one,
+    unreadEmails: Math.max(0, one.unreadEmails + (unread.get(one.id) ?? 0)),
+  }));
+  mailboxes.set(adjusted);
+}
+
+async function send(changes: Map<string, Change>) {
+  for (const batch of batches([...changes])) {
+    const response = await jmap<SetResponse>('Email/set', {
+      update: Object.fromEntries(batch.filter(([, one]) => one !== 'destroy')),
+      destroy: batch.filter(([, one]) => one === 'destroy').map(([id]) => id),
+    });
+    // Responses to earlier requests must not overwrite what is confirmed here.
+    invalidate();
+    const refused = { ...response.notUpdated, ...response.notDestroyed };
+    for (const [id, one] of batch) {
+      // An email that another client has deleted needs no change.
+      if (refused[id]?.type === 'notFound') confirm(id, 'destroy');
+      else if (!refused[id]) confirm(id, one);
+    }
+    const others = Object.entries(refused).filter(([, error]) => error.type !== 'notFound');
+    checked({ ...response, notUpdated: Object.fromEntries(others), notDestroyed: null });
+  }
+}
+
+/** Applies an edit. Returns the function that undoes it, or throws the first refusal. */
+export async function change(ids: string[], edit: Edit): Promise<() => Promise<unknown>> {
+  const [changes, inverses] = [new Map<string, Change>(), new Map<string, Patch>()];
+  const plan = (email: Meta, isCurrent: boolean): [Meta, Meta | null] => {
+    const wanted = edit(email);
+    const inverse = wanted === 'destroy' ? {} : inverseOf(email, wanted);
+    const differs = Object.keys(inverse).length > 0;
+    if (differs) inverses.set(email.id, inverse);
+    if (differs || wanted === 'destroy' || !isCurrent) changes.set(email.id, wanted);
+    return [email, patched(email, wanted)];
+  };
+  const unknown = ids.filter((id) => emailOf(id) === undefined);
+  const known = ids.flatMap((id) => emailOf(id) ?? []);
+  adjustCounts(known.map((email) => plan(email, isKnownSince(email.id, generation.get()))));
+  unconfirmed.add(changes);
+  changed();
+  try {
+    await inOrder(async () => {
+      for (const batch of batches(unknown)) {
+        const { list } = await jmap<GetResponse<Meta>>('Email/get', { ids: batch, properties: META });
+        for (const email of list) plan(email, true);
+      }
+      await send(changes);
+    });
+  } catch (error) {
+    adjustCounts(known.flatMap((before): [Meta, Meta][] => {
+      const after = emailOf(before.id);
+      return after ? [[after, before]] : [];
+    }));
+    // The outcome may be unknown.
+    invalidate();
+    throw error;
+  } finally {
+    unconfirmed.delete(changes);
+    changed();
+    if (changes.size > 0) void reloadMailboxes().catch(() => undefined);
+  }
+  return () => change([...inverses.keys()], ({ id }) => inverses.get(id) ?? {});
+}
+
+/** The patch that moves an email out of a folder, or out of all its folders, into another. */
+export function moved(email: Meta, fromId: string | undefined, toId: string): Patch {
+  const left = fromId && email.mailboxIds[fromId] ? [fromId] : Object.keys(email.mailboxIds);
+  const removals = left.map((id) => [`mailboxIds/${id}`, null]);
+  return { ...(Object.fromEntries(removals) as Patch), [`mailboxIds/${toId}`]: true };
+}

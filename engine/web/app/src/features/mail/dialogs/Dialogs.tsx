@@ -1,0 +1,135 @@
+// The dialogs of the mail screen, which are loaded when the first one opens.
+
+import { useT } from '@/i18n';
+import { downloadUrl, fetchOrFail } from '@/jmap';
+import { remember } from '@/store';
+import { Alert, Button, Checkbox, Dialog, Loaded, Pre, Switch } from '@/ui';
+import { useQuery } from '@tanstack/react-query';
+import { Download } from 'lucide-react';
+import { useState } from 'react';
+import { mark } from '../actions';
+import { emailOf } from '../cache';
+import { Dot } from '../Labels';
+import { sourceLink } from '../message/Message';
+import { areShortcutsOn, SHORTCUTS } from '../shortcuts';
+import { closeDialog, useView, type DialogRequest, type Target } from '../view';
+import { FolderForm, FolderPicker } from './folders';
+import { SearchForm } from './SearchForm';
+import { SnoozeDialog } from './Snooze';
+import { Why } from './Why';
+
+const SOURCE_MAX_BYTES = 512 * 1024;
+
+function LabelsDialog({ target }: { target: Target }) {
+  const [t, { labels }] = [useT(), useView().settings];
+  const [choices, setChoices] = useState<Record<string, boolean>>({});
+  const choose = (keyword: string, isSet: boolean) => {
+    setChoices((all) => ({ ...all, [keyword]: isSet }));
+    return mark(target, keyword, isSet).catch((error: unknown) => {
+      setChoices((all) => ({ ...all, [keyword]: !isSet }));
+      throw error;
+    });
+  };
+  return (
+    <Dialog title={t('wm-labels')} onClose={closeDialog}>
+      <div className="stack gap-s">
+        {labels.map(({ name, color, ...label }, index) => {
+          const keyword = label.keyword.toLowerCase();
+          const isSet = choices[keyword] ?? target.known.some((one) => one.keywords[keyword]);
+          return (
+            <div key={keyword} className="row">
+              <Checkbox label={name} value={isSet} autoFocus={index === 0} onChange={(on) => choose(keyword, on)} />
+              <Dot color={color} />
+            </div>
+          );
+        })}
+        {labels.length === 0 && <p>{t('wm-no-labels')}</p>}
+      </div>
+      <div className="form-actions">
+        <Button variant="primary" onPress={closeDialog}>
+          {t('done')}
+        </Button>
+        <Button to="/webmail/settings">{t('wm-edit-labels')}</Button>
+      </div>
+    </Dialog>
+  );
+}
+
+/** Reads only the beginning, since the attachments may be large. */
+async function readSource(blobId: string) {
+  const reader = (await fetchOrFail(downloadUrl({ blobId }))).body?.getReader();
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  for (let size = 0; reader && size < SOURCE_MAX_BYTES; ) {
+    const { value } = await reader.read();
+    if (!value) break;
+    chunks.push(value);
+    size += value.length;
+  }
+  await reader?.cancel();
+  return new Blob(chunks).slice(0, SOURCE_MAX_BYTES).text();
+}
+
+function Source({ emailId }: { emailId: string }) {
+  const [t, email] = [useT(), emailOf(emailId)];
+  const blobId = email?.blobId ?? '';
+  const query = useQuery({ queryKey: ['source', blobId], queryFn: () => readSource(blobId), staleTime: 'static', gcTime: 0 });
+  return (
+    <Dialog title={t('wm-source')} onClose={closeDialog} wide>
+      <Button icon={Download} {...sourceLink(email ?? {})}>
+        {t('download')}
+      </Button>
+      {(email?.size ?? 0) > SOURCE_MAX_BYTES && <Alert>{t('wm-truncated')}</Alert>}
+      <Loaded query={query}>{(text) => <Pre>{text}</Pre>}</Loaded>
+    </Dialog>
+  );
+}
+
+function Shortcuts() {
+  const [t, isOn] = [useT(), areShortcutsOn.use()];
+  const choose = (on: boolean) => {
+    areShortcutsOn.set(on);
+    remember('shortcuts', on ? 'on' : 'off');
+  };
+  return (
+    <Dialog title={t('wm-shortcuts')} onClose={closeDialog} wide>
+      <p>{t('wm-keys-list')}</p>
+      <dl className="wm-keys">
+        {SHORTCUTS.map(([keys, name]) => (
+          <div key={name}>
+            <dt>{t(`wm-key-${name}`)}</dt>
+            <dd>
+              {keys.map((key) => (
+                <kbd key={key}>{key.length > 1 ? t(`wm-keycap-${key.toLowerCase()}`) : key.replace(/[A-Z]/, '⇧ $&')}</kbd>
+              ))}
+            </dd>
+          </div>
+        ))}
+      </dl>
+      <Switch label={t('wm-keys-on')} value={isOn} onChange={choose} />
+    </Dialog>
+  );
+}
+
+export default function Dialogs({ request }: { request: DialogRequest }) {
+  switch (request.kind) {
+    case 'move':
+    case 'copy':
+      return <FolderPicker kind={request.kind} target={request.target} />;
+    case 'go':
+      return <FolderPicker kind="go" />;
+    case 'folder':
+      return <FolderForm folder={request.folder} parentId={request.parentId} />;
+    case 'labels':
+      return <LabelsDialog target={request.target} />;
+    case 'snooze':
+      return <SnoozeDialog target={request.target} />;
+    case 'source':
+      return <Source emailId={request.emailId} />;
+    case 'why':
+      return <Why emailId={request.emailId} />;
+    case 'search':
+      return <SearchForm />;
+    case 'shortcuts':
+      return <Shortcuts />;
+  }
+}

@@ -1,0 +1,249 @@
+## Folders
+
+wm-folders = Folders
+wm-folder = Folder
+wm-folder-inbox = Inbox
+wm-folder-snoozed = Snoozed
+wm-folder-drafts = Drafts
+wm-folder-sent = Sent
+wm-folder-archive = Archive
+wm-folder-junk = Junk
+wm-folder-trash = Trash
+wm-compose = New message
+wm-new-folder = New folder
+wm-new-subfolder = New folder inside
+wm-rename = Rename or move
+wm-parent = Inside
+wm-top-level = No other folder
+wm-folder-slash = A name cannot contain “/”. To nest the folder, choose another below.
+wm-subfolders = Folders in { $name }
+wm-hide-folder = Hide (unsubscribe)
+wm-subscribe = Show (subscribe)
+wm-show-others = Hidden folders ({ $count })
+wm-hide-others = Subscribed folders only
+wm-mark-all-read = Mark all as read
+wm-marked-read = { $count ->
+    [one] { $count } message marked as read.
+   *[other] { $count } messages marked as read.
+}
+wm-empty = Empty
+wm-empty-title = Empty { $folder }?
+wm-delete-folder-title = Delete the folder { $folder }?
+wm-loses = { $count ->
+    [0] It holds no messages.
+    [one] Its { $count } message will be deleted for good.
+   *[other] Its { $count } messages will be deleted for good.
+}
+wm-nearly-full = Your mailbox is nearly full. Make room before mail is refused.
+wm-full = Your mailbox is full, and new mail is refused. Make room.
+
+## The list
+
+wm-messages = Messages
+wm-refresh = Refresh
+wm-sort = Sort by
+wm-sort-receivedAt = Date
+wm-sort-from = Sender or recipient
+wm-sort-subject = Subject
+wm-sort-size = Size
+wm-sort-up = Ascending
+wm-sort-down = Descending
+wm-me = me
+wm-to-names = To { $names }
+wm-no-recipient = No recipient
+wm-no-sender = No sender
+wm-unread = Unread
+wm-flagged = Flagged
+wm-answered = Answered
+wm-forwarded = Forwarded
+wm-draft = Draft
+wm-has-attachment = With an attachment
+wm-folder-empty = No messages
+wm-folder-empty-help = Drag messages onto this folder, or move them here.
+wm-inbox-empty-help = New mail appears here as it arrives.
+wm-choose = Choose a message to read it
+wm-choose-help = Press ? to see the keyboard shortcuts.
+
+## Search
+
+wm-search = Search mail
+wm-search-end = End the search
+wm-search-form = Advanced search
+wm-results = Search results
+wm-words = Words
+wm-words-help = Put a phrase in quotes. A minus sign before a word excludes it.
+wm-everywhere = All folders
+wm-after = On or after
+wm-before = Before
+wm-larger = Larger than
+wm-invalid = { $term } was not understood
+wm-invalid-in = There is no folder of this name.
+wm-invalid-label = There is no label of this name.
+wm-invalid-has = Write has:attachment.
+wm-invalid-is = Write is:unread, is:read, is:flagged, is:answered or is:draft.
+wm-invalid-before = Write a date such as before:2026-03-31.
+wm-invalid-after = Write a date such as after:2026-03-31.
+wm-invalid-larger = Write a size such as larger:500k or larger:5M.
+wm-invalid-smaller = Write a size such as smaller:500k or smaller:5M.
+
+## Actions
+
+wm-more = More actions
+wm-archive = Archive
+wm-to-inbox = Move to Inbox
+wm-move = Move
+wm-copy = Copy to a folder
+wm-pick-move = Move to
+wm-pick-copy = Copy to
+wm-pick-go = Go to a folder
+wm-pick-filter = Type the name of a folder
+wm-pick-create = Create the folder “{ $name }”
+wm-moved = { $count ->
+    [one] Moved to { $folder }.
+   *[other] { $count } messages moved to { $folder }.
+}
+wm-copied = { $count ->
+    [one] Copied to { $folder }.
+   *[other] { $count } messages copied to { $folder }.
+}
+wm-destroy = Delete for good
+wm-destroy-title = { $count ->
+    [one] Delete this message for good?
+   *[other] Delete { $count } messages for good?
+}
+wm-destroy-body = This cannot be undone.
+wm-destroy-full = The Trash has no room. Deleting for good cannot be undone.
+wm-spam = Report as spam
+wm-not-spam = Not spam
+wm-keep = This is not spam
+wm-forget = Forget my spam report
+wm-forgotten = The filter forgets your report.
+wm-mark-read = Mark as read
+wm-mark-unread = Mark as unread
+wm-flag = Flag
+wm-unflag = Remove the flag
+wm-labels = Labels
+wm-no-labels = You have no labels yet. Create them in the settings.
+wm-edit-labels = Edit the labels
+wm-snooze = Snooze
+wm-snoozed-until = Snooze until
+wm-snooze-help = The message returns to the inbox as unread, even if this page is closed.
+wm-snooze-past = Choose a time in the future.
+wm-until-later = In a few hours
+wm-until-evening = This evening
+wm-until-tomorrow = Tomorrow
+wm-until-weekend = Saturday
+wm-until-week = Next Monday
+wm-until-other = Another time
+wm-returned = Back from snooze: { $subject }
+wm-reply = Reply
+wm-reply-this = Reply to this message
+wm-reply-all = Reply to all
+wm-reply-list = Reply to the list
+wm-forward = Forward
+wm-forward-attached = Forward as an attachment
+wm-edit-as-new = Edit as a new message
+wm-continue = Continue the draft
+wm-add-contact = Add the sender to contacts
+wm-block = Block the sender
+wm-blocked = Further mail from { $address } is treated as spam.
+wm-block-refused = This address contains a wildcard. Block it in the spam settings.
+wm-rule = Make a rule
+wm-print = Print
+wm-source = Source of the message
+
+## Reading
+
+wm-reader = Reading pane
+wm-back = Back to the list
+wm-gone = This message no longer exists
+wm-earlier = Show the earlier messages ({ $count })
+wm-message-actions = Actions for this message
+wm-sender = Sent by
+wm-reply-to = Reply to
+wm-bcc = Bcc
+wm-content = Content of the message
+wm-quoted = Quoted text
+wm-truncated = Only the beginning is shown. Download the message to read all of it.
+wm-remote = Remote images are blocked.
+wm-remote-load = Load images
+wm-remote-always = Always for this sender
+wm-attachments = { $count ->
+    [one] { $count } attachment
+   *[other] { $count } attachments
+}
+wm-attachments-file = attachments
+wm-unnamed = attachment
+wm-download-file = Download { $name }
+wm-download-all = Download all
+wm-not-parsable = This file cannot be read as a message. Download it instead.
+wm-unverified-title = The sender could not be verified
+wm-unverified = The domain in the sender’s address has not confirmed this message, so someone else may have written it.
+wm-fraud-title = This message may be a fraud
+wm-fraud-brand = It uses the name { $claimed }, but was sent from { $sender }, which is not known to belong to it.
+wm-fraud-colleague = { $claimed } is the name of someone in your organisation, but this message came from outside ({ $sender }).
+wm-fraud-domain = It claims to come from { $claimed }, but was sent from { $sender }.
+wm-fraud-lookalike = The sender’s domain { $sender } looks like { $claimed }, but is a different domain.
+wm-fraud-other = The sender may not be who they claim to be.
+wm-fraud-advice = Do not follow its links, open its files or send money or passwords.
+wm-is-list = This message comes from a mailing list.
+wm-unsubscribe = Unsubscribe
+wm-unsubscribe-title = Unsubscribe from this list?
+wm-unsubscribe-body = The server will ask { $host } to remove your address.
+wm-unsubscribe-failed = The server could not do it for you.
+wm-unsubscribe-page = The list has a page for unsubscribing at { $host }.
+wm-unsubscribed = The list has accepted your request to unsubscribe.
+wm-open-page = Open the page
+
+## Why a message is where it is
+
+wm-in-junk = This message is in Junk.
+wm-why = Why is this here?
+wm-why-folder = The message is in { $folder }.
+wm-why-reported = You, or one of your mail apps, reported it as spam.
+wm-why-cleared = You, or one of your mail apps, reported that it is not spam.
+wm-why-denied = The sender is on a block list: yours, or that of your domain or server.
+wm-why-allowed = The sender is on an allow list, so the filter let it pass.
+wm-why-spam = The filter took it for spam: it scored { $score }, and spam begins at { $threshold }.
+wm-why-check = The filter took it for spam, because one check decided so.
+wm-why-ham = The filter let it pass: it scored { $score }, and spam begins at { $threshold }.
+wm-why-moved = The filter did not take it for spam when it arrived. A rule, a mail app or you moved it, or the server did after others reported the same message.
+wm-why-unfiltered = The filter did not examine it. It was written on this server, imported, or received while the filter was off.
+wm-why-filed = One of your rules, a mail app or you put it in this folder.
+wm-why-verified = The domain { $domain } confirmed that it sent the message.
+wm-why-client = The server at { $client } handed it over on { $time }.
+wm-why-recipient = It was sent to { $address }.
+wm-why-no-log = The message log no longer has the details.
+wm-why-settings = Spam settings
+
+## The keyboard
+
+wm-shortcuts = Keyboard shortcuts
+wm-keys-list = In the list, the arrows, Home and End move, Enter opens and Space selects. Shift extends the selection.
+wm-keys-on = Use shortcuts of a single character
+wm-keycap-escape = Esc
+wm-keycap-delete = Del
+wm-key-next = Next message
+wm-key-previous = Previous message
+wm-key-open = Open
+wm-key-back = Back to the list
+wm-key-select = Select
+wm-key-all = Select all
+wm-key-go = Go to a folder
+wm-key-search = Search
+wm-key-refresh = Refresh
+wm-key-compose = New message
+wm-key-reply = Reply
+wm-key-reply-all = Reply to all
+wm-key-forward = Forward
+wm-key-archive = Archive
+wm-key-delete = Delete
+wm-key-spam = Spam or not spam
+wm-key-move = Move
+wm-key-labels = Labels
+wm-key-snooze = Snooze
+wm-key-flag = Flag
+wm-key-read = Mark as read
+wm-key-unread = Mark as unread
+wm-key-undo = Undo
+wm-key-help = This list

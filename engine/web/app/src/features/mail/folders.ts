@@ -1,0 +1,59 @@
+// The folders as a tree, under their translated names.
+
+import { translate } from '@/i18n';
+import type { Mailbox } from '@/jmap';
+import { AlarmClock, Archive, File, Folder, Inbox, Send, ShieldAlert, Trash2 } from 'lucide-react';
+
+/** The stored name of the folder in which snoozed mail waits. */
+export const SNOOZED = 'Snoozed';
+
+/** The folders with a purpose, in their order on the screen. */
+const ICONS = {
+  inbox: Inbox,
+  snoozed: AlarmClock,
+  drafts: File,
+  sent: Send,
+  archive: Archive,
+  junk: ShieldAlert,
+  trash: Trash2,
+};
+export type Purpose = keyof typeof ICONS;
+const PURPOSES = Object.keys(ICONS);
+
+export const purposeOf = (folder?: Mailbox): Purpose | undefined =>
+  folder?.role ?? (folder?.name === SNOOZED && !folder.parentId ? 'snoozed' : undefined);
+
+export function iconOf(folder: Mailbox) {
+  const purpose = purposeOf(folder);
+  return purpose ? ICONS[purpose] : Folder;
+}
+
+export function nameOf(folder: Mailbox) {
+  const purpose = purposeOf(folder);
+  return purpose ? translate(`wm-folder-${purpose}`) : folder.name;
+}
+
+export interface Branch {
+  folder: Mailbox;
+  /** The names from the top level down, separated by slashes. */
+  path: string;
+  /** The IDs of the folders above it. */
+  above: string[];
+}
+
+/** Lists the folders so that each is followed by those in it. */
+export function treeOf(folders: Mailbox[]): Branch[] {
+  const rank = (folder: Mailbox) => (PURPOSES.indexOf(purposeOf(folder) ?? '') + 99) % 99;
+  const collator = new Intl.Collator(undefined, { numeric: true });
+  const children = new Map<string | null, Mailbox[]>();
+  const sorted = folders.toSorted(
+    (a, b) => rank(a) - rank(b) || a.sortOrder - b.sortOrder || collator.compare(a.name, b.name),
+  );
+  for (const one of sorted) children.set(one.parentId, [...(children.get(one.parentId) ?? []), one]);
+  const below = (id: string | null, prefix: string, above: string[]): Branch[] =>
+    (children.get(id) ?? []).flatMap((folder) => {
+      const path = prefix + nameOf(folder);
+      return [{ folder, path, above }, ...below(folder.id, `${path}/`, [...above, folder.id])];
+    });
+  return below(null, '', []);
+}

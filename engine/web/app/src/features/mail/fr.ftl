@@ -1,0 +1,249 @@
+## Folders
+
+wm-folders = Dossiers
+wm-folder = Dossier
+wm-folder-inbox = Boîte de réception
+wm-folder-snoozed = En attente
+wm-folder-drafts = Brouillons
+wm-folder-sent = Envoyés
+wm-folder-archive = Archives
+wm-folder-junk = Indésirables
+wm-folder-trash = Corbeille
+wm-compose = Nouveau message
+wm-new-folder = Nouveau dossier
+wm-new-subfolder = Nouveau sous-dossier
+wm-rename = Renommer ou déplacer
+wm-parent = Dans
+wm-top-level = Aucun autre dossier
+wm-folder-slash = Un nom ne peut pas contenir « / ». Pour l’imbriquer, choisissez un dossier ci-dessous.
+wm-subfolders = Sous-dossiers de { $name }
+wm-hide-folder = Masquer (se désabonner)
+wm-subscribe = Afficher (s’abonner)
+wm-show-others = Dossiers masqués ({ $count })
+wm-hide-others = Dossiers abonnés seulement
+wm-mark-all-read = Tout marquer comme lu
+wm-marked-read = { $count ->
+    [one] { $count } message marqué comme lu.
+   *[other] { $count } messages marqués comme lus.
+}
+wm-empty = Vider
+wm-empty-title = Vider { $folder } ?
+wm-delete-folder-title = Supprimer le dossier { $folder } ?
+wm-loses = { $count ->
+    [0] Il ne contient aucun message.
+    [one] { $count } message sera supprimé définitivement.
+   *[other] Ses { $count } messages seront supprimés définitivement.
+}
+wm-nearly-full = Votre boîte est presque pleine. Faites de la place avant que du courrier soit refusé.
+wm-full = Votre boîte est pleine et le nouveau courrier est refusé. Faites de la place.
+
+## The list
+
+wm-messages = Messages
+wm-refresh = Actualiser
+wm-sort = Trier par
+wm-sort-receivedAt = Date
+wm-sort-from = Expéditeur ou destinataire
+wm-sort-subject = Objet
+wm-sort-size = Taille
+wm-sort-up = Ordre croissant
+wm-sort-down = Ordre décroissant
+wm-me = moi
+wm-to-names = À { $names }
+wm-no-recipient = Aucun destinataire
+wm-no-sender = Aucun expéditeur
+wm-unread = Non lu
+wm-flagged = Suivi
+wm-answered = Répondu
+wm-forwarded = Transféré
+wm-draft = Brouillon
+wm-has-attachment = Avec pièce jointe
+wm-folder-empty = Aucun message
+wm-folder-empty-help = Faites glisser des messages sur ce dossier, ou déplacez-les ici.
+wm-inbox-empty-help = Le nouveau courrier s’affiche ici dès son arrivée.
+wm-choose = Choisissez un message pour le lire
+wm-choose-help = Appuyez sur ? pour voir les raccourcis clavier.
+
+## Search
+
+wm-search = Rechercher dans le courrier
+wm-search-end = Quitter la recherche
+wm-search-form = Recherche avancée
+wm-results = Résultats
+wm-words = Mots
+wm-words-help = Mettez une expression entre guillemets droits. Un signe moins devant un mot l’exclut.
+wm-everywhere = Tous les dossiers
+wm-after = À partir du
+wm-before = Avant le
+wm-larger = Plus grand que
+wm-invalid = { $term } n’a pas été compris
+wm-invalid-in = Aucun dossier ne porte ce nom.
+wm-invalid-label = Aucune étiquette ne porte ce nom.
+wm-invalid-has = Écrivez has:attachment.
+wm-invalid-is = Écrivez is:unread, is:read, is:flagged, is:answered ou is:draft.
+wm-invalid-before = Écrivez une date, par exemple before:2026-03-31.
+wm-invalid-after = Écrivez une date, par exemple after:2026-03-31.
+wm-invalid-larger = Écrivez une taille, par exemple larger:500k ou larger:5M.
+wm-invalid-smaller = Écrivez une taille, par exemple smaller:500k ou smaller:5M.
+
+## Actions
+
+wm-more = Autres actions
+wm-archive = Archiver
+wm-to-inbox = Remettre en réception
+wm-move = Déplacer
+wm-copy = Copier dans un dossier
+wm-pick-move = Déplacer vers
+wm-pick-copy = Copier vers
+wm-pick-go = Aller à un dossier
+wm-pick-filter = Saisissez le nom d’un dossier
+wm-pick-create = Créer le dossier « { $name } »
+wm-moved = { $count ->
+    [one] Déplacé vers { $folder }.
+   *[other] { $count } messages déplacés vers { $folder }.
+}
+wm-copied = { $count ->
+    [one] Copié vers { $folder }.
+   *[other] { $count } messages copiés vers { $folder }.
+}
+wm-destroy = Supprimer définitivement
+wm-destroy-title = { $count ->
+    [one] Supprimer définitivement ce message ?
+   *[other] Supprimer définitivement { $count } messages ?
+}
+wm-destroy-body = Cette action est irréversible.
+wm-destroy-full = La corbeille n’a plus de place. La suppression définitive est irréversible.
+wm-spam = Signaler comme spam
+wm-not-spam = Pas un spam
+wm-keep = Ce n’est pas un spam
+wm-forget = Oublier mon signalement
+wm-forgotten = Le filtre oublie votre signalement.
+wm-mark-read = Marquer comme lu
+wm-mark-unread = Marquer comme non lu
+wm-flag = Suivre
+wm-unflag = Ne plus suivre
+wm-labels = Étiquettes
+wm-no-labels = Vous n’avez pas encore d’étiquette. Créez-en dans les paramètres.
+wm-edit-labels = Modifier les étiquettes
+wm-snooze = Mettre en attente
+wm-snoozed-until = En attente jusqu’à
+wm-snooze-help = Le message revient non lu dans la boîte de réception, même si cette page est fermée.
+wm-snooze-past = Choisissez un moment à venir.
+wm-until-later = Dans quelques heures
+wm-until-evening = Ce soir
+wm-until-tomorrow = Demain
+wm-until-weekend = Samedi
+wm-until-week = Lundi prochain
+wm-until-other = Autre moment
+wm-returned = De retour : { $subject }
+wm-reply = Répondre
+wm-reply-this = Répondre à ce message
+wm-reply-all = Répondre à tous
+wm-reply-list = Répondre à la liste
+wm-forward = Transférer
+wm-forward-attached = Transférer en pièce jointe
+wm-edit-as-new = Modifier comme nouveau message
+wm-continue = Reprendre le brouillon
+wm-add-contact = Ajouter l’expéditeur aux contacts
+wm-block = Bloquer l’expéditeur
+wm-blocked = Les prochains messages de { $address } seront traités comme du spam.
+wm-block-refused = Cette adresse contient un joker. Bloquez-la dans les réglages antispam.
+wm-rule = Créer une règle
+wm-print = Imprimer
+wm-source = Source du message
+
+## Reading
+
+wm-reader = Volet de lecture
+wm-back = Retour à la liste
+wm-gone = Ce message n’existe plus
+wm-earlier = Afficher les messages précédents ({ $count })
+wm-message-actions = Actions pour ce message
+wm-sender = Envoyé par
+wm-reply-to = Répondre à
+wm-bcc = Cci
+wm-content = Contenu du message
+wm-quoted = Texte cité
+wm-truncated = Seul le début est affiché. Téléchargez le message pour le lire en entier.
+wm-remote = Les images distantes sont bloquées.
+wm-remote-load = Charger les images
+wm-remote-always = Toujours pour cet expéditeur
+wm-attachments = { $count ->
+    [one] { $count } pièce jointe
+   *[other] { $count } pièces jointes
+}
+wm-attachments-file = pièces jointes
+wm-unnamed = pièce jointe
+wm-download-file = Télécharger { $name }
+wm-download-all = Tout télécharger
+wm-not-parsable = Ce fichier n’est pas lisible comme un message. Téléchargez-le.
+wm-unverified-title = L’expéditeur n’a pas pu être vérifié
+wm-unverified = Le domaine de l’adresse d’expédition n’a pas confirmé ce message : quelqu’un d’autre a pu l’écrire.
+wm-fraud-title = Ce message est peut-être frauduleux
+wm-fraud-brand = Il utilise le nom { $claimed }, mais vient de { $sender }, qui n’est pas connu pour lui appartenir.
+wm-fraud-colleague = { $claimed } est le nom d’une personne de votre organisation, mais ce message vient de l’extérieur ({ $sender }).
+wm-fraud-domain = Il prétend venir de { $claimed }, mais a été envoyé depuis { $sender }.
+wm-fraud-lookalike = Le domaine de l’expéditeur, { $sender }, ressemble à { $claimed }, mais c’est un autre domaine.
+wm-fraud-other = L’expéditeur n’est peut-être pas celui qu’il prétend être.
+wm-fraud-advice = Ne suivez pas ses liens, n’ouvrez pas ses fichiers et n’envoyez ni argent ni mot de passe.
+wm-is-list = Ce message vient d’une liste de diffusion.
+wm-unsubscribe = Se désabonner
+wm-unsubscribe-title = Se désabonner de cette liste ?
+wm-unsubscribe-body = Le serveur demandera à { $host } de retirer votre adresse.
+wm-unsubscribe-failed = Le serveur n’a pas pu le faire pour vous.
+wm-unsubscribe-page = La liste propose une page de désabonnement sur { $host }.
+wm-unsubscribed = La liste a accepté votre demande de désabonnement.
+wm-open-page = Ouvrir la page
+
+## Why a message is where it is
+
+wm-in-junk = Ce message est dans les indésirables.
+wm-why = Pourquoi est-il ici ?
+wm-why-folder = Le message se trouve dans { $folder }.
+wm-why-reported = Vous, ou l’une de vos applications, l’avez signalé comme spam.
+wm-why-cleared = Vous, ou l’une de vos applications, avez signalé que ce n’est pas un spam.
+wm-why-denied = L’expéditeur figure sur une liste de blocage : la vôtre, ou celle de votre domaine ou du serveur.
+wm-why-allowed = L’expéditeur figure sur une liste d’autorisation : le filtre l’a laissé passer.
+wm-why-spam = Le filtre l’a jugé indésirable : son score est de { $score }, et le spam commence à { $threshold }.
+wm-why-check = Le filtre l’a jugé indésirable, car un contrôle en a décidé ainsi.
+wm-why-ham = Le filtre l’a laissé passer : son score est de { $score }, et le spam commence à { $threshold }.
+wm-why-moved = Le filtre ne l’a pas jugé indésirable à son arrivée. Une règle, une application ou vous-même l’avez déplacé, ou bien le serveur après que d’autres ont signalé le même message.
+wm-why-unfiltered = Le filtre ne l’a pas examiné. Il a été écrit sur ce serveur, importé, ou reçu quand le filtre était désactivé.
+wm-why-filed = Une de vos règles, une application ou vous-même l’avez rangé dans ce dossier.
+wm-why-verified = Le domaine { $domain } a confirmé l’envoi du message.
+wm-why-client = Le serveur d’adresse { $client } l’a remis le { $time }.
+wm-why-recipient = Il a été envoyé à { $address }.
+wm-why-no-log = Le journal des messages n’en a plus le détail.
+wm-why-settings = Réglages antispam
+
+## The keyboard
+
+wm-shortcuts = Raccourcis clavier
+wm-keys-list = Dans la liste, les flèches, Début et Fin déplacent le curseur, Entrée ouvre et Espace sélectionne. Maj étend la sélection.
+wm-keys-on = Utiliser les raccourcis d’un seul caractère
+wm-keycap-escape = Échap
+wm-keycap-delete = Suppr
+wm-key-next = Message suivant
+wm-key-previous = Message précédent
+wm-key-open = Ouvrir
+wm-key-back = Retour à la liste
+wm-key-select = Sélectionner
+wm-key-all = Tout sélectionner
+wm-key-go = Aller à un dossier
+wm-key-search = Rechercher
+wm-key-refresh = Actualiser
+wm-key-compose = Nouveau message
+wm-key-reply = Répondre
+wm-key-reply-all = Répondre à tous
+wm-key-forward = Transférer
+wm-key-archive = Archiver
+wm-key-delete = Supprimer
+wm-key-spam = Spam ou non
+wm-key-move = Déplacer
+wm-key-labels = Étiquettes
+wm-key-snooze = Mettre en attente
+wm-key-flag = Suivre
+wm-key-read = Marquer comme lu
+wm-key-unread = Marquer comme non lu
+wm-key-undo = Annuler
+wm-key-help = Cette liste

@@ -1,0 +1,195 @@
+// The result of a query, of which only a window around the visible rows is in memory.
+
+import { jmap, ref, request, type Call, type QueryResponse } from '@/jmap';
+import { absorb, changed, emailOf, generation, isKnownSince, loadEmails } from './cache';
+import { membersOf, summaryCalls, version, type Summary } from './cache';
+
+/** The rows of the first request, which also reads their emails. */
+const FIRST_ROWS = 30;
+/** The IDs that are read before and after the visible rows. */
+const MARGIN_ROWS = 150;
+/** The most IDs in one response. */
+const QUERY_IDS_MAX = 10_000;
+/** The most lists that are kept, so that returning to a folder is immediate. */
+const LISTS_MAX = 8;
+
+export const SORTS = ['receivedAt', 'from', 'subject', 'size'] as const;
+export type Filter = Record<string, unknown>;
+
+export interface Query {
+  filter: Filter;
+  sort: { property: string; isAscending: boolean }[];
+  collapseThreads: boolean;
+}
+
+/** The subject and a passage, as HTML in which `mark` is the only element (RFC 8621 §5). */
+export interface Snippet {
+  emailId: string;
+  subject: string | null;
+  preview: string | null;
+}
+
+/** Reads `count` results from a position on. */
+export async function queryIds(query: Partial<Query>, position = 0, count = Infinity) {
+  const all: string[] = [];
+  while (all.length < count) {
+    const limit = Math.min(QUERY_IDS_MAX, count - all.length);
+    const window = { position: position + all.length, limit };
+    const { ids } = await jmap<QueryResponse>('Email/query', { ...query, ...window });
+    all.push(...ids);
+    if (ids.length < limit) break;
+  }
+  return [...new Set(all)];
+}
+
+export class List {
+  readonly query: Query;
+  /** Undefined for a search. */
+  readonly folderId?: string;
+  readonly snippets = new Map<string, Snippet>();
+  error: unknown;
+  /** Undefined while a search has not been counted. */
+  private total?: number;
+  private window = { start: 0, ids: [] as string[], isLast: false, generation: -1 };
+  private visible = { first: 0, last: FIRST_ROWS / 2 };
+  private shown = { version: -1, ids: [] as string[] };
+  private state: 'idle' | 'busy' | 'outdated' = 'idle';
+  private isCounting = false;
+
+  constructor(query: Query, folderId?: string) {
+    [this.query, this.folderId] = [query, folderId];
+  }
+
+  get isLoaded() {
+    return this.window.generation >= 0;
+  }
+
+  get isCounted() {
+    return this.total !== undefined;
+  }
+
+  get count() {
+    const { start, ids } = this.window;
+    return Math.max(this.total ?? 0, start + ids.length) - (ids.length - this.rows().length);
+  }
+
+  /** The emails that a row stands for. */
+  emailsOf(email: Summary): Summary[] {
+    const { folderId } = this;
+    const all = this.query.collapseThreads ? membersOf(email) : [email];
+    return folderId ? all.filter((one) => one.mailboxIds[folderId]) : all;
+  }
+
+  /** The window without the rows that have left it since it was read. */
+  private rows() {
+    const remains = (id: string) => {
+      const email = isKnownSince(id, this.window.generation) ? emailOf(id) : undefined;
+      return email === undefined || (email !== null && this.emailsOf(email).length > 0);
+    };
+    if (this.shown.version !== version.get()) {
+      this.shown = { version: version.get(), ids: this.window.ids.filter(remains) };
+    }
+    return this.shown.ids;
+  }
+
+  idAt = (index: number): string | undefined => this.rows()[index - this.window.start];
+
+  /** The row that stands for an email, or -1 if it is not in the window. */
+  indexOf(id: string) {
+    const threadId = this.query.collapseThreads && emailOf(id)?.threadId;
+    const isRow = (one: string) => one === id || (threadId && emailOf(one)?.threadId === threadId);
+    const index = this.rows().findIndex(isRow);
+    return index < 0 ? -1 : index + this.window.start;
+  }
+
+  /** The IDs of the rows from one index to another, both included. */
+  async between(first: number, last: number) {
+    if (!this.idAt(first) || !this.idAt(last)) return queryIds(this.query, first, last - first + 1);
+    return this.rows().slice(first - this.window.start, last - this.window.start + 1);
+  }
+
+  /** Makes sure that these rows are read. */
+  show(first: number, last: number) {
+    this.visible = { first, last };
+    void this.update();
+  }
+
+  /** Reads what is missing or out of date. Calls that arrive meanwhile cause one more round. */
+  async update() {
+    const isRunning = this.state !== 'idle';
+    this.state = 'outdated';
+    if (isRunning) return;
+    while (this.state === 'outdated') {
+      this.state = 'busy';
+      const error = await this.round().then(
+        () => undefined,
+        (failure: unknown) => failure,
+      );
+      if (error === this.error) continue;
+      this.error = error;
+      changed();
+    }
+    this.state = 'idle';
+  }
+
+  private async round() {
+    const { start, ids, isLast } = this.window;
+    const isCovered = this.visible.first >= start && (isLast || this.visible.last < start + ids.length - 1);
+    if (!isCovered || this.window.generation < generation.get()) await this.readWindow();
+    const offset = (index: number) => Math.max(0, index - this.window.start);
+    const wanted = this.rows().slice(offset(this.visible.first), offset(this.visible.last + 1));
+    await Promise.all([loadEmails(wanted, this.query.collapseThreads), this.readSnippets(wanted)]);
+    if (!this.isCounted && !this.isCounting) void this.readTotal();
+  }
+
+  private async readWindow() {
+    const [at, isFirst] = [generation.get(), !this.isLoaded];
+    const position = isFirst ? 0 : Math.max(0, this.visible.first - MARGIN_ROWS);
+    const limit = isFirst ? FIRST_ROWS : this.visible.last + MARGIN_ROWS - position;
+    // A folder has a counter, whereas a search would have to find all of its matches.
+    const calculateTotal = Boolean(this.folderId);
+    const calls: Call[] = [['Email/query', { ...this.query, position, limit, calculateTotal }]];
+    const found = { '#ids': ref(0, 'Email/query', '/ids') };
+    if (isFirst) calls.push(...summaryCalls(found, this.query.collapseThreads));
+    const results = await request(calls);
+    const { ids, total } = results.get<QueryResponse>(0);
+    absorb(calls, results, at);
+    const isLast = ids.length < limit;
+    this.window = { start: position, ids, isLast, generation: at };
+    this.total = total ?? (isLast ? position + ids.length : this.total);
+    changed();
+  }
+
+  private async readTotal() {
+    this.isCounting = true;
+    const counting = { ...this.query, sort: [], limit: 1, calculateTotal: true };
+    // Without a total, the list grows as it is scrolled.
+    const response = await jmap<QueryResponse>('Email/query', counting).catch(() => undefined);
+    this.total ??= response?.total;
+    changed();
+  }
+
+  private async readSnippets(ids: string[]) {
+    const emailIds = ids.filter((id) => !this.snippets.has(id));
+    if (this.folderId || emailIds.length === 0) return;
+    const wanted = { filter: this.query.filter, emailIds };
+    const { list } = await jmap<{ list: Snippet[] }>('SearchSnippet/get', wanted);
+    for (const id of this.snippets.size > MARGIN_ROWS ? this.snippets.keys() : []) {
+      if (!ids.includes(id)) this.snippets.delete(id);
+    }
+    for (const snippet of list) this.snippets.set(snippet.emailId, snippet);
+    changed();
+  }
+}
+
+const lists = new Map<string, List>();
+
+/** The list for a query, which is the same object as long as it is kept. */
+export function listFor(query: Query, folderId?: string) {
+  const key = JSON.stringify(query);
+  const list = lists.get(key) ?? new List(query, folderId);
+  lists.delete(key);
+  lists.set(key, list);
+  if (lists.size > LISTS_MAX) lists.delete([...lists.keys()][0]);
+  return list;
+}

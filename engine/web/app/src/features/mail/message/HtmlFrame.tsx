@@ -1,0 +1,139 @@
+// Shows HTML mail in a sandboxed frame that is as tall as its content.
+//
+// The frame has the page's origin but runs no script, so the page fills it, measures it and listens
+// to it. Mail that chooses colours stays on white in the dark theme; other mail follows the theme.
+
+import { useDark } from '@/app';
+import { useT } from '@/i18n';
+import { useEffect, useRef, useState } from 'react';
+import { FRAME_PATH, FRAME_SANDBOX, REMOTE_FRAME_PATH, sanitize } from '../sanitize';
+import { highlight } from '../search';
+import { useView } from '../view';
+import { followMailto } from './PlainText';
+
+/** Wider mail is made smaller down to this scale, and then scrolls. */
+const SCALE_MIN = 0.5;
+/** Bounds a layout that grows whenever the frame does. */
+const HEIGHT_MAX_PX = 200_000;
+const RESIZES_MAX = 500;
+const QUOTES = 'blockquote[type=cite], .gmail_quote, .yahoo_quoted';
+const COLOURED = /\b(bgcolor|background(-color|-image)?|color|text)\s*[=:]/i;
+
+/** The mail's own styles come later, and override these. */
+function baseStyle(isThemed: boolean) {
+  const page = getComputedStyle(document.documentElement);
+  const token = (name: string, light: string) => (isThemed ? page.getPropertyValue(name) : light);
+  return `
+    html { color-scheme: ${isThemed ? page.colorScheme : 'light'}; overflow: auto hidden !important;
+      color: ${token('--text', '#171a23')}; font: 14px/1.45 ${page.getPropertyValue('--font')} }
+    html, body { height: auto !important; min-height: 0 !important }
+    :where(body) { margin: 0; overflow-wrap: break-word }
+    body { display: flow-root !important }
+    :where(pre) { white-space: pre-wrap }
+    :where(body > img, :not(td *) > img:not(td img)) { max-width: 100%; object-fit: contain }
+    :where(blockquote[type=cite]) { margin: 8px 0; padding-left: 12px; border-left: 2px solid #8b93a3 }
+    .estafette-quote > summary { margin: 8px 0; cursor: pointer; font: 13px system-ui; opacity: 0.75 }
+    ::highlight(match) { background: #fde68a; color: #171a23 }`;
+}
+
+/** Folds the quotation that ends a reply. */
+function foldQuote(body: HTMLElement, label: string) {
+  const quote = body.querySelector(QUOTES);
+  if (!quote) return;
+  const [before, after] = [body.ownerDocument.createRange(), body.ownerDocument.createRange()];
+  [before, after].forEach((range) => range.selectNodeContents(body));
+  before.setEndBefore(quote);
+  after.setStartAfter(quote);
+  if (!before.toString().trim() || after.toString().trim()) return;
+  const details = body.ownerDocument.createElement('details');
+  details.className = 'estafette-quote';
+  details.appendChild(body.ownerDocument.createElement('summary')).append(label);
+  quote.replaceWith(details);
+  details.append(quote);
+}
+
+/** Keeps the frame's height that of its content. Returns what ends this. */
+function fit(frame: HTMLIFrameElement, { documentElement: html, body }: Document) {
+  let [width, resizes, request] = [0, 0, 0];
+  const measure = () => {
+    if (frame.clientWidth !== width) [width, resizes] = [frame.clientWidth, 0];
+    if (width === 0 || ++resizes > RESIZES_MAX) return;
+    body.style.removeProperty('zoom');
+    const scale = Math.max(SCALE_MIN, Math.floor((100 * html.clientWidth) / html.scrollWidth) / 100);
+    if (scale < 1) body.style.setProperty('zoom', String(scale));
+    const scrollbar = frame.clientHeight - html.clientHeight;
+    const overflowing = html.scrollHeight > html.clientHeight ? html.scrollHeight : 0;
+    const content = Math.max(html.getBoundingClientRect().height, body.scrollHeight * scale, overflowing);
+    frame.style.height = `${Math.min(HEIGHT_MAX_PX, Math.ceil(content) + scrollbar)}px`;
+  };
+  // A change of size inside the observer's callback would be reported as an error.
+  const observer = new ResizeObserver(() => {
+    cancelAnimationFrame(request);
+    request = requestAnimationFrame(measure);
+  });
+  measure();
+  observer.observe(frame);
+  observer.observe(body);
+  return () => {
+    observer.disconnect();
+    cancelAnimationFrame(request);
+  };
+}
+
+function onClick(event: MouseEvent) {
+  const link = (event.target as Element).closest?.('[href^="#"]');
+  if (!link) return followMailto(event);
+  event.preventDefault();
+  const name = CSS.escape(link.getAttribute('href')?.slice(1) ?? '');
+  if (name) link.ownerDocument.querySelector(`#${name}, a[name=${name}]`)?.scrollIntoView();
+}
+
+/** Lets the shortcuts work while the frame has the focus. */
+function onKeyDown(event: KeyboardEvent) {
+  if ((event.target as Element).closest?.('input, textarea, select')) return;
+  const copy = new KeyboardEvent('keydown', event);
+  if (!document.body.dispatchEvent(copy)) event.preventDefault();
+}
+
+export interface HtmlProps {
+  html: string;
+  embedded: (cid: string) => string | undefined;
+  loadsRemote: boolean;
+  foldsQuote: boolean;
+  /** Called if the HTML refers to remote content. */
+  onRemote: () => void;
+}
+
+export function HtmlFrame({ html, embedded, loadsRemote, foldsQuote, onRemote }: HtmlProps) {
+  const [t, isDark, words] = [useT(), useDark(), useView().search?.words ?? []];
+  const frame = useRef<HTMLIFrameElement>(null);
+  const [page, setPage] = useState<Document | null>();
+  const isThemed = !COLOURED.test(html);
+  useEffect(() => {
+    if (!frame.current || !page?.defaultView) return;
+    const { root, hasRemote } = sanitize(page.defaultView, html, { embedded, remote: loadsRemote });
+    if (hasRemote) onRemote();
+    const style = root.ownerDocument.createElement('style');
+    style.textContent = baseStyle(isThemed);
+    root.prepend(style);
+    const body = root.querySelector('body') ?? root.appendChild(root.ownerDocument.createElement('body'));
+    if (foldsQuote && words.length === 0) foldQuote(body, t('wm-quoted'));
+    page.documentElement.replaceWith(root);
+    root.addEventListener('click', onClick);
+    root.addEventListener('keydown', onKeyDown);
+    const stops = [fit(frame.current, page), highlight(body, words)];
+    return () => stops.forEach((stop) => stop?.());
+  }, [page, html, isDark, words.join()]);
+  if (page === null) return <p className="field-error">{t('error-network')}</p>;
+  return (
+    <div className={`wm-html${isThemed ? '' : ' paper'}`} aria-busy={!page}>
+      <iframe
+        ref={frame}
+        title={t('wm-content')}
+        sandbox={FRAME_SANDBOX}
+        src={loadsRemote ? REMOTE_FRAME_PATH : FRAME_PATH}
+        onLoad={({ currentTarget }) => setPage(currentTarget.contentDocument)}
+      />
+    </div>
+  );
+}

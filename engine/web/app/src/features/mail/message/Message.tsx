@@ -1,0 +1,218 @@
+// One message of a conversation, folded or open.
+
+import { path, useAccess, useNavigate } from '@/app';
+import { compose, DeliveryStatus } from '@/features/compose';
+import { useFormat, useT } from '@/i18n';
+import { downloadUrl, type Address } from '@/jmap';
+import { ActionMenu, Badge, Button, Details, IconButton, Loaded, type MenuAction } from '@/ui';
+import { Ban, CircleHelp, Code, Download, FilePen, Flag, Forward, ListFilter } from 'lucide-react';
+import { MailX, Paperclip, Printer, Reply, ReplyAll, UserPlus } from 'lucide-react';
+import { useEffect } from 'react';
+import { mark, start } from '../actions';
+import { isUnverified, useBody, type Body } from '../body';
+import { emailOf, type Summary } from '../cache';
+import { commandsFor } from '../commands';
+import { displayName, shortTime } from '../conversation';
+import { nameOf } from '../folders';
+import { messageTarget } from '../targets';
+import { dialog, useView } from '../view';
+import { Addresses } from './Addresses';
+import { Content } from './Content';
+import { blockSender, unsubscribe, unsubscribeUrls } from './senderActions';
+import { Warnings } from './Warnings';
+
+const AVATAR_TONES = ['info', 'success', 'warning', 'danger', 'neutral'];
+const FILE_NAME_MAX = 80;
+
+function Avatar({ address }: { address?: Address }) {
+  const sum = [...(address?.email ?? '')].reduce((all, one) => all + one.charCodeAt(0), 0);
+  const initial = /[\p{L}\d]/u.exec(displayName(address))?.[0] ?? '?';
+  const tone = AVATAR_TONES[sum % AVATAR_TONES.length];
+  return <span className={`avatar tone-${tone}`} data-initial={initial} aria-hidden />;
+}
+
+export function sourceLink({ blobId = '', subject }: Pick<Summary, 'blobId' | 'subject'>) {
+  const name = `${[...(subject?.trim() || 'message')].slice(0, FILE_NAME_MAX).join('')}.eml`;
+  return { href: downloadUrl({ blobId, name, type: 'message/rfc822' }), download: name };
+}
+
+function printOnly(id: string) {
+  const element = document.getElementById(`wm-message-${id}`);
+  element?.setAttribute('data-printed', '');
+  addEventListener('afterprint', () => element?.removeAttribute('data-printed'), { once: true });
+  // The menu closes first.
+  setTimeout(print);
+}
+
+function MessageMenu({ email, body }: { email: Summary; body: Body }) {
+  const [t, view, access, navigate] = [useT(), useView(), useAccess(), useNavigate()];
+  const [emailId, from] = [email.id, body.from?.find((one) => one.email.includes('@'))];
+  const commands = commandsFor(view, messageTarget(view, emailId));
+  const item = (label: string, icon: MenuAction['icon'], onAction: () => unknown, hidden = false) =>
+    ({ label, icon, onAction, hidden }) satisfies MenuAction;
+  const write = (mode: 'reply-all' | 'reply-list' | 'forward' | 'edit-as-new') => () => compose({ mode, emailId });
+  const address = from?.email ?? '';
+  const add = async () => from && (await import('@/features/contacts/sender')).addSender(from);
+  const rules = `${path`/accounts/${access.account}/rules`}?sender=${encodeURIComponent(address)}`;
+  const items = [
+    item(t('wm-reply-all'), ReplyAll, write('reply-all')),
+    item(t('wm-reply-list'), ReplyAll, write('reply-list'), !body.listPost),
+    item(t('wm-forward'), Forward, write('forward')),
+    commands.forward,
+    item(t('wm-edit-as-new'), FilePen, write('edit-as-new')),
+    ...[commands.read, commands.flag, commands.move, commands.remove],
+    item(t('wm-add-contact'), UserPlus, add, !from),
+    item(t('wm-block'), Ban, () => blockSender(access.account, address), !from || !access.permissions.change_filter),
+    item(t('wm-rule'), ListFilter, () => navigate(rules), !from),
+    item(t('wm-why'), CircleHelp, () => dialog.set({ kind: 'why', emailId })),
+    item(t('wm-print'), Printer, () => printOnly(emailId)),
+    item(t('download'), Download, () => Object.assign(document.createElement('a'), sourceLink(body)).click()),
+    item(t('wm-source'), Code, () => dialog.set({ kind: 'source', emailId })),
+  ];
+  return <ActionMenu label={t('wm-message-actions')} items={items} />;
+}
+
+function Recipients({ email, body }: { email: Summary; body: Body }) {
+  const [t, f, { folders }] = [useT(), useFormat(), useView()];
+  const names = [...(body.to ?? []), ...(body.cc ?? [])].map(displayName).join(', ');
+  const line = (label: string, list: Address[] | null) =>
+    list && list.length > 0 && [label, <Addresses list={list} />];
+  return (
+    <details className="wm-recipients">
+      <summary>{names ? t('wm-to-names', { names }) : t('wm-no-recipient')}</summary>
+      <Details
+        items={[
+          line(t('mail-from'), body.from),
+          line(t('wm-sender'), body.sender),
+          line(t('wm-reply-to'), body.replyTo),
+          line(t('mail-to'), body.to),
+          line('Cc', body.cc),
+          line(t('wm-bcc'), body.bcc),
+          [t('date'), f.dateTime(body.sentAt ?? email.receivedAt)],
+          [t('wm-folder'), f.list(folders.filter(({ id }) => email.mailboxIds[id]).map(nameOf))],
+          [t('size'), f.size(email.size ?? 0)],
+        ]}
+      />
+    </details>
+  );
+}
+
+function Notices({ email, body, isJunk }: { email: Summary; body: Body; isJunk: boolean }) {
+  const [t, view] = [useT(), useView()];
+  const { spam } = commandsFor(view, messageTarget(view, email.id));
+  const { page, mailto } = unsubscribeUrls(body);
+  if (isJunk) {
+    return (
+      <div className="wm-notice">
+        <span>{t('wm-in-junk')}</span>
+        <Button small onPress={() => dialog.set({ kind: 'why', emailId: email.id })}>
+          {t('wm-why')}
+        </Button>
+        <Button small variant="ghost" onPress={() => start(spam.onAction)}>
+          {t('wm-keep')}
+        </Button>
+      </div>
+    );
+  }
+  return (
+    (page || mailto) && (
+      <div className="wm-notice">
+        <MailX aria-hidden />
+        <span>{t('wm-is-list')}</span>
+        <Button small onPress={() => unsubscribe(email.id, body)}>
+          {t('wm-unsubscribe')}
+        </Button>
+      </div>
+    )
+  );
+}
+
+/** Marks a message as read once it has been shown for as long as the user has chosen. */
+function useMarkRead(id: string, isShown: boolean) {
+  const view = useView();
+  const { markReadSeconds } = view.settings;
+  useEffect(() => {
+    if (!isShown || markReadSeconds === null || emailOf(id)?.keywords.$seen) return;
+    const read = () => start(() => mark(messageTarget(view, id), '$seen', true));
+    const timer = setTimeout(read, markReadSeconds * 1000);
+    return () => clearTimeout(timer);
+  }, [id, isShown]);
+}
+
+interface Props {
+  email: Summary;
+  /** Undefined for the only message of a conversation, which cannot be folded. */
+  onToggle?: () => void;
+}
+
+export function OpenMessage({ email, onToggle }: Props) {
+  const [t, f, { folders }, query] = [useT(), useFormat(), useView(), useBody(email.id)];
+  const isIn = (wanted: string) => folders.some(({ id, role }) => role === wanted && email.mailboxIds[id]);
+  const [emailId, from, body, isDraft] = [email.id, email.from?.[0], query.data, email.keywords.$draft];
+  const isBelieved = body && !body.impersonation && !isUnverified(body) && !isIn('junk');
+  useMarkRead(emailId, Boolean(body));
+  const sender = (
+    <>
+      <bdi className="wm-name">{displayName(from) || t('wm-no-sender')}</bdi>{' '}
+      {from?.name && <bdi className="muted">{from.email}</bdi>}
+    </>
+  );
+  return (
+    <div id={`wm-message-${emailId}`} className="wm-message open">
+      <div className="wm-message-head">
+        <Avatar address={from} />
+        <div className="wm-from">
+          {onToggle ? (
+            <button type="button" aria-expanded onClick={onToggle}>
+              {sender}
+            </button>
+          ) : (
+            sender
+          )}
+        </div>
+        <div className="wm-message-tools">
+          {email.keywords.$flagged && <Flag className="wm-flagged" role="img" aria-label={t('wm-flagged')} />}
+          <time className="muted" dateTime={email.receivedAt} title={f.dateTime(email.receivedAt)}>
+            <span>{shortTime(f, email.receivedAt)}</span>
+            <span>{f.dateTime(email.receivedAt)}</span>
+          </time>
+          {isDraft ? (
+            <Button small onPress={() => compose({ mode: 'draft', emailId })}>
+              {t('wm-continue')}
+            </Button>
+          ) : (
+            <IconButton icon={Reply} label={t('wm-reply-this')} onPress={() => compose({ mode: 'reply', emailId })} />
+          )}
+          {body && <MessageMenu email={email} body={body} />}
+        </div>
+        {body && <Recipients email={email} body={body} />}
+      </div>
+      {isIn('sent') && <DeliveryStatus emailId={emailId} />}
+      <Loaded query={query}>
+        {(loaded) => (
+          <>
+            <Warnings body={loaded} />
+            <Notices email={email} body={loaded} isJunk={isIn('junk')} />
+            <Content body={loaded} sender={isBelieved ? from?.email.toLowerCase() : undefined} />
+          </>
+        )}
+      </Loaded>
+    </div>
+  );
+}
+
+export function FoldedMessage({ email, onToggle }: Props) {
+  const [t, f] = [useT(), useFormat()];
+  const isUnread = !email.keywords.$seen;
+  return (
+    <button type="button" className={`wm-message folded${isUnread ? ' unread' : ''}`} aria-expanded={false} onClick={onToggle}>
+      <Avatar address={email.from?.[0]} />
+      {isUnread && <span className="sr-only">{t('wm-unread')}</span>}
+      <bdi className="wm-name">{displayName(email.from?.[0]) || t('wm-no-sender')}</bdi>
+      {email.keywords.$draft && <Badge tone="warning">{t('wm-draft')}</Badge>}
+      <bdi className="muted wm-excerpt">{email.preview}</bdi>
+      {email.hasAttachment && <Paperclip role="img" aria-label={t('wm-has-attachment')} />}
+      <span className="muted">{shortTime(f, email.receivedAt)}</span>
+    </button>
+  );
+}

@@ -1,0 +1,38 @@
+// Snoozed mail. The server keeps the times, and returns the mail to the inbox.
+
+import { checked, jmap, type GetResponse, type SetResponse } from '@/jmap';
+import { createStore } from '@/store';
+import { batches } from './cache';
+
+export interface Snooze {
+  /** That of the email. */
+  id: string;
+  until: string;
+  mailboxId: string;
+  /** Whether the email has returned. */
+  isAwake: boolean;
+}
+
+/** The server writes them one by one. */
+const SNOOZES_PER_CALL = 50;
+
+export const snoozes = createStore(new Map<string, Snooze>());
+
+export async function reloadSnoozes() {
+  const { list } = await jmap<GetResponse<Snooze>>('Snooze/get');
+  snoozes.set(new Map(list.map((one) => [one.id, one])));
+}
+
+export async function setSnoozes(ids: string[], mailboxId: string, time: Date) {
+  const until = time.toISOString().replace(/\.\d+/, '');
+  for (const batch of batches(ids, SNOOZES_PER_CALL)) {
+    const create = Object.fromEntries(batch.map((emailId) => [emailId, { emailId, mailboxId, until }]));
+    checked(await jmap<SetResponse>('Snooze/set', { create }));
+  }
+}
+
+/** Forgets that emails have returned. */
+export async function dismissSnoozes(ids: string[]) {
+  snoozes.set(new Map([...snoozes.get()].filter(([id]) => !ids.includes(id))));
+  for (const destroy of batches(ids, SNOOZES_PER_CALL)) await jmap('Snooze/set', { destroy });
+}
