@@ -89,7 +89,7 @@ const EDGES: &[(&str, &str)] = &[
     // Layers 7 and 8.
     (
         "jmap-server",
-        "directory inbound jmap mailbox mailstore mesh mime msglog peers raft reactor storage types",
+        "directory inbound jmap mailbox mailstore mesh mime msglog net peers raft reactor storage types",
     ),
     (
         "api",

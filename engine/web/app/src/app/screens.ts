@@ -1,5 +1,6 @@
 // The screens and slots that the features declare in their `routes.tsx`.
 
+import { loadAllMessages } from '@/i18n';
 import type { LucideIcon } from 'lucide-react';
 import { lazy, type ComponentType } from 'react';
 import type { Access, Allow } from './access';
@@ -38,6 +39,8 @@ export interface Slots {
   banner?: Loader;
   /** Runs before the user signs out, and returns false to stop that. */
   beforeSignOut?: () => Promise<{ default: (access: Access) => Promise<boolean> }>;
+  /** What stays while the user moves between the screens of the webmail. */
+  webmail?: Loader;
 }
 
 const features = Object.values(
@@ -53,6 +56,9 @@ const filled = <P extends object>(pick: (slots: Slots) => Loader<P> | undefined)
 
 export const userMenuSlots = filled((slots) => slots.userMenu);
 export const bannerSlots = filled((slots) => slots.banner);
+export const webmailSlots = filled(
+  ({ webmail }) => webmail && (async () => (await Promise.all([webmail(), loadAllMessages()]))[0]),
+);
 export const signInAgainSlots = filled((slots) => slots.signInAgain);
 export const signOutSlots = features.flatMap(({ slots }) => slots?.beforeSignOut ?? []);
 
