@@ -5,6 +5,7 @@ import http.client
 import json
 
 USING = [f"urn:ietf:params:jmap:{name}" for name in ("core", "mail", "submission", "vacationresponse", "quota")]
+WEBMAIL = "urn:estafette:jmap:webmail"
 CONFIG = ('[login]\nfailure_delay = "1ms"\nmax_failure_delay = "1ms"\nfailures_per_address = 1000\n'
           '[smtp]\nmax_message_size = "8MiB"\n')
 
@@ -15,6 +16,8 @@ def basic(account):
 
 class Jmap:
     """Each request goes to any node of `server`."""
+
+    using = USING
 
     def __init__(self, server, account=None, headers=None):
         self.server, self.headers = server, headers or basic(account)
@@ -44,7 +47,7 @@ class Jmap:
     def request(self, *calls):
         """Takes pairs of a method and its arguments. Returns such pairs."""
         calls = [[name, {"accountId": self.id} | arguments, str(index)] for index, (name, arguments) in enumerate(calls)]
-        status, body = self.json("POST", "/jmap/api", json.dumps({"using": USING, "methodCalls": calls}))
+        status, body = self.json("POST", "/jmap/api", json.dumps({"using": self.using, "methodCalls": calls}))
         assert status == 200, body
         return [(name, arguments) for name, arguments, _ in body["methodResponses"]]
 

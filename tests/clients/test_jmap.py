@@ -6,6 +6,7 @@ import os
 import random
 import re
 import socket
+from concurrent.futures import ThreadPoolExecutor
 
 import jmapc
 import pytest
@@ -16,7 +17,7 @@ import mail
 from clustered import deliver, group_of, leader, text
 from corpus import spam_assassin  # noqa: F401 (a fixture)
 from imap_talk import Talk
-from jmap import CONFIG, USING, Jmap, held, next_event
+from jmap import CONFIG, USING, WEBMAIL, Jmap, held, next_event
 from nodes import Cluster, Server
 from tenants import Tenant, console
 
@@ -393,6 +394,35 @@ def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
     assert (Jmap(server, tenant.bob).subjects(), ann.subjects()) == (["sent"], ["Your message was not sent"])
     assert ann.update("EmailSubmission", sent, {"undoStatus": "canceled"}) == "cannotUnsend"
     assert ann.destroy("EmailSubmission", sent) is None
+
+
+def test_a_submission_with_a_key_is_made_once(server, tenant, ann):
+    own, bob = tenant.ann["address"], tenant.bob["address"]
+    draft = ann.draft(own, bob, "once")
+    assert ann.submit(draft, idempotencyKey="a")["type"] == "invalidProperties"
+    ann.using = USING + [WEBMAIL]
+    with ThreadPoolExecutor(4) as pool:
+        ids = set(pool.map(lambda _: ann.submit(draft, idempotencyKey="a")["id"], range(4)))
+    assert ann.destroy("Email", draft) is None and ids == {ann.submit(draft, idempotencyKey="a")["id"]}
+    later = {"envelope": held(own, bob, 3600), "idempotencyKey": "b"}
+    draft = ann.draft(own, bob, "cancelled")
+    assert ann.update("EmailSubmission", ann.submit(draft, **later)["id"], {"undoStatus": "canceled"}) is None
+    assert ann.submit(draft, **later)["type"] == "alreadyExists"
+    assert Jmap(server, tenant.bob).subjects() == ["once"]
+
+
+def test_mail_settings(server, tenant, ann):
+    assert ann.error("MailSettings/get") == "unknownMethod"
+    bob = Jmap(server, tenant.bob)
+    ann.using = bob.using = USING + [WEBMAIL]
+    before, stream = ann.get("MailSettings", "singleton"), ann.events("types=MailSettings&closeafter=no&ping=0")
+    change = {"undoSeconds": 30, "markReadSeconds": None, "labels": [{"keyword": "a", "name": "Été", "color": "red"}]}
+    assert ann.update("MailSettings", "singleton", change) is None
+    assert list(json.loads(next_event(stream)["data"])["changed"][ann.id]) == ["MailSettings"]
+    for wrong in [{"layout": "left"}, {"undoSeconds": 61}, {"id": "other"}, {"other": 1}, {"remoteContentSenders": ["x"]},
+                  {"labels": [{"keyword": "a b", "name": "A", "color": "red"}]}]:
+        assert ann.update("MailSettings", "singleton", {"conversations": False} | wrong) == "invalidProperties"
+    assert (ann.get("MailSettings", "singleton"), bob.get("MailSettings", "singleton")) == (before | change, before)
 
 
 def test_vacation_and_quota(server, tenant, ann):

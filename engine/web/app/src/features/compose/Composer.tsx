@@ -87,7 +87,10 @@ function useActions(composition: Composition, frame: RefObject<HTMLElement | nul
   const discard = async () => {
     const isEmpty = !composition.isDirty && composition.emailIds.length === 0;
     const question = { title: t('compose-discard-title'), body: t('compose-discard-body') };
-    if (isEmpty || (await confirm({ ...question, action: t('compose-discard-action'), danger: true }))) {
+    if (
+      isEmpty ||
+      (await confirm({ ...question, action: t('compose-discard-action'), danger: true }))
+    ) {
       await composition.discard();
     }
   };
@@ -114,7 +117,10 @@ function Body({ composition, actions }: { composition: Composition; actions: Act
   const { draft } = composition.state.use();
   const onChange = (body: string) => composition.edit({ body });
   const files = (
-    <Attachments composition={composition} onRemoved={() => actions.focus('.composer-attach button')} />
+    <Attachments
+      composition={composition}
+      onRemoved={() => actions.focus('.composer-attach button')}
+    />
   );
   if (!draft.isHtml) {
     return (
@@ -199,7 +205,11 @@ function Footer({ composition, actions }: { composition: Composition; actions: A
         <SendLater onPick={(time) => void attempt(() => actions.send(time))} />
       </span>
       <span className="composer-attach">
-        <IconButton icon={Paperclip} label={t('compose-attach')} onPress={() => picker.current?.click()} />
+        <IconButton
+          icon={Paperclip}
+          label={t('compose-attach')}
+          onPress={() => picker.current?.click()}
+        />
         <FilePicker ref={picker} onPick={(files) => actions.attach(files, false)} />
       </span>
       <ActionMenu label={t('compose-more')} items={items} />

@@ -48,7 +48,10 @@ function useSubmission(emailId: string) {
       const number = ++latest;
       clearTimeout(timer);
       const list = await request([
-        ['EmailSubmission/query', { filter: { emailIds: [emailId] }, sort: [{ property: 'sentAt' }] }],
+        [
+          'EmailSubmission/query',
+          { filter: { emailIds: [emailId] }, sort: [{ property: 'sentAt' }] },
+        ],
         ['EmailSubmission/get', { '#ids': ref(0, 'EmailSubmission/query', '/ids') }],
       ])
         .then((results) => results.get<GetResponse<Submission>>(1).list)

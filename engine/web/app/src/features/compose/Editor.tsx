@@ -102,7 +102,13 @@ function Toolbar(props: { editor: Squire; onLink: () => void; onImage?: () => vo
     editor.addEventListener('pathChange', update);
     return () => void editor.removeEventListener('pathChange', update);
   }, [editor]);
-  const toggle = (label: string, icon: LucideIcon, tag: string, on: Command, off: Command): Tool => {
+  const toggle = (
+    label: string,
+    icon: LucideIcon,
+    tag: string,
+    on: Command,
+    off: Command,
+  ): Tool => {
     const isOn = editor.hasFormat(tag);
     return [label, icon, () => editor[isOn ? off : on](), isOn];
   };
@@ -121,7 +127,8 @@ function Toolbar(props: { editor: Squire; onLink: () => void; onImage?: () => vo
   const shown = tools.filter(([, , run]) => run);
   const move = (event: KeyboardEvent) => {
     const step = { ArrowLeft: shown.length - 1, ArrowRight: 1 }[event.key];
-    if (step) event.currentTarget.querySelectorAll('button')[(current + step) % shown.length].focus();
+    if (step)
+      event.currentTarget.querySelectorAll('button')[(current + step) % shown.length].focus();
   };
   return (
     <div className="editor-tools" role="toolbar" aria-label={t('compose-format')} onKeyDown={move}>
@@ -229,7 +236,14 @@ export function Editor(props: EditorProps) {
   };
   return (
     <>
-      <div ref={root} className="editor" role="textbox" aria-multiline aria-label={label} tabIndex={0} />
+      <div
+        ref={root}
+        className="editor"
+        role="textbox"
+        aria-multiline
+        aria-label={label}
+        tabIndex={0}
+      />
       {children}
       {editor && (
         <Toolbar editor={editor} onLink={() => setLinking(true)} onImage={props.onPickImage} />

@@ -137,11 +137,17 @@ export function Identities() {
           <ul className="setting-rows">
             {list.map((identity) => (
               <li key={identity.id}>
-                <span className="avatar" data-initial={[...(identity.name || identity.email)][0]} aria-hidden />
+                <span
+                  className="avatar"
+                  data-initial={[...(identity.name || identity.email)][0]}
+                  aria-hidden
+                />
                 <div>
                   <strong>{identity.name || identity.email}</strong>{' '}
                   {identity.name && <span className="muted">{identity.email}</span>}
-                  <p className="muted">{identity.textSignature || t('mail-settings-no-signature')}</p>
+                  <p className="muted">
+                    {identity.textSignature || t('mail-settings-no-signature')}
+                  </p>
                 </div>
                 {identity.mayDelete && (
                   <IconButton

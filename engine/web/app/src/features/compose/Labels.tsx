@@ -33,17 +33,28 @@ function LabelDialog(props: { label?: Label; labels: Label[]; onClose: () => voi
         : t('required'),
     }),
     submit: ({ name, color }) => {
-      const next = { keyword: label?.keyword ?? keywordFor(name, labels), name: name.trim(), color };
+      const next = {
+        keyword: label?.keyword ?? keywordFor(name, labels),
+        name: name.trim(),
+        color,
+      };
       const changed = labels.map((one) => (one.keyword === next.keyword ? next : one));
       return saveMailSettings({ labels: label ? changed : [...labels, next] });
     },
     onDone: onClose,
   });
-  const title = label ? t('mail-settings-edit', { name: label.name }) : t('mail-settings-add-label');
+  const title = label
+    ? t('mail-settings-edit', { name: label.name })
+    : t('mail-settings-add-label');
   return (
     <Dialog title={title} onClose={onClose}>
       <Form form={form} submit={t('save')} onCancel={onClose}>
-        <TextField {...form.field('name')} label={t('mail-settings-label-name')} maxLength={NAME_MAX} autoFocus />
+        <TextField
+          {...form.field('name')}
+          label={t('mail-settings-label-name')}
+          maxLength={NAME_MAX}
+          autoFocus
+        />
         <fieldset className="field">
           <legend>{t('mail-settings-color')}</legend>
           <div className="row swatches">

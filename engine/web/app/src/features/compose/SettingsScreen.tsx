@@ -139,7 +139,11 @@ function Senders({ senders }: { senders: string[] }) {
           {senders.toSorted().map((name) => (
             <span key={name} className="chip">
               {name}
-              <IconButton icon={X} label={t('remove-entry', { name })} onPress={() => remove(name)} />
+              <IconButton
+                icon={X}
+                label={t('remove-entry', { name })}
+                onPress={() => remove(name)}
+              />
             </span>
           ))}
         </Row>

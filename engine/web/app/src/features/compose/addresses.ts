@@ -2,7 +2,8 @@
 
 import type { Address } from '@/jmap';
 
-const VALID = /^("[^"\r\n]+"|[^\s@<>()[\],;:"\\]+)@[^\s@<>()[\],;:"\\.]+(\.[^\s@<>()[\],;:"\\.]+)+$/;
+const VALID =
+  /^("[^"\r\n]+"|[^\s@<>()[\],;:"\\]+)@[^\s@<>()[\],;:"\\.]+(\.[^\s@<>()[\],;:"\\.]+)+$/;
 
 /** Finds typing errors. The server decides whether an address exists. */
 export const isValid = ({ email }: Address) => VALID.test(email);

@@ -10,7 +10,9 @@ import { htmlToText } from './html';
 /** The addresses that an error names. */
 export function refusedRecipients(error: unknown): string[] {
   const list = error instanceof JmapError ? error.details.invalidRecipients : undefined;
-  return Array.isArray(list) ? list.map((one) => String(one).replace(/^<|>$/g, '').toLowerCase()) : [];
+  return Array.isArray(list)
+    ? list.map((one) => String(one).replace(/^<|>$/g, '').toLowerCase())
+    : [];
 }
 
 /** Explains why a draft was not saved or not sent. */
@@ -19,11 +21,17 @@ export function explain(error: unknown, draft: Draft, f: Format): string {
   const { type, description: reason, details } = error;
   switch (type) {
     case 'invalidRecipients':
-      return translate('compose-refused-recipients', { list: f.list(refusedRecipients(error)), reason });
+      return translate('compose-refused-recipients', {
+        list: f.list(refusedRecipients(error)),
+        reason,
+      });
     case 'tooLarge': {
       const limit = knownSession()?.maxSizeUpload ?? 0;
       // A recipient's domain may have a lower limit, which only the reply names.
-      return translate('compose-too-large', { limit: f.size(Number(details.maxSize ?? limit)), reason });
+      return translate('compose-too-large', {
+        limit: f.size(Number(details.maxSize ?? limit)),
+        reason,
+      });
     }
     case 'overQuota':
       return translate('compose-over-quota');

@@ -151,10 +151,15 @@ export class Composition {
         const options = { onProgress, signal: controller.signal };
         const { blobId } = await retrying(() => uploadBlob(file, options));
         if (this.phase === 'done') return;
-        this.change({ attachments: this.withBlobs((one) => (one.key === key ? blobId : one.blobId)) });
+        this.change({
+          attachments: this.withBlobs((one) => (one.key === key ? blobId : one.blobId)),
+        });
       } catch (error) {
         if (controller.signal.aborted) return;
-        const text = translate('compose-upload-failed', { name: file.name, reason: errorText(error) });
+        const text = translate('compose-upload-failed', {
+          name: file.name,
+          reason: errorText(error),
+        });
         this.set({ problem: { step: 'attach', error: new Error(text) } });
       } finally {
         this.uploads.delete(key);

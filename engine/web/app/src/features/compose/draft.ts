@@ -115,7 +115,12 @@ export function signature(view: Window, identity: Identity | undefined, isHtml: 
 }
 
 /** The changes that another sender brings: its name, Reply-To, Bcc and signature. */
-export function withIdentity(view: Window, draft: Draft, old: Identity | undefined, next: Identity) {
+export function withIdentity(
+  view: Window,
+  draft: Draft,
+  old: Identity | undefined,
+  next: Identity,
+) {
   const [before, after] = [old, next].map((one) => signature(view, one, draft.isHtml));
   let body: string;
   if (draft.isHtml) {

@@ -138,7 +138,8 @@ export function textToHtml(text: string) {
   for (const line of text.split(/\r?\n/)) {
     const marks = new RegExp(`^(> ?){0,${QUOTE_DEPTH_MAX}}`).exec(line)?.[0] ?? '';
     const level = marks.replaceAll(' ', '').length;
-    html += level > depth ? OPEN_QUOTE.repeat(level - depth) : '</blockquote>'.repeat(depth - level);
+    html +=
+      level > depth ? OPEN_QUOTE.repeat(level - depth) : '</blockquote>'.repeat(depth - level);
     depth = level;
     const content = escapeHtml(line.slice(marks.length)).replace(/^ | (?= |$)/g, '&nbsp;');
     html += content ? `<div>${content}</div>` : EMPTY_LINE;

@@ -27,7 +27,12 @@ export function Header(props: { composition: Composition; onSubjectDone: () => v
     if (next) composition.edit(withIdentity(parser.get(), draft, current, next));
   };
   const extras = RECIPIENT_FIELDS.filter((name) => !shown.includes(name)).map((name) => (
-    <Button key={name} variant="ghost" small onPress={() => (setShown([...shown, name]), setAsked(name))}>
+    <Button
+      key={name}
+      variant="ghost"
+      small
+      onPress={() => (setShown([...shown, name]), setAsked(name))}
+    >
       {t(`compose-${name}`)}
     </Button>
   ));
@@ -35,7 +40,11 @@ export function Header(props: { composition: Composition; onSubjectDone: () => v
     <div className="composer-fields">
       <div className="composer-field">
         <label htmlFor={`${id}-from`}>{t('compose-from')}</label>
-        <select id={`${id}-from`} value={draft.identityId} onChange={({ target }) => choose(target.value)}>
+        <select
+          id={`${id}-from`}
+          value={draft.identityId}
+          onChange={({ target }) => choose(target.value)}
+        >
           {!current && <option value={draft.identityId}>{formatAddress(draft.from)}</option>}
           {own.map(({ id: key, name, email }) => (
             <option key={key} value={key}>

@@ -43,7 +43,8 @@ async function read(ids: string[], args: object) {
 
 const nameOf = (text: string) => [...text.replace(/\p{Cc}/gu, ' ')].slice(-NAME_MAX).join('');
 /** Leaves out the IDs that a header of ours could not hold. */
-const wellFormed = (ids: string[] | null) => (ids ?? []).filter((id) => /^[!-;=?-~]{1,250}$/.test(id));
+const wellFormed = (ids: string[] | null) =>
+  (ids ?? []).filter((id) => /^[!-;=?-~]{1,250}$/.test(id));
 
 function blank({ view, identities, composeHtml }: Surroundings, identity = identities[0]): Draft {
   if (!identity) throw new Error(translate('compose-no-identity'));
@@ -201,7 +202,8 @@ function copy(around: Surroundings, email: Original, isSaved: boolean): Draft {
     replyTo: email.replyTo ?? [],
     inReplyTo: wellFormed(email.inReplyTo),
     references: wellFormed(email.references),
-    source: id && (keyword === '$answered' || keyword === '$forwarded') ? { id, keyword } : undefined,
+    source:
+      id && (keyword === '$answered' || keyword === '$forwarded') ? { id, keyword } : undefined,
   };
 }
 
