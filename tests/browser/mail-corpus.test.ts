@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { overflow, useSite } from './harness';
-import { imap, newUser, openMail, row } from './webmail';
+import { callJmap, imap, newUser, openMail, row } from './webmail';
 
 const site = useSite();
 const { ESTAFETTE_TEST_MAIL, ESTAFETTE_CACHE, CORPUS, LIST_MESSAGES } = process.env;
@@ -72,15 +72,7 @@ test('every message opens without an error or an outside request', { timeout: LO
 test('a long list keeps only a window of rows, and is selected as a whole', { timeout: LONG_MS }, async () => {
   const [login, count] = [await newUser(site), Number(LIST_MESSAGES ?? 1500)];
   const page = await openMail(site, login);
-  await page.evaluate(async (total) => {
-    const headers = { 'X-Requested-With': 'estafette', 'Content-Type': 'application/json' };
-    const session = await (await fetch('/.well-known/jmap')).json();
-    const [using, [accountId]] = [Object.keys(session.capabilities), Object.keys(session.accounts)];
-    const call = async (name: string, args: object) => {
-      const body = JSON.stringify({ using, methodCalls: [[name, { accountId, ...args }, '']] });
-      return (await (await fetch('/jmap/api', { method: 'POST', headers, body })).json()).methodResponses[0][1];
-    };
-    const { ids } = await call('Mailbox/query', { filter: { role: 'inbox' } });
+  const { ids } = await callJmap<{ ids: string[] }>(page, 'Mailbox/query', { filter: { role: 'inbox' } });
     const email = (n: number) => ({
       mailboxIds: { [ids[0]]: true },
       receivedAt: new Date(1.7e12 - n * 60_000).toISOString(),
@@ -89,11 +81,10 @@ test('a long list keeps only a window of rows, and is selected as a whole', { ti
       textBody: [{ partId: '1' }],
       bodyValues: { 1: { value: `The text of message ${n}. `.repeat(12) } },
     });
-    for (let first = 0; first < total; first += 500) {
-      const numbers = Array.from({ length: Math.min(500, total - first) }, (_, n) => first + n);
-      await call('Email/set', { create: Object.fromEntries(numbers.map((n) => [`e${n}`, email(n)])) });
+    for (let first = 0; first < count; first += 500) {
+      const numbers = Array.from({ length: Math.min(500, count - first) }, (_, n) => first + n);
+      await callJmap(page, 'Email/set', { create: Object.fromEntries(numbers.map((n) => [`e${n}`, email(n)])) });
     }
-  }, count);
   await page.getByRole('status').getByText(count.toLocaleString('en')).waitFor();
   const devtools = await page.context().newCDPSession(page);
   let heap = 0;

@@ -1,6 +1,7 @@
 // Reading in the webmail: the frame's isolation, attachments, warnings, unsubscribing and snooze.
 
 import { execFileSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:https';
@@ -36,6 +37,14 @@ async function listen(host: string) {
 const [outside, internal] = [await listen('127.0.0.1'), await listen('127.0.0.2')];
 afterAll(() => rmSync(folder, { recursive: true }));
 
+/** A name server that has no records. */
+const dns = createSocket('udp4', (query, { port, address }) => {
+  const header = Buffer.from([query[0], query[1], 0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0]);
+  dns.send([header, query.subarray(12, query.indexOf(0, 12) + 5)], port, address);
+});
+await once(dns.bind(0, '127.0.0.1'), 'listening');
+afterAll(() => void dns.close());
+
 const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
 
 async function inMenu(page: Page, name: string) {
@@ -67,8 +76,7 @@ describe('one node', () => {
   const site = useSite({
     settings: {
       egress: { allow_networks: ['127.0.0.1/32'], ca: cert },
-      filter: { allow_clients: [], greylist: false },
-      dns: { servers: ['127.0.0.1:1'], timeout: '100ms' },
+      filter: { allow_clients: [], greylist: false, dns: [`127.0.0.1:${dns.address().port}`] },
     },
   });
 
@@ -78,6 +86,7 @@ describe('one node', () => {
       <style><!-- @import url(${outside}/import.css); p.red { COLOR: rgb(200, 0, 0) } --></style></head>
       <body text="#006400"><script>window.ran = top.ran = true</script>
       <p class="red" onclick="top.ran = true">Styled</p><p>Ann &lt;ann@example.org&gt;<!-- note --></p>
+      <p>Write onclick= and &lt;base&gt;</p>
       <div style="background: url('${outside}/background.png')">Behind</div>
       <img id="remote" src="${outside}/image.png"><img id="own" src="cid:logo@x"><img src="/api/v1/me">
       <form action="${outside}/form"><input name="a" value="1"><button>Send it</button></form>
@@ -93,9 +102,17 @@ describe('one node', () => {
     expect(await colourOf('Ann <ann@example.org>')).toBe('rgb(0, 100, 0)');
     await expect.poll(() => widthOf('#own')).toBe(1);
     expect(await frame.locator('[src*=api], script, link, form').count()).toBe(0);
-    for (const text of ['Styled', 'Send it', 'Script link']) await frame.getByText(text).click();
+    await frame.getByText('Write onclick= and <base>').waitFor();
     await axe(page);
-    expect([asked, site.problems]).toEqual([[], []]);
+    expect(site.problems).toEqual([]);
+    const click = async (text: string) => {
+      await frame.getByText(text, { exact: true }).click();
+      await settled(page);
+      // The sandbox also blocks the listeners that Playwright adds for a click.
+      expect(site.problems.splice(0).filter((one) => !one.includes('Blocked script'))).toEqual([]);
+    };
+    for (const text of ['Styled', 'Send it', 'Script link']) await click(text);
+    expect([asked, await page.evaluate(() => 'ran' in window)]).toEqual([[], false]);
 
     // The frame alone stops the same markup, if the sanitizer should ever let it pass.
     await page.locator('.wm-body iframe').evaluate((element: HTMLIFrameElement, markup) => {
@@ -118,7 +135,7 @@ describe('one node', () => {
     await settled(page);
     await page.reload();
     await expect.poll(() => widthOf('#remote')).toBe(1);
-    await frame.getByText('Write').click();
+    await click('Write');
     await page.getByText('bob@example.com').first().waitFor();
     asked.splice(0);
   });
@@ -169,7 +186,7 @@ describe('one node', () => {
     const login = await newUser(site);
     const headers = { 'X-Impersonation': 'brand; claimed=Cr%C3%A9dit%20Exemple; sender=example.net' };
     await append(site, login, [message({ subject: 'Your account', headers })]);
-    await site.api('PATCH', `/accounts/${login.username}/filter`, { action: 'junk', deny: ['pest@example.net'] });
+    await site.api('PATCH', `/accounts/${login.username}/filter`, { mode: 'junk', deny: ['pest@example.net'] });
     await site.send({ to: login.address, from: 'pest@example.net', subject: 'Again' });
     const page = await openMail(site, login);
     await openMessage(page, 'Your account');
@@ -226,18 +243,20 @@ describe('three nodes', () => {
       await site.received(login, subject, 'Snoozed');
     };
     await snooze('Later');
+    const { shard } = await site.api<{ shard: number }>('GET', `/accounts/${login.username}`);
+    const { groups } = await site.api<{ groups: { group: string; leader: number }[] }>('GET', '/cluster');
+    const leader = site.nodes[Number(groups.find(({ group }) => group.replace(/\W/, ' ') === `shard ${shard}`)?.leader) - 1];
+    let dueAt = 0;
     // The page offers nothing sooner than a minute, so the time is changed on its way.
     await page.route('**/jmap/api', (route) => {
-      const until = `"until":"${new Date(Date.now() + 6000).toISOString()}"`;
+      if (route.request().postData()?.includes('"until"')) dueAt = Date.now() + 12_000;
+      const until = `"until":"${new Date(dueAt).toISOString()}"`;
       return route.fallback({ postData: route.request().postData()?.replace(/"until":"[^"]+"/, until) });
     });
     await snooze('Soon');
     await page.context().close();
-    type Cluster = { groups: { kind: string; leader: number }[] };
-    const { groups } = await site.api<Cluster>('GET', '/cluster');
-    const { shard } = await site.api<{ shard: number }>('GET', `/accounts/${login.username}`);
-    console.log(JSON.stringify(groups.map((one) => ({ ...one, members: 0 }))), shard);
-    await site.nodes[0].kill();
+    await leader.kill();
+    expect(Date.now()).toBeLessThan(dueAt);
     const back = await waitFor('the message', async () => (await site.messages(login).catch(() => []))[0]);
     expect([back.subject, back.flags.includes('\\Seen')]).toEqual(['Soon', false]);
     expect((await site.messages(login, 'Snoozed')).map(({ subject }) => subject)).toEqual(['Later']);

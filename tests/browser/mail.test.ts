@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { axe, overflow, screenshot, settled, useSite, type Login, type Page } from './harness';
-import { append, imap, message, newUser, openMail, openMessage, row } from './webmail';
+import { append, changeSettings, imap, message, newUser, openMail, openMessage, row } from './webmail';
 
 const site = useSite();
 const SCRIPT_MAX_BYTES = 300_000;
@@ -66,7 +66,7 @@ test('a conversation includes the own reply, and is archived and brought back', 
   const own = message({ ...reply(2), from: login.address, text: 'On Friday.' });
   await append(site, login, [{ raw: own, flags: ['\\Seen'], date: day(30) }], 'Sent');
   const page = await openMail(site, login);
-  await row(page, 'Plan').getByText('Ann, me').waitFor();
+  await row(page, 'Plan').getByText('Ann Sender, me').waitFor();
   const last = await openMessage(page, 'Plan');
   expect(await page.locator('.wm-message.folded .wm-excerpt').count()).toBe(2);
   expect(await last.getByRole('link').getAttribute('href')).toBe('https://example.net/a');
@@ -108,6 +108,8 @@ test('the keyboard alone reads, flags, moves, labels, deletes and undoes', async
   const login = await userWith('One', 'Two', 'Three', 'Four');
   await append(site, login, [], 'Projects');
   const page = await openMail(site, login);
+  await changeSettings(page, { labels: [{ keyword: '$label1', name: 'Urgent', color: 'red' }] });
+  await page.getByRole('link', { name: 'Urgent' }).waitFor();
   await row(page, 'Four').waitFor();
   const type = async (...keys: string[]) => {
     for (const key of keys) await page.keyboard.press(key);
@@ -151,8 +153,8 @@ test('folders are created, filled by dragging, renamed, hidden, emptied and dele
   const login = await userWith('One', 'Two', 'Three');
   const page = await openMail(site, login);
   const name = async (text: string) => {
-    await page.getByLabel('Name').fill(text);
-    await page.getByLabel('Name').press('Enter');
+    await page.getByRole('textbox', { name: 'Name' }).fill(text);
+    await page.getByRole('textbox', { name: 'Name' }).press('Enter');
   };
   await press(page, 'New folder');
   await name('Sent');
@@ -280,6 +282,24 @@ test('after the session has ended, an action waits for the new sign-in', async (
   await page.getByRole('dialog').locator('[name=password]').fill(login.password);
   await page.keyboard.press('Enter');
   await expect.poll(() => subjects(login, 'Trash')).toEqual(['One']);
+});
+
+test('the settings choose the layout, switch conversations off and leave mail unread', async () => {
+  const login = await newUser(site);
+  const first = { subject: 'Plan', messageId: '<1@example.net>' };
+  await append(site, login, [message(first), message({ subject: 'Re: Plan', inReplyTo: first.messageId })]);
+  const page = await openMail(site, login);
+  await expect.poll(() => listed(page)).toEqual(['Re: Plan']);
+  await changeSettings(page, { layout: 'below', conversations: false, markReadSeconds: null });
+  await expect.poll(() => listed(page)).toEqual(['Re: Plan', 'Plan']);
+  await openMessage(page, 'Re: Plan');
+  await axe(page);
+  expect(await page.locator('.below .wm-message').count()).toBe(1);
+  expect(await flags(login, 'Re: Plan')).not.toContain('\\seen');
+  await changeSettings(page, { layout: 'off' });
+  await page.locator('.wm-rows').waitFor({ state: 'hidden' });
+  await page.keyboard.press('Escape');
+  await row(page, 'Re: Plan').waitFor();
 });
 
 test('a phone shows one pane at a time, and the screen stays within its budget of script', async () => {

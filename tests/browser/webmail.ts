@@ -8,7 +8,7 @@ let users = 0;
 
 /** Creates an account with an empty mailbox. `more` goes into the request. */
 export const newUser = (site: Site, more: object = {}) =>
-  site.createAccount(`user${++users}@${site.domain}`, more);
+  site.createAccount(`person${++users}@${site.domain}`, more);
 
 /** Signs in, and waits for the screen. */
 export async function openMail(site: Site, login: Login, path = '/webmail', view: View = {}) {
@@ -61,6 +61,26 @@ export function append(site: Site, login: Login, messages: Stored[], folder = 'I
     }
   });
 }
+
+/** Calls a JMAP method with the session of a page, and returns the arguments of the response. */
+export function callJmap<T>(page: Page, name: string, args: object): Promise<T> {
+  return page.evaluate(
+    async (call) => {
+      const { capabilities, accounts } = await (await fetch('/.well-known/jmap')).json();
+      const methodCalls = [[call.name, { accountId: Object.keys(accounts)[0], ...JSON.parse(call.args) }, '']];
+      const response = await fetch('/jmap/api', {
+        method: 'POST',
+        headers: { 'X-Requested-With': 'estafette', 'Content-Type': 'application/json' },
+        body: JSON.stringify({ using: Object.keys(capabilities), methodCalls }),
+      });
+      return (await response.json()).methodResponses[0][1];
+    },
+    { name, args: JSON.stringify(args) },
+  );
+}
+
+export const changeSettings = (page: Page, singleton: object) =>
+  callJmap(page, 'MailSettings/set', { update: { singleton } });
 
 /** The row of the list that contains a text. */
 export const row = (page: Page, text: string | RegExp) =>

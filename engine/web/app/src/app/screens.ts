@@ -1,6 +1,6 @@
 // The screens and slots that the features declare in their `routes.tsx`.
 
-import { loadAllMessages } from '@/i18n';
+import { loadMailMessages } from '@/i18n';
 import type { LucideIcon } from 'lucide-react';
 import { lazy, type ComponentType } from 'react';
 import type { Access, Allow } from './access';
@@ -22,7 +22,7 @@ export interface Screen {
   crumb?: (params: Params) => string;
   /** Needs no sign-in. Implies `bare`. */
   public?: boolean;
-  /** Needs only the messages that locales/en-public.ts lists. */
+  /** Needs only the messages that locales/en-public.ts lists, or loads further ones itself. */
   light?: boolean;
   /** Has no navigation. */
   bare?: boolean;
@@ -57,7 +57,7 @@ const filled = <P extends object>(pick: (slots: Slots) => Loader<P> | undefined)
 export const userMenuSlots = filled((slots) => slots.userMenu);
 export const bannerSlots = filled((slots) => slots.banner);
 export const webmailSlots = filled(
-  ({ webmail }) => webmail && (async () => (await Promise.all([webmail(), loadAllMessages()]))[0]),
+  ({ webmail }) => webmail && (async () => (await Promise.all([webmail(), loadMailMessages()]))[0]),
 );
 export const signInAgainSlots = filled((slots) => slots.signInAgain);
 export const signOutSlots = features.flatMap(({ slots }) => slots?.beforeSignOut ?? []);

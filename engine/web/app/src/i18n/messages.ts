@@ -9,10 +9,11 @@ export type Language = keyof typeof LANGUAGES;
 export type Translate = (id: string, values?: Record<string, FluentVariable>) => string;
 
 const PUBLIC = { en: () => import('@/locales/en-public'), fr: () => import('@/locales/fr-public') };
+const MAIL = { en: () => import('@/locales/en-mail'), fr: () => import('@/locales/fr-mail') };
 const ALL = { en: () => import('@/locales/en'), fr: () => import('@/locales/fr') };
 let loaders = PUBLIC;
 let wanted: Language = 'en';
-let allLoaded = false;
+let loaded = PUBLIC;
 
 function translator(language: Language, sources: string[]) {
   const bundle = new FluentBundle(language, { useIsolating: false });
@@ -48,7 +49,7 @@ export async function setLanguage(language: Language): Promise<void> {
   const { default: sources } = await load();
   // Another language, or more messages, may have been asked for meanwhile.
   if (load !== loaders[wanted]) return setLanguage(wanted);
-  allLoaded = loaders === ALL;
+  loaded = loaders;
   document.documentElement.lang = language;
   remember('language', language);
   current.set(translator(language, Object.values(sources)));
@@ -57,7 +58,13 @@ export async function setLanguage(language: Language): Promise<void> {
 /** Adds the messages of all features. */
 export async function loadAllMessages() {
   loaders = ALL;
-  if (!allLoaded) await setLanguage(wanted);
+  if (loaded !== loaders) await setLanguage(wanted);
+}
+
+/** Adds the messages that reading and writing mail need. */
+export async function loadMailMessages() {
+  if (loaders === PUBLIC) loaders = MAIL;
+  if (loaded === PUBLIC) await setLanguage(wanted);
 }
 
 export const useLanguage = () => current.use().language;

@@ -40,6 +40,10 @@ description = Description
 enabled = Enabled
 disabled = Disabled
 used-of = { $used } of { $total }
+mail-subject = Subject
+mail-from = From
+mail-to = To
+mail-no-subject = (no subject)
 
 ## Components
 

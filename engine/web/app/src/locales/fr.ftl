@@ -40,6 +40,10 @@ description = Description
 enabled = Activé
 disabled = Désactivé
 used-of = { $used } sur { $total }
+mail-subject = Objet
+mail-from = De
+mail-to = À
+mail-no-subject = (sans objet)
 
 ## Components
 

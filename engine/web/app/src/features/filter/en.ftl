@@ -1,9 +1,5 @@
 ## Messages
 mail-message = Message
-mail-subject = Subject
-mail-from = From
-mail-to = To
-mail-no-subject = (no subject)
 
 ## The policy
 filter-help-account = Choose what happens to spam, and whose mail is always or never wanted.

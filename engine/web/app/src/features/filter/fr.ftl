@@ -1,9 +1,5 @@
 ## Messages
 mail-message = Message
-mail-subject = Objet
-mail-from = De
-mail-to = À
-mail-no-subject = (sans objet)
 
 ## The policy
 filter-help-account = Choisissez le sort des indésirables, et les expéditeurs toujours ou jamais acceptés.

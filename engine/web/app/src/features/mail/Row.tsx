@@ -43,7 +43,7 @@ function People({ email, members }: { email: Summary; members: Summary[] }) {
     members.length > 1 && isMe(one) ? t('wm-me') : displayName(one.from?.[0]) || t('wm-no-sender');
   const names = [...new Set(members.map(name))];
   const shown = names.length > NAMES_MAX ? [names[0], '…', ...names.slice(-2)] : names;
-  return shown.map((one) => (names.length > 1 ? one.split(/[\s,]+/)[0] : one)).join(', ');
+  return shown.map((one) => (names.length > 2 ? one.split(/[\s,]+/)[0] : one)).join(', ');
 }
 
 function Marks({ email, members }: { email: Summary; members: Summary[] }) {

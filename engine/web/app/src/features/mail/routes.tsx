@@ -1,11 +1,13 @@
 import { hasMailbox, type Screen, type Slots } from '@/app';
+import { loadMailMessages } from '@/i18n';
 import { Mail } from 'lucide-react';
 
 export default [
   {
     path: '/webmail',
     title: 'wm-title',
-    load: () => import('./Mail'),
+    load: async () => (await Promise.all([import('./Mail'), loadMailMessages()]))[0],
+    light: true,
     allow: hasMailbox,
     nav: { icon: Mail, order: -10 },
     webmail: true,

@@ -18,6 +18,8 @@ const FORBIDDEN_ATTRIBUTES = ['srcset', 'action', 'poster', 'autofocus', 'popove
 const LINK = /^(https?:\/\/|mailto:|tel:)/i;
 /** The frame grows with its content, so the height of the viewport is taken to be this. */
 const VIEWPORT_PX = 600;
+/** A noncharacter, which mail does not contain. */
+const MARK = '\ufdd0';
 
 export interface SanitizeOptions {
   /** Returns the URL of the part with a Content-ID or a Content-Location. */
@@ -59,11 +61,29 @@ function rewriteCss(css: string, resolve: (url: string) => string | undefined) {
     });
 }
 
-function removeComments(document: Document) {
-  const walker = document.createTreeWalker(document, NodeFilter.SHOW_COMMENT);
-  const comments: Node[] = [];
-  while (walker.nextNode()) comments.push(walker.currentNode);
-  for (const comment of comments) (comment as Comment).remove();
+/**
+ * Parses HTML for DOMPurify, which would drop a paragraph that has a comment.
+ *
+ * The browser logs an error as soon as it parses a base element or an event handler, so these are
+ * renamed first. That is for a quiet console, and is not what makes the result safe.
+ */
+function parse(view: Window, html: string) {
+  const source = html
+    .replace(/<base(?=[\s/>])/gi, `$&${MARK}`)
+    .replace(/(?<=[\s"'/])on[a-z]{3,30}(?=\s{0,80}[=>])/gi, `${MARK}$&`);
+  const realm = view as unknown as typeof globalThis;
+  const parsed = new realm.DOMParser().parseFromString(source, 'text/html');
+  const walker = parsed.createTreeWalker(parsed);
+  const comments: Comment[] = [];
+  for (let node = walker.nextNode(); node; node = walker.nextNode()) {
+    if (node.nodeType === Node.COMMENT_NODE) comments.push(node as Comment);
+    // The mark also lands in text and in values.
+    for (const one of node instanceof realm.HTMLFormElement ? [] : [node, ...((node as Element).attributes ?? [])]) {
+      if (one.nodeValue?.includes(MARK)) one.nodeValue = one.nodeValue.replaceAll(MARK, '');
+    }
+  }
+  for (const comment of comments) comment.remove();
+  return parsed;
 }
 
 /**
@@ -86,12 +106,7 @@ export function sanitize(view: Window, html: string, options: SanitizeOptions = 
     result.hasRemote = true;
     return options.remote ? url : undefined;
   };
-  const realm = view as unknown as typeof globalThis;
-  // The policy reports a base element as soon as it is parsed.
-  const source = html.replace(/<base(?=[\s/>])/gi, '<meta');
-  const parsed = new realm.DOMParser().parseFromString(source, 'text/html');
-  // DOMPurify would drop a paragraph with a comment, and a style sheet inside one.
-  removeComments(parsed);
+  const parsed = parse(view, html);
   for (const sheet of parsed.querySelectorAll('style')) {
     sheet.textContent = rewriteCss(sheet.textContent ?? '', resolve);
   }

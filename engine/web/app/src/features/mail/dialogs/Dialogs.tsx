@@ -1,12 +1,12 @@
 // The dialogs of the mail screen, which are loaded when the first one opens.
 
-import { useT } from '@/i18n';
+import { loadAllMessages, useT } from '@/i18n';
 import { downloadUrl, fetchOrFail } from '@/jmap';
 import { remember } from '@/store';
 import { Alert, Button, Checkbox, Dialog, Loaded, Pre, Switch } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
-import { useState } from 'react';
+import { lazy, useState } from 'react';
 import { mark } from '../actions';
 import { emailOf } from '../cache';
 import { Dot } from '../Labels';
@@ -16,7 +16,9 @@ import { closeDialog, useView, type DialogRequest, type Target } from '../view';
 import { FolderForm, FolderPicker } from './folders';
 import { SearchForm } from './SearchForm';
 import { SnoozeDialog } from './Snooze';
-import { Why } from './Why';
+
+// It shows parts of the message log, in the words of the filter's screens.
+const Why = lazy(async () => (await Promise.all([import('./Why'), loadAllMessages()]))[0]);
 
 const SOURCE_MAX_BYTES = 512 * 1024;
 

@@ -44,7 +44,7 @@ function Trace({ queueId }: { queueId: string }) {
   );
 }
 
-export function Why({ emailId }: { emailId: string }) {
+export default function Why({ emailId }: { emailId: string }) {
   const [t, f, { account }, { folders }] = [useT(), useFormat(), useAccess(), useView()];
   const [email, query] = [emailOf(emailId), useBody(emailId)];
   const places = folders.filter(({ id }) => email?.mailboxIds[id]);

@@ -1,12 +1,12 @@
 // The body of a message and its attachments. An attached message has the same again.
 
 import { saveMailSettings } from '@/features/compose';
-import { useFormat, useT } from '@/i18n';
+import { loadAllMessages, useFormat, useT } from '@/i18n';
 import { downloadUrl, fetchBlob, type BodyPart } from '@/jmap';
 import { Alert, Button, Details, Loaded } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { ImageOff } from 'lucide-react';
-import { lazy, Suspense, useState } from 'react';
+import { lazy, Suspense, useState, type ComponentType } from 'react';
 import { contentTypeOf, useParsed, type Body } from '../body';
 import { useView } from '../view';
 import { Addresses } from './Addresses';
@@ -14,7 +14,9 @@ import { Attachments, isImage } from './Attachments';
 import { HtmlFrame } from './HtmlFrame';
 import { PlainText } from './PlainText';
 
-const Invitation = lazy(() => import('@/features/calendar/Invitation'));
+type Card = { default: ComponentType<{ text: string; from: string }> };
+/** The card that a feature offers for an invitation, found by its name as the routes are. */
+const [Invitation] = Object.values(import.meta.glob<Card>('../../*/Invitation.tsx')).map((load) => lazy(async () => (await Promise.all([load(), loadAllMessages()]))[0]));
 
 /** Each part of HTML costs a frame. Further parts are listed as attachments. */
 const INLINE_PARTS_MAX = 20;
@@ -139,7 +141,7 @@ export function Content({ body, sender, depth = 0 }: { body: Body; sender?: stri
   return (
     <>
       {hasRemote && !loadsRemote && <RemoteNotice sender={sender} onLoad={() => setAsked(true)} />}
-      {calendar && <Calendar part={calendar} from={body.from?.[0]?.email ?? ''} />}
+      {calendar && Invitation && <Calendar part={calendar} from={body.from?.[0]?.email ?? ''} />}
       <div className="wm-body">{inline.map(show)}</div>
       {Object.values(body.bodyValues).some(({ isTruncated }) => isTruncated) && <Alert>{t('wm-truncated')}</Alert>}
       {packed.map((part) => (

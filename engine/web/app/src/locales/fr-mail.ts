@@ -1,0 +1,9 @@
+// The messages of the mail screen and the composer, with those of fr-public.ts.
+export default import.meta.glob<string>(
+  [
+    './{fr,*.fr}.ftl',
+    '../jmap/fr.ftl',
+    '../features/{session,creds,dashboard,mail,compose,contacts}/{fr,*.fr}.ftl',
+  ],
+  { query: '?raw', import: 'default', eager: true },
+);
