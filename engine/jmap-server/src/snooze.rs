@@ -16,7 +16,7 @@ use estafette_types::{EmailId, MailboxId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-const KIND: ObjectKind = ObjectKind::Push;
+const KIND: ObjectKind = ObjectKind::Snooze;
 pub(crate) const SNOOZES: DataType = DataType::Object(KIND);
 const PROPERTIES: [&str; 4] = ["id", "until", "mailboxId", "isAwake"];
 /// How long a snooze is kept after its email has returned, in ms.

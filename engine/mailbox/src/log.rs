@@ -212,7 +212,7 @@ impl DataType {
         DataType::Object(ObjectKind::Identity),
         DataType::Object(ObjectKind::Submission),
         DataType::Object(ObjectKind::Vacation),
-        DataType::Object(ObjectKind::Push),
+        DataType::Object(ObjectKind::Snooze),
         DataType::Object(ObjectKind::Upload),
     ];
 

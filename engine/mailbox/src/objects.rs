@@ -33,8 +33,8 @@ pub enum ObjectKind {
     Submission = 2,
     /// The vacation response (RFC 8621 §8).
     Vacation = 3,
-    /// A push subscription (RFC 8620 §7.2).
-    Push = 4,
+    /// The time at which a snoozed email returns.
+    Snooze = 4,
     /// An uploaded blob (RFC 8620 §6.1).
     Upload = 5,
 }
@@ -45,7 +45,7 @@ impl ObjectKind {
         ObjectKind::Identity,
         ObjectKind::Submission,
         ObjectKind::Vacation,
-        ObjectKind::Push,
+        ObjectKind::Snooze,
         ObjectKind::Upload,
     ];
 

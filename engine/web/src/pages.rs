@@ -36,7 +36,8 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
     ("permissions-policy", "camera=(), microphone=(), geolocation=()"),
 ];
 
-const FRAME: &str = "<!doctype html><meta charset=\"utf-8\">";
+/// With this document type, an image in a table cell has no gap below it, as mail expects.
+const FRAME: &str = r#"<!DOCTYPE html PUBLIC "-//W3C//DTD XHTML 1.0 Transitional//EN" ""><title></title>"#;
 /// The paths of the frames for mail, with the sources from which each may load images and fonts.
 const FRAMES: [(&str, &str); 2] = [("mail/frame", ""), ("mail/frame-remote", " https: http:")];
 const FRAME_HEADERS: [(&str, &str); 3] = [

@@ -18,6 +18,7 @@ const FORBIDDEN_ATTRIBUTES = ['srcset', 'action', 'poster', 'autofocus', 'popove
 const LINK = /^(https?:\/\/|mailto:|tel:)/i;
 /** The frame grows with its content, so the height of the viewport is taken to be this. */
 const VIEWPORT_PX = 600;
+const BLANK = `data:image/svg+xml,${encodeURIComponent('<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>')}`;
 /** A noncharacter, which mail does not contain. */
 const MARK = '\ufdd0';
 
@@ -118,7 +119,9 @@ export function sanitize(view: Window, html: string, options: SanitizeOptions = 
       if (changed) element.setAttribute(name, changed);
       else element.removeAttribute(name);
     };
-    rewrite('src', resolve);
+    // A spacer that is not loaded should not look like a broken picture.
+    const isSpacer = element.localName === 'img' && !element.getAttribute('alt')?.trim();
+    rewrite('src', (url) => resolve(url) ?? (isSpacer && !options.keepCid ? BLANK : undefined));
     rewrite('background', resolve);
     rewrite('style', (css) => rewriteCss(css, resolve));
     rewrite('href', (url) => (LINK.test(url.trim()) || url.startsWith('#') ? url : undefined));
