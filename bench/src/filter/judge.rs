@@ -5,6 +5,7 @@ use super::{Letter, Row, cpu, each, per_second, row, share};
 use estafette_filter::bayes::{Example, Excerpt, Model, Sample};
 use estafette_filter::builtin_rules::matching_builtins;
 use estafette_filter::evidence::{History, Lookups};
+use estafette_filter::phishing::{Organization, Phishing, person_key};
 use estafette_filter::rules::Rules;
 use estafette_filter::sketch::Checksums;
 use estafette_filter::verdict::{EffectivePolicy, decide};
@@ -99,6 +100,9 @@ pub(super) fn measure(letters: &[Letter], splits: u64) -> Vec<Row> {
 /// Times the filter pipeline for a 4 KiB message, without network lookups or shared state.
 fn pipeline(letters: &[Letter]) -> Duration {
     let Ok(rules) = Rules::shipped() else { return Duration::MAX };
+    let Ok(phishing) = Phishing::shipped() else { return Duration::MAX };
+    let people = std::sync::Arc::new(person_key("Ann Lee").into_iter().collect());
+    let organizations = [Organization { id: 1, domains: vec!["example.org".to_owned()], people }];
     let model = trained(letters.iter().take(2000));
     let small: Vec<&Letter> =
         letters.iter().filter(|letter| ABOUT_4_KIB.contains(&letter.bytes.len())).collect();
@@ -117,6 +121,7 @@ fn pipeline(letters: &[Letter]) -> Duration {
                 recipients: &[],
                 message: &message,
                 hits: &hits,
+                phishing: &phishing.examine(&message, &organizations),
                 lookups: &Lookups::default(),
                 history: &history,
                 sealers: &[],

@@ -4,6 +4,7 @@
 //! - `envelope_checks`, `greylist` and `spamtrap` decide at connect and at RCPT.
 //! - `scan` runs all stages on a message, on the threads of `pool`. `rescan` completes the scan of
 //!   a large message, and `antivirus` calls clamd and the OCR program.
+//! - `phishing` gives the phishing checks the names of the recipients' domains and colleagues.
 //! - `outgoing` scores the content of submitted mail, for hijack detection.
 //! - `policy` turns the result into a disposition for each recipient.
 //! - `feedback` trains the filter from users' spam and ham reports, and `implicit_ham` from the
@@ -35,6 +36,7 @@ mod journal;
 mod logged;
 mod options;
 mod outgoing;
+mod phishing;
 mod policy;
 mod pool;
 mod record;
@@ -54,6 +56,7 @@ pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, Report};
 pub use greylist::MailTransaction;
 pub use logged::{decode_results, decode_verdict, encode_results, encode_verdict};
 pub use options::{Marking, TAG_HEADER};
+pub use phishing::read_phishing;
 pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
 pub use record::Record;
 pub use scan::{ScanInput, ScanResult};
@@ -66,22 +69,23 @@ use estafette_delivery::{Acceptor, SentObserver};
 use estafette_directory::View;
 use estafette_filter::network::Network;
 use estafette_filter::ocr::Ocr;
+use estafette_filter::phishing::{Phishing, PhishingError};
 use estafette_filter::rules::{RuleError, Rules};
 use estafette_filter::state::{ContactHash, Event, Limits};
 use estafette_mailstore::MailStore;
-use estafette_types::{AccountId, Address};
+use estafette_types::{AccountId, Address, DomainId};
 use journal::Journal;
 use parking_lot::Mutex;
 use pool::WorkerPool;
 use quick_cache::sync::Cache;
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
-/// The interval between checks of the rules file for changes.
+/// The interval between checks of the rules file and the phishing file for changes.
 const RULES_POLL_INTERVAL: Duration = Duration::from_secs(5);
 const HOUR_MS: u64 = 3600 * 1000;
 
@@ -103,6 +107,8 @@ pub struct Antispam {
     spamtrap_hits: Cache<IpAddr, u64>,
     ham_budget: Mutex<implicit_ham::Budget>,
     rules: ArcSwap<Rules>,
+    phishing: ArcSwap<Phishing>,
+    organizations: Cache<DomainId, phishing::CachedOrganization>,
     /// The DNS resolver, started on first use; `None` if the system has no name servers.
     network: ArcSwap<OnceLock<Option<Arc<Network>>>>,
     reader: Option<Ocr>,
@@ -127,6 +133,10 @@ impl Antispam {
             tracing::error!(%error, "cannot load the filter rules, using the built-in rules");
             Rules::shipped().unwrap_or_default()
         });
+        let phishing = read_phishing(&config.phishing).unwrap_or_else(|error| {
+            tracing::error!(%error, "cannot load the phishing file, using the built-in data");
+            Phishing::shipped().unwrap_or_default()
+        });
         let antispam = Arc::new(Antispam {
             config: ArcSwap::from_pointee(config.clone()),
             hostname: hostname.to_owned(),
@@ -142,6 +152,8 @@ impl Antispam {
             spamtrap_hits: Cache::new(spamtrap::HITS_MAX),
             ham_budget: Mutex::default(),
             rules: ArcSwap::from_pointee(rules),
+            phishing: ArcSwap::from_pointee(phishing),
+            organizations: Cache::new(phishing::CACHED_MAX),
             network: ArcSwap::default(),
             reader: Ocr::find(&config.ocr),
         });
@@ -154,7 +166,9 @@ impl Antispam {
         tasks.spawn(replicate::run(Arc::clone(self)));
         tasks.spawn(clawback::run(Arc::clone(self)));
         tasks.spawn(challenge::run(Arc::clone(self), acceptor));
-        tasks.spawn(reload_rules(Arc::clone(self)));
+        let (settings, one, other) = (self.settings(), Arc::clone(self), Arc::clone(self));
+        tasks.spawn(watch(settings.rules.clone(), read_rules, move |new| one.rules.store(new)));
+        tasks.spawn(watch(settings.phishing.clone(), read_phishing, move |new| other.phishing.store(new)));
         tasks.spawn(refit::run(Arc::clone(&self.state)));
         tasks.spawn(implicit_ham::run(Arc::clone(self)));
         tasks.spawn(expiry::run(Arc::clone(self)));
@@ -165,7 +179,8 @@ impl Antispam {
         self.config.load_full()
     }
 
-    /// Applies new settings, except for `ocr` and the path of `rules`. The DNS caches are dropped.
+    /// Applies new settings, except for `ocr` and the paths of `rules` and `phishing`. The DNS caches
+    /// are dropped.
     pub fn reload(&self, settings: Settings) {
         self.config.store(Arc::new(settings));
         self.network.store(Arc::default());
@@ -256,11 +271,17 @@ pub enum RulesError {
     /// A rule is invalid.
     #[error(transparent)]
     Rule(#[from] RuleError),
+    /// An entry of the phishing file is invalid.
+    #[error(transparent)]
+    Phishing(#[from] PhishingError),
 }
 
-/// Reloads the rules whenever their file changes, until the node stops.
-async fn reload_rules(antispam: Arc<Antispam>) {
-    let path = antispam.settings().rules.clone();
+/// Reads a file whenever it changes, and passes its content to `store`, until the node stops.
+async fn watch<T: Send + 'static>(
+    path: PathBuf,
+    read: fn(&Path) -> Result<T, RulesError>,
+    store: impl Fn(Arc<T>),
+) {
     if path.as_os_str().is_empty() {
         return;
     }
@@ -275,14 +296,16 @@ async fn reload_rules(antispam: Arc<Antispam>) {
             continue;
         }
         last = now;
-        match read_rules(&path) {
-            Ok(rules) => {
-                antispam.rules.store(Arc::new(rules));
-                tracing::info!("filter rules reloaded");
+        let (file, copy) = (path.display(), path.clone());
+        match tokio::task::spawn_blocking(move || read(&copy)).await {
+            Ok(Ok(rules)) => {
+                store(Arc::new(rules));
+                tracing::info!(%file, "filter rules reloaded");
             }
-            Err(error) => {
-                tracing::error!(%error, "cannot reload the filter rules, keeping the previous rules")
+            Ok(Err(error)) => {
+                tracing::error!(%error, %file, "cannot reload the filter rules, keeping the previous rules")
             }
+            Err(_) => return,
         }
     }
 }

@@ -36,6 +36,7 @@ impl Antispam {
             recipients: &[],
             message,
             hits: &rules.hits(message, &matching_builtins(message)),
+            phishing: &[],
             lookups: &Lookups::default(),
             history: &History { bayes, ..History::default() },
             sealers: &[],

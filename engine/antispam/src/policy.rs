@@ -44,6 +44,8 @@ pub struct Group {
     pub disposition: Disposition,
     /// The tag and the warning, if the disposition is [`Disposition::Tag`].
     pub marking: Option<Marking>,
+    /// The value of their `X-Impersonation` header, if the sender poses as someone else.
+    pub impersonation: Option<String>,
     /// Their effective policy.
     pub policy: EffectivePolicy,
     /// The stage results that apply to them.
@@ -267,6 +269,7 @@ impl Antispam {
                 .filter(|of_all| of_all.stage == own.stage)
                 .for_each(|of_all| of_all.clone_from(own));
         }
+        let impersonation = self.apply_phishing(scan, address, owner, &mut results);
         let policy = self.policy_with_lists(scan, sender, owner);
         let services =
             owner.account().and_then(|account| Some(self.directory.read().account(account)?.services));
@@ -294,6 +297,7 @@ impl Antispam {
             recipients: Vec::new(),
             disposition,
             marking,
+            impersonation: impersonation.filter(|_| services.is_none_or(|services| services.filter)),
             policy,
             results,
             verdict,
@@ -439,7 +443,7 @@ impl Antispam {
             let same = groups.iter_mut().find(|group| {
                 (group.disposition, group.may_forward) == (new.disposition, new.may_forward)
                     && (&group.policy, &group.results) == (&new.policy, &new.results)
-                    && group.marking == new.marking
+                    && (&group.marking, &group.impersonation) == (&new.marking, &new.impersonation)
             });
             match same {
                 Some(group) => {

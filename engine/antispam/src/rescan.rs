@@ -31,7 +31,8 @@ impl Antispam {
         recipients: &[String],
         body: &NewBlob,
     ) {
-        let Some(PrefixScan { header, history, hits, authentication }) = scan.beginning.take() else {
+        let Some(PrefixScan { header, history, hits, phishing, authentication }) = scan.beginning.take()
+        else {
             return;
         };
         let sender = &caller.sender.to_string();
@@ -53,11 +54,13 @@ impl Antispam {
             recipients,
             message: &message,
             hits: &hits,
+            phishing: &phishing,
             lookups: &lookups,
             history: &history,
             sealers: &self.settings().arc_sealers,
         };
         stages::reevaluate(&evidence, &mut scan.results);
+        scan.phishing = stages::phishing_findings(&evidence).cloned().collect();
         scan.self_spoof_result = stages::self_spoof_result(&evidence);
         scan.suspicion = suspicion(&evidence, &scan.results);
     }

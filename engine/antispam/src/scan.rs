@@ -13,6 +13,7 @@ use estafette_filter::bayes::{Prediction, Sample};
 use estafette_filter::builtin_rules::matching_builtins;
 use estafette_filter::evidence::{Answer, Authentication, Bulk, DmarcEvaluation, History, Lookups};
 use estafette_filter::network::{LINKS_MAX, Query, SignedInput, is_domain};
+use estafette_filter::phishing::Finding;
 use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::signed::BodyHashes;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
@@ -57,6 +58,8 @@ pub struct ScanResult {
     pub results: Vec<StageResult>,
     /// The result of [`stages::self_spoof_result`].
     pub(crate) self_spoof_result: Option<StageResult>,
+    /// The phishing findings that count, for all recipients together.
+    pub(crate) phishing: Vec<Finding>,
     /// `None` if the Bayes classifier has too little training data.
     pub(crate) bayes: Option<(Sample, Prediction)>,
     pub(crate) campaign_refs: CampaignRefs,
@@ -126,6 +129,8 @@ pub(crate) struct PrefixScan {
     pub(crate) history: History,
     /// The matching rules, some of whose scores depend on a valid signature.
     pub(crate) hits: Vec<Hit>,
+    /// All phishing findings, including those that authentication would waive.
+    pub(crate) phishing: Vec<Finding>,
     /// The authentication result, assuming that the body matches its signatures.
     pub(crate) authentication: Answer<Authentication>,
 }
@@ -164,6 +169,7 @@ impl Antispam {
         let message = Message::read(&bytes, input.is_whole);
         let (rules, mut run) = (self.rules.load_full(), Run::default());
         let Examined { hits, checksums, sample, bayes } = self.examine(&message, &rules, &mut run).await;
+        let phishing = run.timed(stages::PHISHING, || self.find_phishing(&message, &input.recipients));
         let (lookups, (virus, unscanned), ocr) = tokio::join!(
             self.look(input, &message, &bytes),
             self.scan_whole(input),
@@ -187,6 +193,7 @@ impl Antispam {
             recipients: &input.recipients,
             message: &message,
             hits: &hits,
+            phishing: &phishing,
             lookups: &lookups,
             history: &history,
             sealers: &self.settings().arc_sealers,
@@ -198,6 +205,7 @@ impl Antispam {
         let mut scan = ScanResult {
             results,
             self_spoof_result,
+            phishing: stages::phishing_findings(&evidence).cloned().collect(),
             bayes: sample.zip(bayes),
             campaign_refs,
             suspicion,
@@ -219,8 +227,8 @@ impl Antispam {
         let Lookups { authentication, .. } = lookups;
         scan.set_authentication(&input.sender, &message, authentication.got(), &self.settings().arc_sealers);
         if !input.is_whole {
-            scan.beginning =
-                Some(PrefixScan { header: message.header().to_vec(), history, hits, authentication });
+            let header = message.header().to_vec();
+            scan.beginning = Some(PrefixScan { header, history, hits, phishing, authentication });
         }
         scan
     }
@@ -256,6 +264,10 @@ impl Antispam {
         let bayes = run.timed("bayes", || self.state.read().training().classify(sample.as_ref()?));
         yield_now().await;
         Examined { hits, checksums, sample, bayes }
+    }
+
+    fn find_phishing(&self, message: &Message<'_>, recipients: &[String]) -> Vec<Finding> {
+        self.phishing.load().examine(message, &self.organizations(recipients))
     }
 
     /// Scans for viruses, unless only a prefix is available. `rescan` handles that case.

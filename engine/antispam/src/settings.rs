@@ -53,6 +53,10 @@ pub struct Settings {
     /// A file with content rules that replace the built-in ones, which `estafette filter rules`
     /// prints. The file is reloaded when it changes.
     pub rules: PathBuf,
+    /// A file that adds brands, hosts and phrases to those of the phishing checks, or changes their
+    /// scores. `estafette filter phishing` prints the built-in data and describes the format. The
+    /// file is reloaded when it changes.
+    pub phishing: PathBuf,
     /// The number of recipients in the whole cluster at which near-duplicate messages count as bulk
     /// mail. Minimum: 2.
     pub bulk_recipients: u32,
@@ -120,6 +124,7 @@ impl Default for Settings {
             uribl: ["dbl.spamhaus.org", "multi.surbl.org", "multi.uribl.com"].map(str::to_owned).into(),
             arc_sealers: ["google.com", "microsoft.com", "messagingengine.com"].map(str::to_owned).into(),
             rules: PathBuf::new(),
+            phishing: PathBuf::new(),
             bulk_recipients: 30,
             bulk_window: TimeSpan::days(1),
             max_campaigns: 1_000_000,

@@ -8,6 +8,7 @@ pub use offline::{ClassifyArguments, LearnArguments, SketchArguments};
 use clap::Subcommand;
 use estafette_cli::output::{Column, yes_no};
 use estafette_cli::{CliError, Context, ExplainArguments};
+use estafette_filter::phishing;
 use estafette_filter::rules::SHIPPED;
 use estafette_filter::stages::{Needs, POLICY_STAGES, STAGES, is_stage};
 use serde::Serialize;
@@ -28,6 +29,8 @@ pub enum FilterCommand {
     Stages,
     /// Print the built-in rules, as a starting point for a custom rules file
     Rules,
+    /// Print the built-in brands, hosts, phrases and scores of the phishing checks
+    Phishing,
     /// The commands that only call the API
     #[command(flatten)]
     Client(estafette_cli::FilterCommand),
@@ -52,6 +55,7 @@ impl FilterCommand {
             }
             FilterCommand::Stages => list_stages(context),
             FilterCommand::Rules => Ok(std::io::stdout().write_all(SHIPPED.as_bytes())?),
+            FilterCommand::Phishing => Ok(std::io::stdout().write_all(phishing::SHIPPED.as_bytes())?),
             FilterCommand::Client(command) => command.run(context),
         }
     }

@@ -8,6 +8,7 @@ use estafette_cli::{CliError, Context};
 use estafette_filter::bayes::{Corpus, HTML_HAM_MIN, Model, READY_MIN, Sample};
 use estafette_filter::builtin_rules::matching_builtins;
 use estafette_filter::evidence::{History, Lookups};
+use estafette_filter::phishing::Phishing;
 use estafette_filter::rules::Rules;
 use estafette_filter::sketch::{Campaigns, Checksums, MatchKind, counted_files};
 use estafette_filter::verdict::{EffectivePolicy, decide};
@@ -45,6 +46,9 @@ pub struct ClassifyArguments {
     /// The state directory that `estafette filter learn` wrote; without a model, the other stages decide
     #[arg(long, value_name = "DIR")]
     state: Option<PathBuf>,
+    /// A file with additions to the phishing data, as in the setting filter.phishing
+    #[arg(long, value_name = "FILE")]
+    phishing: Option<PathBuf>,
     /// Files or directories; if omitted, standard input lists them
     paths: Vec<PathBuf>,
 }
@@ -134,6 +138,7 @@ impl LearnArguments {
 fn scan(
     bytes: &[u8],
     rules: &Rules,
+    phishing: &Phishing,
     model: Option<&Model>,
     terms: &EffectivePolicy,
 ) -> (wire::Explanation, Option<f64>) {
@@ -151,6 +156,7 @@ fn scan(
         recipients: &[],
         message: &message,
         hits: &hits,
+        phishing: &phishing.examine(&message, &[]),
         lookups: &Lookups::default(),
         history: &history,
         sealers: &[],
@@ -163,6 +169,12 @@ fn scan(
     (estafette_api::explanation(decide(&results, terms), &results, terms), probability)
 }
 
+fn read_phishing(path: Option<&Path>) -> Result<Phishing, CliError> {
+    let additions = path.map(read).transpose()?.unwrap_or_default();
+    Phishing::extended(&String::from_utf8_lossy(&additions))
+        .map_err(|error| CliError::argument("phishing", error))
+}
+
 fn default_terms(without: &[String]) -> EffectivePolicy {
     EffectivePolicy { off: [&stages::off_by_default(), without].concat(), ..EffectivePolicy::default() }
 }
@@ -170,7 +182,7 @@ fn default_terms(without: &[String]) -> EffectivePolicy {
 /// Scans a message for `filter explain` when no server is running.
 pub(super) fn explain(message: &[u8], without: &[String]) -> Result<wire::Explanation, CliError> {
     let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
-    let (explanation, _) = scan(message, &rules, None, &default_terms(without));
+    let (explanation, _) = scan(message, &rules, &read_phishing(None)?, None, &default_terms(without));
     let note = "no server is running, so only the content of the message was checked";
     Ok(wire::Explanation { note: Some(note.to_owned()), ..explanation })
 }
@@ -205,10 +217,11 @@ impl ClassifyArguments {
             writeln!(std::io::stderr(), "warning: {} {warning}", state.display())?;
         }
         let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
-        let terms = default_terms(&[]);
+        let (phishing, terms) = (read_phishing(self.phishing.as_deref())?, default_terms(&[]));
         let mut out = BufWriter::new(std::io::stdout().lock());
         for path in files(&self.paths)? {
-            let (explanation, spam_probability) = scan(&read(&path)?, &rules, model.as_ref(), &terms);
+            let (explanation, spam_probability) =
+                scan(&read(&path)?, &rules, &phishing, model.as_ref(), &terms);
             let wire::Explanation { verdict, score: points, stages, .. } = explanation;
             let path = path.to_string_lossy();
             if context.output.is_json() {

@@ -7,6 +7,10 @@
 use crate::explain::printable;
 use estafette_message::{HtmlStats, Link, LinkKind, Message, registrable_domain};
 
+/// Newsletters hide a preview line of up to this length. They also hide the parts of their layout
+/// for other screens, but those are small beside the visible text.
+const PREVIEW_MAX_LETTERS: usize = 250;
+
 /// A named test of a message.
 #[derive(Debug)]
 pub struct BuiltinRule {
@@ -90,7 +94,9 @@ pub static BUILTIN_RULES: [BuiltinRule; 40] = [
     rule("HTML_ONLY", 0.4, "the message has HTML but no plain text part", |v| {
         !v.message.texts().is_empty() && v.message.texts().iter().all(|text| text.is_page())
     }),
-    rule("HIDDEN_TEXT", 1.5, "the HTML contains hidden text", |v| v.html(|stats| stats.hidden_bytes) > 40),
+    rule("HIDDEN_TEXT", 1.5, "the HTML contains hidden text", |v| {
+        v.html(|stats| stats.hidden_letters) > PREVIEW_MAX_LETTERS.max(v.text_bytes / 2)
+    }),
     rule("SPLIT_WORDS", 1.8, "HTML comments directly follow letters, which can split words", |v| {
         v.html(|stats| stats.broken_words) > 5
     }),
@@ -251,6 +257,17 @@ mod tests {
         all.sort_unstable();
         all.dedup();
         assert_eq!(all.len(), BUILTIN_RULES.len());
+    }
+
+    #[test]
+    fn a_preview_line_is_not_hidden_text() {
+        let is_hidden = |hidden: &str, shown: &str| {
+            names(&format!("Content-Type: text/html\r\n\r\n<p hidden>{hidden}</p>{shown}"))
+                .contains(&"HIDDEN_TEXT")
+        };
+        assert!(!is_hidden(&format!("{}{}", "preview ".repeat(15), "&zwnj;&nbsp;".repeat(200)), "Hello"));
+        assert!(!is_hidden(&"menu ".repeat(100), &"news ".repeat(400)));
+        assert!(is_hidden(&"padding ".repeat(100), "Hello"));
     }
 
     #[test]

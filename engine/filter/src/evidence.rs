@@ -1,6 +1,7 @@
 //! The input of the stages: the SMTP session, the message, lookup results and the shared state.
 
 use crate::bayes::Prediction;
+use crate::phishing::Finding;
 use crate::rules::Hit;
 use crate::state::{DomainHash, Reputation};
 use estafette_message::Message;
@@ -277,6 +278,8 @@ pub struct Evidence<'a> {
     pub message: &'a Message<'a>,
     /// The rules that match, including the built-in ones.
     pub hits: &'a [Hit],
+    /// The phishing checks that match.
+    pub phishing: &'a [Finding],
     /// The results from DNS and external scanners.
     pub lookups: &'a Lookups,
     /// The evidence from the shared state.

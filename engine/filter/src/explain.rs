@@ -83,6 +83,9 @@ fn administrator_advice(verdict: &Verdict, stage: Option<&str>) -> String {
         Some("rules") => {
             "raise the policy's threshold, or change the rule scores in the `filter.rules` file".to_owned()
         }
+        Some("phishing") => "add the sender's domain to its brand, or change the scores, in the \
+                             `filter.phishing` file"
+            .to_owned(),
         Some(stage) if verdict.decided_by.is_some() => {
             format!("disable the stage with `estafette filter policy --off {stage}`")
         }
@@ -179,6 +182,7 @@ mod tests {
             recipients: &[],
             message: &message,
             hits: &Rules::shipped().unwrap().hits(&message, &matching_builtins(&message)),
+            phishing: &[],
             lookups: &Lookups::default(),
             history: &History::default(),
             sealers: &[],

@@ -21,6 +21,7 @@
 //!     recipients: &[],
 //!     message: &message,
 //!     hits: &[],
+//!     phishing: &[],
 //!     lookups: &Lookups::default(),
 //!     history: &History::default(),
 //!     sealers: &[],
@@ -39,6 +40,7 @@ pub mod explain;
 mod fold;
 pub mod network;
 pub mod ocr;
+pub mod phishing;
 pub mod rules;
 mod runs;
 pub mod signed;

@@ -9,13 +9,15 @@ use estafette_antispam::{AUTHENTICATED_DOMAIN_HEADER, Group, ScanResult, TAG_HEA
 use estafette_delivery::compose::{self, Text, Trace};
 use estafette_filter::explain::tag_notice;
 use estafette_filter::network::has_authserv_id;
+use estafette_filter::phishing::IMPERSONATION_HEADER;
 use estafette_filter::verdict::{Class, DENYLIST, status_header};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_storage::now_ms;
 
 /// The headers that only this server may add.
-const OWN_FIELDS: [&str; 13] = [
+const OWN_FIELDS: [&str; 14] = [
+    IMPERSONATION_HEADER,
     TAG_HEADER,
     AUTHENTICATED_DOMAIN_HEADER,
     "X-Spam-Status",
@@ -66,7 +68,7 @@ impl Pipeline<'_> {
                 text.prepend_warning(&warning, self.queue_id);
             }
         }
-        let results = self.result_headers(scan, group, tag, true);
+        let results = self.result_headers(scan, group, tag, group.impersonation.as_deref(), true);
         NewBlob::of(text.under(self.trace_headers().into_iter().chain([results])))
     }
 
@@ -93,9 +95,13 @@ impl Pipeline<'_> {
                     || (field.is("Authentication-Results")
                         && has_authserv_id(field.value(), &self.inbound.hostname))
             });
-        } else if self.inbound.antispam.settings().enabled {
-            // Otherwise a sender could choose the domain that spam reports are charged to.
-            text.remove_fields(|field| field.is(AUTHENTICATED_DOMAIN_HEADER));
+        } else {
+            // Otherwise a sender could choose the domain that spam reports are charged to, or write
+            // the webmail's warning.
+            let takes_reports = self.inbound.antispam.settings().enabled;
+            text.remove_fields(|field| {
+                field.is(IMPERSONATION_HEADER) || (takes_reports && field.is(AUTHENTICATED_DOMAIN_HEADER))
+            });
         }
     }
 
@@ -106,6 +112,7 @@ impl Pipeline<'_> {
         scan: &ScanResult,
         group: &Group,
         tag: Option<&str>,
+        impersonation: Option<&str>,
         is_private: bool,
     ) -> Bytes {
         let mut fields = Vec::with_capacity(FIELDS_USUAL_BYTES);
@@ -116,6 +123,9 @@ impl Pipeline<'_> {
         add("X-Spam-Status", &status_header(&group.results, &group.policy, &group.verdict));
         if group.verdict.class != Class::Ham {
             add("X-Spam-Flag", "YES");
+        }
+        if let Some(warning) = impersonation {
+            add(IMPERSONATION_HEADER, warning);
         }
         if let Some(tag) = tag {
             add(TAG_HEADER, tag);

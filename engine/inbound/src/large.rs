@@ -168,7 +168,9 @@ impl Pipeline<'_> {
             }
         }
         let [before, tail] = wrapped.unwrap_or_default();
-        let results = self.result_headers(scan, group, tag.as_deref(), is_private);
+        // Otherwise the sender could suppress a warning by naming another recipient first.
+        let impersonation = sharing().find_map(|other| other.impersonation.as_deref());
+        let results = self.result_headers(scan, group, tag.as_deref(), impersonation, is_private);
         let header = prefix.trace_headers.iter().chain([&results]).chain(received.pieces().next());
         Frame { head: header.chain([&before]).flatten().copied().collect(), tail }
     }

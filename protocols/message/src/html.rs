@@ -24,8 +24,9 @@ const SQUEEZED_FROM_BYTES: usize = 16 * 1024;
 /// Counts of the HTML features that matter to a spam filter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HtmlStats {
-    /// The bytes of text that are hidden, tiny, or in the colour of the background.
-    pub hidden_bytes: usize,
+    /// The letters and digits that are hidden, tiny, or in the colour of the background. The blank
+    /// characters that pad a preview line are not counted.
+    pub hidden_letters: usize,
     /// The number of comments.
     pub comments: usize,
     /// The number of comments that directly follow a visible letter, and so may split a word.
@@ -291,7 +292,8 @@ impl<'a> Reader<'a, '_> {
             return;
         }
         if !self.is_seen {
-            self.page.stats.hidden_bytes += text.trim().len();
+            let letters = htmlize::unescape(text).chars().filter(|c| c.is_alphanumeric()).count();
+            self.page.stats.hidden_letters += letters;
             return;
         }
         entities::push_text(text, &mut self.page.visible);
@@ -433,11 +435,14 @@ impl<'a> Reader<'a, '_> {
         let shown = self.page.visible.get(start..).unwrap_or_default().trim();
         let names_a_host =
             shown.contains("://") || shown.get(..4).is_some_and(|www| www.eq_ignore_ascii_case("www."));
-        if names_a_host && shown.len() <= SHOWN_MAX_BYTES && !shown.contains(char::is_whitespace) {
-            let shown = shown.to_ascii_lowercase();
-            if let Some(link) = self.links.get_mut(link) {
-                link.shown = Some(shown);
-            }
+        let is_one_word = shown.len() <= SHOWN_MAX_BYTES && !shown.contains(char::is_whitespace);
+        let Some(link) = self.links.get_mut(link).filter(|_| is_one_word) else { return };
+        let name = shown.split('/').next().unwrap_or_default();
+        if names_a_host {
+            link.shown = Some(shown.to_ascii_lowercase());
+        } else if name.contains('.') && name.bytes().all(|b| b.is_ascii_alphanumeric() || b".-".contains(&b))
+        {
+            link.bare_name = Some(name.to_ascii_lowercase());
         }
     }
 }
@@ -600,7 +605,7 @@ mod tests {
         ] {
             assert_eq!(seen(html), text, "{html}");
         }
-        assert_eq!(read("<b hidden>four</b>", &mut Vec::new()).stats.hidden_bytes, 4);
+        assert_eq!(read("<b hidden>four&zwnj;&nbsp;&#847; </b>", &mut Vec::new()).stats.hidden_letters, 4);
     }
 
     #[test]

@@ -26,6 +26,8 @@ pub struct Link {
     pub target: String,
     /// The text of the anchor in lower case, if that text looks like a URL itself.
     pub shown: Option<String>,
+    /// The text of the anchor in lower case, if that text could be a host name, as `example.com` is.
+    pub bare_name: Option<String>,
     /// The positions of the host and its registrable domain in `target`, computed once.
     host: Range<usize>,
     site: Range<usize>,
@@ -71,7 +73,7 @@ pub(crate) fn keep(links: &mut Vec<Link>, kind: LinkKind, target: &str) -> Optio
     let start = if host.is_empty() { 0 } else { host.as_ptr().addr() - target.as_ptr().addr() };
     let site_end = start + host.trim_end_matches('.').len();
     let site = site_end - registrable_domain(host).len()..site_end;
-    links.push(Link { kind, shown: None, host: start..start + host.len(), site, target });
+    links.push(Link { kind, shown: None, bare_name: None, host: start..start + host.len(), site, target });
     links.len().checked_sub(1)
 }
 

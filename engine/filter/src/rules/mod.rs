@@ -287,6 +287,11 @@ impl Place {
     }
 }
 
+/// Returns the subject and the visible text, including that of HTML attachments, folded.
+pub(crate) fn folded_text(message: &Message<'_>) -> Vec<u8> {
+    Place::Text.of(message)
+}
+
 /// Yields the links of the body, then those of HTML attachments.
 fn all_links<'m>(message: &'m Message<'_>) -> impl Iterator<Item = &'m Link> {
     message.links().iter().chain(message.pages().flat_map(|page| &page.links))

@@ -17,6 +17,7 @@ mod helo;
 mod malformed;
 mod null_sender;
 mod ocr;
+mod phishing;
 mod rdns;
 mod reported_hash;
 mod reputation;
@@ -28,6 +29,7 @@ mod truncated;
 mod uribl;
 
 pub use bulk::{Prospect, is_bulk_result, is_unauthenticated_source, prospects};
+pub use phishing::{PHISHING, phishing_findings, phishing_result};
 
 use crate::bayes::Prediction;
 use crate::evidence::Evidence;
@@ -74,7 +76,7 @@ impl Stage {
 }
 
 /// All stages that run after DATA. If several decide the verdict alone, the first one wins.
-pub static STAGES: [&Stage; 22] = [
+pub static STAGES: [&Stage; 23] = [
     &antivirus::STAGE,
     &antivirus::ATTACHMENT_HASH,
     &spamtrap::STAGE,
@@ -91,6 +93,7 @@ pub static STAGES: [&Stage; 22] = [
     &helo::STAGE,
     &sender_mx::STAGE,
     &rules::STAGE,
+    &phishing::STAGE,
     &ocr::STAGE,
     &scripts::CYRILLIC,
     &scripts::EAST_ASIAN,
@@ -157,7 +160,7 @@ fn add_composites(results: &mut Vec<StageResult>) {
 
 /// The stages that depend on the whole message or on its signatures. They are repeated after a
 /// prefix scan.
-const WHOLE_MESSAGE_STAGES: [&Stage; 9] = [
+const WHOLE_MESSAGE_STAGES: [&Stage; 10] = [
     &antivirus::STAGE,
     &antivirus::ATTACHMENT_HASH,
     &authentication::STAGE,
@@ -166,6 +169,7 @@ const WHOLE_MESSAGE_STAGES: [&Stage; 9] = [
     &bulk::STAGE,
     &bulk::STRICT,
     &rules::STAGE,
+    &phishing::STAGE,
     &envelope_sender::STAGE,
 ];
 
@@ -234,6 +238,7 @@ mod tests {
                 recipients: &[],
                 message: &Message::read(b"DKIM-Signature: v=1\r\nSubject: news\r\n\r\n", false),
                 hits: &[],
+                phishing: &[],
                 lookups: &Lookups { authentication: Answer::Got(authentication), ..Lookups::default() },
                 history: &History { bulk, reputation, ..History::default() },
                 sealers: &[],

@@ -298,6 +298,9 @@ impl Config {
             .map_err(unusable("tls.certificates"))?;
         self.shaping.check().map_err(unusable("shaping"))?;
         self.relay.check().map_err(unusable("relay"))?;
+        if !self.filter.phishing.as_os_str().is_empty() {
+            estafette_antispam::read_phishing(&self.filter.phishing).map_err(unusable("filter.phishing"))?;
+        }
         estafette_antispam::read_rules(&self.filter.rules).map(drop).map_err(unusable("filter.rules"))
     }
 

@@ -1,17 +1,26 @@
-//! Parses arbitrary bytes as a message for the spam filter. Parsing, tokenising and fingerprinting
-//! stay within a memory bound, and a message matches its own fingerprint.
+//! Parses arbitrary bytes as a message for the spam filter. Parsing, tokenising, fingerprinting and
+//! the phishing checks stay within a memory bound, and a message matches its own fingerprint.
 
 use crate::bounded;
 use estafette_filter::Message;
 use estafette_filter::bayes::{Corpus, Excerpt, Sample};
 use estafette_filter::builtin_rules::matching_builtins;
+use estafette_filter::phishing::{Organization, Phishing};
 use estafette_filter::sketch::{Campaigns, Checksums};
+use std::sync::LazyLock;
+
+static PHISHING: LazyLock<Phishing> = LazyLock::new(|| Phishing::shipped().unwrap_or_default());
 
 pub(super) fn run(data: &[u8]) {
+    let phishing = &*PHISHING;
     bounded(256 * 1024 * 1024, || {
         let message = Message::read(data, true);
         assert!(message.shown().map(str::len).sum::<usize>() <= 4 * data.len() + 64);
         let _ = (matching_builtins(&message), Sample::of_excerpt(&Excerpt::of(&message)));
+        let own = Organization { domains: vec!["example.org".to_owned()], ..Organization::default() };
+        for finding in phishing.examine(&message, &[own]) {
+            assert!(finding.warning.is_none_or(|value| value.bytes().all(|b| (b' '..=b'~').contains(&b))));
+        }
         let _ = Corpus::decode(&[b"estcor\0\x01", data].concat());
         let checksums = Checksums::of(&message);
         let mut campaigns = Campaigns::default();

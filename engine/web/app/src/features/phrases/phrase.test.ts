@@ -60,7 +60,8 @@ test('each scoring rule that the server ships has a phrase', () => {
     ...read('filter/src/rules/rules.toml').matchAll(/^description = "(.*)"$/gm),
     // A rule without a score is never shown.
     ...read('filter/src/builtin_rules.rs').matchAll(/rule\("\w+", (?!0\.0)[-\d.]+, "(.*?)", \|/g),
+    ...read('filter/src/phishing/checks.rs').matchAll(/"[A-Z_]+"\s+"(.*)",/g),
   ].map((match) => match[1]);
-  expect(texts.length).toBeGreaterThan(60);
+  expect(texts.length).toBeGreaterThan(120);
   expect(texts.filter((text) => !inFrench(text))).toEqual([]);
 });

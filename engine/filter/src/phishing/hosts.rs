@@ -1,0 +1,63 @@
+//! The lists of shorteners, redirectors, free hosts, free mail providers and the like.
+
+use super::PhishingError;
+use foldhash::fast::FixedState;
+use serde::Deserialize;
+use std::collections::{BTreeMap, HashMap};
+
+/// The list in which a host stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum HostKind {
+    Shorteners,
+    Redirectors,
+    FreeHosts,
+    Freemail,
+    ClickTrackers,
+    AbusedTlds,
+}
+
+/// Maps a domain to its lists, each with the prefix that a path must have.
+#[derive(Debug, Default)]
+pub(super) struct Hosts(HashMap<String, Vec<(HostKind, String)>, FixedState>);
+
+/// Rejects an entry that could never match a host.
+pub(super) fn check_domain(domain: &str) -> Result<(), PhishingError> {
+    let is_label = |label: &str| {
+        !label.is_empty() && label.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-')
+    };
+    match domain.split('.').all(is_label) {
+        true => Ok(()),
+        false => Err(PhishingError::entry(domain, "write a domain in lower-case ASCII, without a scheme")),
+    }
+}
+
+impl Hosts {
+    pub(super) fn new(lists: &BTreeMap<HostKind, Vec<String>>) -> Result<Hosts, PhishingError> {
+        let mut hosts = Hosts::default();
+        for (kind, entries) in lists {
+            for entry in entries {
+                let (domain, path) = entry.split_at(entry.find('/').unwrap_or(entry.len()));
+                check_domain(domain)?;
+                hosts.0.entry(domain.to_owned()).or_default().push((*kind, path.to_owned()));
+            }
+        }
+        Ok(hosts)
+    }
+
+    /// Returns the list of the most specific entry for a URL. Free mail providers are left out.
+    pub(super) fn kind_of(&self, host: &str, path: &str) -> Option<HostKind> {
+        let mut domains = std::iter::successors(Some(host), |host| Some(host.split_once('.')?.1));
+        domains.find_map(|domain| {
+            let mut entries = self.0.get(domain)?.iter();
+            let found =
+                entries.find(|(kind, prefix)| *kind != HostKind::Freemail && path.starts_with(prefix));
+            found.map(|(kind, _)| *kind)
+        })
+    }
+
+    /// Returns whether anyone can get an address in exactly this domain.
+    pub(super) fn is_freemail(&self, domain: &str) -> bool {
+        self.0.get(domain).is_some_and(|entries| entries.iter().any(|(kind, _)| *kind == HostKind::Freemail))
+    }
+}
