@@ -174,7 +174,9 @@ def test_the_apple_profile_is_a_property_list(node):
     response = fetch(node, f"/mail/profile.mobileconfig?emailaddress=r%26d@{node.domain}")
     assert response.headers["content-type"] == "application/x-apple-aspen-config"
     profile = plistlib.loads(response.text.encode())
-    [account] = profile["PayloadContent"]
+    account, contacts, calendar = profile["PayloadContent"]
+    assert (contacts["PayloadType"], contacts["CardDAVHostName"]) == ("com.apple.carddav.account", HOST)
+    assert (calendar["PayloadType"], calendar["CalDAVUsername"]) == ("com.apple.caldav.account", f"r&d@{node.domain}")
     assert (profile["PayloadType"], account["PayloadType"]) == ("Configuration", "com.apple.mail.managed")
     assert uuid.UUID(profile["PayloadUUID"]) != uuid.UUID(account["PayloadUUID"])
     for side, port in ("Incoming", 993), ("Outgoing", 465):

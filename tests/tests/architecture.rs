@@ -29,6 +29,7 @@ const EDGES: &[(&str, &str)] = &[
     ("managesieve", "machine sasl"),
     ("sieve", "mime"),
     ("jmap", "message mime smtp types"),
+    ("dav", ""),
     ("mailfile", "imap mime types"),
     // Storage and consensus, which know nothing of mail.
     ("storage", ""),
@@ -87,10 +88,14 @@ const EDGES: &[(&str, &str)] = &[
         "auth directory imap machine mailbox mailstore managesieve mesh message mime peers pop3 raft reactor sieve storage types",
     ),
     // Layers 7 and 8.
+    (
+        "dav-server",
+        "dav directory inbound mailbox mailstore mesh message mime peers raft reactor storage types",
+    ),
     ("jmap-server", "directory inbound jmap mailbox mailstore mesh mime peers raft reactor storage types"),
     (
         "api",
-        "acme jmap-server proxy reactor web \
+        "acme dav-server jmap-server proxy reactor web \
         antispam api-types auth cluster delivery directory dnscheck filter limits lists mailbox \
         mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage tickets types",
     ),
@@ -99,7 +104,7 @@ const EDGES: &[(&str, &str)] = &[
     ("filter-cli", "api api-types cli filter"),
     (
         "server",
-        "acme jmap-server web \
+        "acme dav-server jmap-server web \
         access antispam api api-types auth cli cluster delivery directory \
         filter-cli inbound limits mailstore net notify outbound peers msglog raft reactor reports signing storage types",
     ),

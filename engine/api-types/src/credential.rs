@@ -108,6 +108,8 @@ pub enum AppProtocol {
     ManageSieve,
     /// JMAP, which reads and sends mail.
     Jmap,
+    /// CardDAV and CalDAV, which also sends invitations.
+    Dav,
 }
 
 impl AppProtocol {
@@ -120,6 +122,7 @@ impl AppProtocol {
             AppProtocol::Http => "http",
             AppProtocol::ManageSieve => "managesieve",
             AppProtocol::Jmap => "jmap",
+            AppProtocol::Dav => "dav",
         }
     }
 }

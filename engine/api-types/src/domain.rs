@@ -33,6 +33,8 @@ pub struct Domain {
     pub catch_all: Option<String>,
     /// The domain's own host name for the manager.
     pub manager_host: Option<String>,
+    /// Whether its accounts see each other in a read-only address book.
+    pub address_book: bool,
     /// Whether the storage of its plan limits real use instead of the sum of quotas.
     pub overcommit: bool,
     /// The time of creation, in milliseconds since the Unix epoch.
@@ -173,6 +175,8 @@ pub struct DomainUpdate {
     /// A host name for the manager, directly below the domain or a domain alias; `null` removes it.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub manager_host: Option<Option<String>>,
+    /// Whether its accounts see each other in a read-only address book.
+    pub address_book: Option<bool>,
 }
 
 /// The body of `PUT /domains/{domain}/catch-all`.

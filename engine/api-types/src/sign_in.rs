@@ -116,6 +116,8 @@ pub enum SignInProtocol {
     ManageSieve,
     /// JMAP, with a password.
     Jmap,
+    /// CardDAV and CalDAV, with a password.
+    Dav,
 }
 
 /// The result of an attempt to sign in.
@@ -178,6 +180,8 @@ pub enum TokenArea {
     /// JMAP, which reads and sends the mail of the token's own account. A token has this area only if
     /// it lists it.
     Jmap,
+    /// CardDAV and CalDAV of the token's own account. A token has this area only if it lists it.
+    Dav,
 }
 
 /// A request for an API token.

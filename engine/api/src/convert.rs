@@ -37,6 +37,7 @@ pub(super) fn domain(domain: DomainInfo) -> wire::Domain {
         suspended: domain.suspended,
         catch_all: domain.catch_all,
         manager_host: domain.manager_host,
+        address_book: domain.address_book,
         overcommit: domain.overcommit,
         created_ms: domain.created_ms,
         created_by: domain.created_by,

@@ -215,11 +215,15 @@ pub(super) async fn change(
     };
     let host = input.manager_host.map(|text| manager_host(&api, domain, text)).transpose()?;
     let host = host.filter(|host| api.directory().manager_host(domain) != host.as_ref());
-    if host.is_none() || change != DomainChange::default() {
+    let address_book = input.address_book.filter(|on| *on != api.directory().has_address_book(domain));
+    if (host.is_none() && address_book.is_none()) || change != DomainChange::default() {
         api.peers.change(caller.actor, caller.origin, Change::ChangeDomain { domain, change }).await?;
     }
     if let Some(host) = host {
         deleted::change(&api, caller, HostingChange::ManagerHost { domain, host }).await?;
+    }
+    if let Some(enabled) = address_book {
+        deleted::change(&api, caller, HostingChange::AddressBook { domain, enabled }).await?;
     }
     details(&api.directory(), domain).map(Json)
 }

@@ -37,6 +37,7 @@ mod certificates;
 mod cluster;
 mod convert;
 mod credentials;
+mod dav;
 mod deleted;
 mod domain_dns;
 mod domains;
@@ -108,6 +109,7 @@ use estafette_antispam::Antispam;
 use estafette_api_types as wire;
 use estafette_auth::Authenticator;
 use estafette_cluster::{ClusterController, Membership};
+use estafette_dav_server::Dav;
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_directory::Directory;
 use estafette_jmap_server::Jmap;
@@ -172,6 +174,14 @@ pub struct Services {
     pub min_free_bytes: u64,
 }
 
+/// The protocols that share the `http` and `https` listeners with the API.
+pub struct WebProtocols {
+    /// JMAP.
+    pub jmap: Arc<Jmap>,
+    /// CardDAV and CalDAV.
+    pub dav: Arc<Dav>,
+}
+
 /// The way by which requests reach a router, which determines how they are authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
@@ -226,7 +236,7 @@ impl Shared {
 
 /// Builds the router of all endpoints. A request from the network must carry the client's address
 /// as [`axum::extract::ConnectInfo`], which the listeners add.
-pub(crate) fn router(services: Arc<Services>, access: Access, jmap: Option<&Arc<Jmap>>) -> Router {
+pub(crate) fn router(services: Arc<Services>, access: Access, protocols: Option<&WebProtocols>) -> Router {
     let documents = estafette_web::router(&services.public).merge(services.certificates.challenge_router());
     let api = Api(Arc::new(Shared {
         services,
@@ -254,7 +264,8 @@ pub(crate) fn router(services: Arc<Services>, access: Access, jmap: Option<&Arc<
         .route_layer(middleware::from_fn(error::locate_field))
         .route_layer(middleware::map_response(forbid_caching));
     root.nest(wire::BASE_PATH, versioned)
-        .merge(jmap.map(|jmap| jmap::routes(&api, jmap)).unwrap_or_default())
+        .merge(protocols.map(|web| jmap::routes(&api, &web.jmap)).unwrap_or_default())
+        .merge(protocols.map(|web| dav::routes(&api, &web.dav)).unwrap_or_default())
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))

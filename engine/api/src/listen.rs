@@ -6,12 +6,11 @@
 
 use super::drain::Drain;
 use super::{Access, router, socket};
-use crate::Services;
 use crate::caller::Caller;
+use crate::{Services, WebProtocols};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::response::Response;
-use estafette_jmap_server::Jmap;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::header::EXPECT;
@@ -57,11 +56,11 @@ pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()
 /// Serves a TCP listener, on which requests must authenticate.
 pub fn serve_network(
     services: &Arc<Services>,
-    jmap: &Arc<Jmap>,
+    protocols: &WebProtocols,
     listener: TcpListener,
     tasks: &mut JoinSet<()>,
 ) {
-    let router = router(Arc::clone(services), Access::Network, Some(jmap));
+    let router = router(Arc::clone(services), Access::Network, Some(protocols));
     tasks.spawn(async move {
         let accept = || async {
             let (stream, address) = listener.accept().await?;

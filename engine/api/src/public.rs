@@ -5,12 +5,11 @@
 //! mail. Without TLS, no path accepts credentials.
 
 use crate::listen::{ACCEPT_BACKOFF, Peer, handle};
-use crate::{Access, Services, router};
+use crate::{Access, Services, WebProtocols, router};
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use estafette_api_types::BASE_PATH;
-use estafette_jmap_server::Jmap;
 use estafette_proxy::{Parsed, parse};
 use estafette_reactor::tls::{ACME_PROTOCOL, Certificates};
 use estafette_reactor::{ConnectionLimiter, ConnectionLimits, ConnectionPermit, Sessions};
@@ -43,7 +42,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(20);
 const HEADER_MAX_BYTES: usize = 16 * 1024;
 /// The timeout for the body and the handling of a request that needs no login.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The same timeout for the API and JMAP, whose handlers read a body only after the login.
+/// The same timeout for the API, JMAP and DAV, whose handlers read a body only after the login.
 const API_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Serves connections from the internet.
@@ -63,7 +62,7 @@ impl PublicServer {
     /// `proxy_from` must begin with a PROXY protocol header.
     pub fn new(
         services: &Arc<Services>,
-        jmap: &Arc<Jmap>,
+        protocols: &WebProtocols,
         certificates: &Certificates,
         sessions: &Sessions,
         proxy_from: Arc<Networks>,
@@ -74,7 +73,7 @@ impl PublicServer {
         let limits =
             ConnectionLimits { sessions: total, sessions_per_address: total.div_ceil(ADDRESS_SHARE) };
         PublicServer {
-            secure: router(Arc::clone(services), Access::Internet, Some(jmap)),
+            secure: router(Arc::clone(services), Access::Internet, Some(protocols)),
             plain: estafette_web::plain_router(&services.public)
                 .merge(services.certificates.challenge_router()),
             acceptor: certificates.https_acceptor(),
@@ -190,8 +189,8 @@ async fn respond(
     router: Router,
 ) -> Result<Response, Infallible> {
     let path = request.uri().path();
-    let limit =
-        if path.starts_with(BASE_PATH) || crate::jmap::owns(path) { API_TIMEOUT } else { PAGE_TIMEOUT };
+    let needs_login = path.starts_with(BASE_PATH) || crate::jmap::owns(path) || crate::dav::owns(path);
+    let limit = if needs_login { API_TIMEOUT } else { PAGE_TIMEOUT };
     let mut response = match timeout(limit, handle(request, Peer::Client(client), router)).await {
         Ok(response) => response?,
         Err(_) => (StatusCode::REQUEST_TIMEOUT, [(header::CONNECTION, "close")]).into_response(),

@@ -50,6 +50,7 @@ pub(crate) fn protocol(listener: &str) -> Option<AppProtocol> {
         "managesieve" => Some(AppProtocol::ManageSieve),
         "http" => Some(AppProtocol::Http),
         "jmap" => Some(AppProtocol::Jmap),
+        "dav" => Some(AppProtocol::Dav),
         _ => None,
     }
 }

@@ -101,6 +101,7 @@ pub(crate) fn classify(listener: &str, outcome: &Outcome) -> Option<(SignInProto
         crate::WEB_LISTENER => SignInProtocol::Web,
         "http" => SignInProtocol::Http,
         "jmap" => SignInProtocol::Jmap,
+        "dav" => SignInProtocol::Dav,
         "managesieve" => SignInProtocol::ManageSieve,
         _ if listener.starts_with("imap") => SignInProtocol::Imap,
         _ if listener.starts_with("pop3") => SignInProtocol::Pop3,

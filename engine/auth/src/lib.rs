@@ -275,6 +275,11 @@ impl Authenticator {
         self.login_once("jmap", name, password, client).await
     }
 
+    /// Like [`Authenticator::login_basic`], for CardDAV and CalDAV, which have their own app passwords.
+    pub async fn login_dav(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
+        self.login_once("dav", name, password, client).await
+    }
+
     async fn login_once(
         &self,
         listener: &'static str,

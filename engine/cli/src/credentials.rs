@@ -118,6 +118,7 @@ pub enum Protocol {
     #[value(name = "managesieve")]
     ManageSieve,
     Jmap,
+    Dav,
 }
 
 /// How the owner of a new account learns of it.
@@ -301,6 +302,7 @@ impl From<Protocol> for wire::AppProtocol {
             Protocol::Http => wire::AppProtocol::Http,
             Protocol::ManageSieve => wire::AppProtocol::ManageSieve,
             Protocol::Jmap => wire::AppProtocol::Jmap,
+            Protocol::Dav => wire::AppProtocol::Dav,
         }
     }
 }

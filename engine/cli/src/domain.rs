@@ -163,6 +163,9 @@ pub struct Change {
     /// A host name for the manager, such as mail.example.org; an empty value removes it
     #[arg(long, value_name = "HOST")]
     manager_host: Option<String>,
+    /// Whether the accounts see each other in a read-only address book
+    #[arg(long, value_name = "BOOL")]
+    address_book: Option<bool>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -195,7 +198,7 @@ const COLUMNS: [Column<wire::DomainOverview>; 9] = [
     ("DESCRIPTION", |v| v.domain.description.clone()),
 ];
 
-const FIELDS: [Column<wire::DomainDetails>; 17] = [
+const FIELDS: [Column<wire::DomainDetails>; 18] = [
     ("name", |v| v.domain.name.clone()),
     ("domain aliases", |v| joined(&v.domain.aliases)),
     ("prefix", |v| v.domain.prefix.clone()),
@@ -208,6 +211,7 @@ const FIELDS: [Column<wire::DomainDetails>; 17] = [
     ("suspended", |v| yes_no(v.domain.suspended)),
     ("catch-all", |v| optional(v.domain.catch_all.as_ref())),
     ("manager host", |v| optional(v.domain.manager_host.as_ref())),
+    ("address book", |v| yes_no(v.domain.address_book)),
     ("created", |v| timestamp(v.domain.created_ms)),
     ("mailboxes", |v| usage(v.mailboxes, |count| count.to_string())),
     ("storage", |v| usage(v.storage_bytes, bytes)),
@@ -271,6 +275,7 @@ impl DomainCommand {
                     suspended: None,
                     administrator: change.administrator,
                     manager_host: change.manager_host.map(|host| (!host.is_empty()).then_some(host)),
+                    address_book: change.address_book,
                 };
                 (client.patch(&path(&change.name), &update).await?, format!("{} changed", change.name))
             }

@@ -71,6 +71,8 @@ pub enum AppProtocol {
     ManageSieve,
     /// JMAP.
     Jmap,
+    /// CardDAV and CalDAV.
+    Dav,
 }
 
 /// A generated password for one application.

@@ -59,6 +59,8 @@ pub struct DomainInfo {
     pub catch_all: Option<String>,
     /// The domain's own host name for the manager.
     pub manager_host: Option<String>,
+    /// Whether its accounts see each other in an address book.
+    pub address_book: bool,
     /// Whether the plan's storage limit applies to real use instead of the sum of quotas.
     pub overcommit: bool,
     /// The creation time, in milliseconds since the Unix epoch.
@@ -221,6 +223,7 @@ impl Directory {
                 CatchAll::Alias(id) => self.alias(id).map(|alias| self.alias_address(alias)),
             }),
             manager_host: self.manager_host(domain.id).map(ToString::to_string),
+            address_book: self.has_address_book(domain.id),
             overcommit: self.use_limit_bytes(domain).is_some(),
             created_ms: domain.created_ms,
             created_by: domain.created_by.clone(),

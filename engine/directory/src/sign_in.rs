@@ -44,6 +44,8 @@ pub enum TokenArea {
     Metrics,
     /// JMAP, which reads and sends the mail of the token's own account.
     Jmap,
+    /// CardDAV and CalDAV of the token's own account.
+    Dav,
 }
 
 /// The restrictions of a token, which apply in addition to the present rights of its account.
@@ -51,7 +53,7 @@ pub enum TokenArea {
 pub struct TokenScope {
     /// Whether only `GET` and `HEAD` are allowed.
     pub read_only: bool,
-    /// The allowed areas; `None` allows all but [`TokenArea::Jmap`].
+    /// The allowed areas; `None` allows all but [`TokenArea::Jmap`] and [`TokenArea::Dav`].
     pub areas: Option<BTreeSet<TokenArea>>,
     /// The only domain, with its subdomains, that the token reaches.
     pub domain: Option<DomainId>,

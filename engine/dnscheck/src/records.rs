@@ -156,6 +156,8 @@ fn client_configuration(setup: &Setup) -> Vec<DnsRecord> {
         ("submissions", 0, setup.ports.submissions, "submission with implicit TLS"),
         ("submission", 10, setup.ports.submission, "submission with STARTTLS"),
         ("sieve", 0, setup.ports.managesieve, "ManageSieve"),
+        ("carddavs", 0, setup.ports.https, "CardDAV"),
+        ("caldavs", 0, setup.ports.https, "CalDAV"),
         ("autodiscover", 0, setup.ports.https.filter(|port| *port != HTTPS_PORT), "Autodiscover"),
     ];
     let services = services.map(|(service, priority, port, title)| {

@@ -4,7 +4,7 @@
 //! `pipeline`: receive, resolve, scan, decide, add headers, take reports, deliver, record, reply.
 //! `large` spools a message to disk while it arrives, before it enters that pipeline.
 //! `submission` checks the addresses that an authenticated user sends as. `log` describes mail
-//! to the message log. `stored` submits a message from the store, for JMAP.
+//! to the message log. `stored` submits a message from the store, for JMAP and CalDAV.
 //!
 //! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
 //!
@@ -23,6 +23,7 @@ mod headers;
 mod large;
 mod limits;
 mod log;
+mod observer;
 mod pipeline;
 mod replies;
 mod reports;
@@ -34,8 +35,9 @@ mod submission;
 mod tests;
 
 pub use estafette_smtp::server::Kind;
+pub use observer::{DeliveryObserver, Observer};
 pub use settings::Settings;
-pub use stored::{Rejected, StoredMessage};
+pub use stored::{Rejected, StoredMessage, Submitter};
 
 use estafette_antispam::Antispam;
 use estafette_auth::Authenticator;
@@ -70,6 +72,8 @@ pub struct Inbound {
     pub limiter: Arc<Limiter>,
     /// Resolves recipients and delivers.
     pub acceptor: Acceptor,
+    /// Is told of delivered mail whose author is known.
+    pub observer: Observer,
 }
 
 impl Inbound {

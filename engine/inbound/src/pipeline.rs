@@ -106,6 +106,7 @@ impl Pipeline<'_> {
         let blob = variants.first().map(|variant| variant.blob.clone());
         let delivered = self.deliver(variants, scan.as_deref(), &recipients, &taken, message).await;
         self.count_for_reports(scan.as_deref(), &groups, &delivered);
+        self.tell_observer(blob.as_ref(), scan.as_deref(), &groups, &recipients, &delivered);
         self.count(admission, blob.filter(|_| delivered.outcomes.iter().all(Outcome::is_done)), &recipients);
         self.record(scan, &groups, recipients, &delivered, size);
         Ok(self.reply(&delivered))

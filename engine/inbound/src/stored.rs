@@ -11,7 +11,7 @@ use estafette_reactor::Service;
 use estafette_smtp::Reply;
 use estafette_smtp::codec::{Framing, Receiver};
 use estafette_smtp::server::{Delivery, Identity, Part, Peer as Client, Request, Response};
-use estafette_storage::{Blob, CHUNK_BYTES};
+use estafette_storage::{Blob, CHUNK_BYTES, NewBlob};
 use estafette_types::{AccountId, Envelope, ForwardPath};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -32,7 +32,22 @@ pub struct StoredMessage {
     pub blob: Blob,
 }
 
+/// Who sends a message, and to whom.
+#[derive(Clone, Copy)]
+pub struct Submitter<'a> {
+    /// The authenticated account.
+    pub account: AccountId,
+    /// The address of the user's client.
+    pub client: IpAddr,
+    /// The sender and the recipients.
+    pub envelope: &'a Envelope,
+}
+
 impl StoredMessage {
+    fn submitter(&self) -> Submitter<'_> {
+        Submitter { account: self.account, client: self.client, envelope: &self.envelope }
+    }
+
     /// Makes a queue ID for [`Inbound::submit`] from the time in ms since 1970, and random bytes.
     pub fn queue_id(time_ms: u64, random: [u8; 10]) -> [u8; 16] {
         QueueId::new(time_ms, random).0
@@ -77,7 +92,8 @@ impl Inbound {
     /// Runs MAIL and RCPT, and returns the session with its client and its envelope.
     async fn open_transaction(
         self: &Arc<Self>,
-        message: &StoredMessage,
+        name: &'static str,
+        message: Submitter<'_>,
     ) -> Result<(SmtpService, Arc<Client>, Envelope), Rejected> {
         let username = {
             let directory = self.mail.directory().read();
@@ -88,8 +104,8 @@ impl Inbound {
         let disabled =
             || Rejected::Sender(Reply::new(550, (5, 7, 1), "Sender address rejected: account disabled"));
         let identity = Some(Identity { account: message.account, username: username.ok_or_else(disabled)? });
-        let peer = Arc::new(Client { hello: NAME.to_owned(), extended: true, identity, ..Client::default() });
-        let mut service = SmtpService::without_connection(self, NAME, message.client);
+        let peer = Arc::new(Client { hello: name.to_owned(), extended: true, identity, ..Client::default() });
+        let mut service = SmtpService::without_connection(self, name, message.client);
         let mut envelope = Arc::new(Envelope { recipients: Vec::new(), ..message.envelope.clone() });
         match service.handle(Request::Mail { envelope: Arc::clone(&envelope), peer: Arc::clone(&peer) }).await
         {
@@ -125,7 +141,7 @@ impl Inbound {
     /// # Errors
     /// [`Rejected::Sender`] or [`Rejected::Recipients`].
     pub async fn check(self: &Arc<Self>, message: &StoredMessage) -> Result<(), Rejected> {
-        Box::pin(self.open_transaction(message)).await.map(drop)
+        Box::pin(self.open_transaction(NAME, message.submitter())).await.map(drop)
     }
 
     /// Submits a message, and returns the SMTP reply once it is durable. A retry under the same queue ID
@@ -138,12 +154,29 @@ impl Inbound {
         message: StoredMessage,
         queue_id: [u8; 16],
     ) -> Result<String, Rejected> {
-        let (mut service, peer, envelope) = Box::pin(self.open_transaction(&message)).await?;
+        let (mut service, peer, envelope) =
+            Box::pin(self.open_transaction(NAME, message.submitter())).await?;
         service.set_queue_id(QueueId(queue_id));
-        let reply = Box::pin(self.transfer(service, peer, envelope, message.blob))
+        let reply = Box::pin(self.transfer(service, peer, envelope, NewBlob::stored(&message.blob)))
             .await
             .map_err(Rejected::Message)?;
         if reply.is_positive() { Ok(reply.to_string()) } else { Err(Rejected::Message(reply)) }
+    }
+
+    /// Submits a message that the server has written for a user. `name` is the protocol in the log.
+    ///
+    /// # Errors
+    /// [`Rejected`].
+    pub async fn submit_composed(
+        self: &Arc<Self>,
+        name: &'static str,
+        submitter: Submitter<'_>,
+        content: NewBlob,
+    ) -> Result<(), Rejected> {
+        let (service, peer, envelope) = Box::pin(self.open_transaction(name, submitter)).await?;
+        let reply =
+            Box::pin(self.transfer(service, peer, envelope, content)).await.map_err(Rejected::Message)?;
+        if reply.is_positive() { Ok(()) } else { Err(Rejected::Message(reply)) }
     }
 
     /// Passes the content through the checks of BDAT, and a large message through the spool.
@@ -152,7 +185,7 @@ impl Inbound {
         mut service: SmtpService,
         peer: Arc<Client>,
         envelope: Envelope,
-        blob: Blob,
+        blob: NewBlob,
     ) -> Result<Reply, Reply> {
         let mut limits = self.protocol(Kind::Submission, true).config.limits.body;
         limits.normalize_newlines = true;

@@ -47,6 +47,7 @@ async fn service(node: &TestNode) -> SmtpService {
         limiter: estafette_limits::Limiter::new(&Default::default(), "", &mail, &antispam, usage),
         antispam,
         acceptor: Acceptor::new(mail.locator().clone()),
+        observer: Default::default(),
         mail,
     });
     let address = "127.0.0.1:1".parse().unwrap();

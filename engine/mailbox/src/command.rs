@@ -371,6 +371,13 @@ pub enum Action {
         /// The IDs of one delivered message.
         ids: Vec<crate::SeenId>,
     },
+    /// Changes collections and their documents, all or none. → [`Response::Done`].
+    Documents {
+        /// The edits.
+        edits: Vec<crate::DocumentEdit>,
+        /// The account's quota in bytes. It applies to the usage afterwards, if that is higher.
+        quota: Option<u64>,
+    },
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -440,7 +447,7 @@ impl Action {
             Action::ClaimRecent { .. } => true,
             Action::SetAnnotations { .. } => true,
             Action::CopyAll { .. } | Action::MoveAll { .. } => false,
-            Action::Replace { .. } | Action::Edit { .. } => false,
+            Action::Replace { .. } | Action::Edit { .. } | Action::Documents { .. } => false,
             // A retry would fail the UNCHANGEDSINCE test.
             Action::Store { unchanged_since, .. } => unchanged_since.is_none(),
             // A retry would find nothing to report.

@@ -56,6 +56,10 @@ pub(crate) enum Kind {
     Annotation = 9,
     /// Kind and ID → a stored object.
     Object = 10,
+    /// Name → a collection of documents.
+    Collection = 11,
+    /// The documents of a collection, with their indexes.
+    Document = 12,
     /// Some of the IDs that the Sieve test `duplicate` has seen.
     Duplicates = 15,
     /// Counters of a mailbox.
@@ -97,6 +101,8 @@ impl Kind {
             Kind::SignIns,
             Kind::Annotation,
             Kind::Object,
+            Kind::Collection,
+            Kind::Document,
             Kind::Duplicates,
             Kind::Mailbox,
             Kind::Keywords,
@@ -127,6 +133,8 @@ impl Kind {
             Kind::SignIns => "sign-in history",
             Kind::Annotation => "annotation",
             Kind::Object => "object",
+            Kind::Collection => "collection",
+            Kind::Document => "document",
             Kind::Duplicates => "duplicate list",
             Kind::Mailbox => "mailbox",
             Kind::Keywords => "keyword",

@@ -12,7 +12,7 @@
 //!   ([`read::changed_since`], [`read::vanished_since`]).
 //! - Usage, EXISTS, UNSEEN and DELETED are exact after each command. [`check`] verifies this.
 //! - An email keeps its ID and its thread in every mailbox that it is copied or moved to. Every
-//!   change appears in the account's change log, in the same write ([`AccountView`]).
+//!   change of mail appears in the account's change log, in the same write ([`AccountView`]).
 //! - A delivery writes a few small rows, regardless of the mailbox size.
 //!
 //! This crate must not read a clock, use randomness, open sockets or depend on a protocol.
@@ -40,6 +40,7 @@ mod cache;
 mod check;
 mod codec;
 mod command;
+mod documents;
 mod duplicates;
 mod edit;
 mod email;
@@ -68,6 +69,10 @@ pub use command::{
     DELIVERY_DEDUP_WINDOW_MS, DeliveryId, FlagChange, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, Imported,
     MAILBOXES_MAX, MigratedRow, NewMessage, REQUEST_DEDUP_WINDOW_MS, Refusal, RequestId, Response,
     SUBSCRIPTIONS_MAX, Target,
+};
+pub use documents::{
+    COLLECTIONS_MAX, Collection, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES, DOCUMENTS_MAX,
+    DOCUMENTS_MAX_BYTES, Document, DocumentEdit, PROPERTIES_MAX_BYTES, TOMBSTONES_MAX,
 };
 pub use duplicates::SeenId;
 pub use edit::{EDITS_MAX, Edit, Edited, Outcome, Patch};

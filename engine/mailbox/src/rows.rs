@@ -102,7 +102,7 @@ pub struct AccountRow {
     pub state: AccountState,
     /// The time of the account's first command, in ms since 1970.
     pub created_ms: u64,
-    /// The total size of its messages in bytes.
+    /// The total size of its messages and documents in bytes.
     pub bytes: u64,
     /// Number of all its messages.
     pub messages: u64,

@@ -31,6 +31,8 @@ pub enum SignInProtocol {
     ManageSieve,
     /// JMAP, with a password.
     Jmap,
+    /// CardDAV and CalDAV, with a password.
+    Dav,
 }
 
 /// The result of an attempt. New variants go at the end.

@@ -53,6 +53,8 @@ pub enum StreamService {
     Jmap = 3,
     /// The calls of one IMAP session to another account's shared mailboxes.
     SharedMailbox = 4,
+    /// One proxied CardDAV or CalDAV request.
+    Dav = 9,
 }
 
 /// How a node reaches the others.

@@ -22,6 +22,7 @@ struct Autoconfig<'a> {
     domain: &'a str,
     hostname: &'a str,
     ports: Ports,
+    dav_url: Option<String>,
 }
 
 #[derive(Template)]
@@ -34,6 +35,8 @@ struct Profile<'a> {
     outgoing_port: u16,
     profile_uuid: String,
     account_uuid: String,
+    https_port: Option<u16>,
+    dav_accounts: [(&'a str, String); 2],
 }
 
 /// Serves autoconfig. The address takes precedence over the host name, because Thunderbird also asks
@@ -50,7 +53,12 @@ pub(crate) async fn autoconfig(
     let Some(domain) = domain.filter(|domain| public.hosts(domain)) else { return not_hosted() };
     document(
         XML,
-        &Autoconfig { domain: &domain.to_ascii(), hostname: public.hostname(), ports: public.ports() },
+        &Autoconfig {
+            domain: &domain.to_ascii(),
+            hostname: public.hostname(),
+            ports: public.ports(),
+            dav_url: public.url("/dav/"),
+        },
     )
 }
 
@@ -85,6 +93,8 @@ pub(crate) async fn apple_profile(
         outgoing_port,
         profile_uuid: uuid("profile", &address),
         account_uuid: uuid("account", &address),
+        https_port: ports.https,
+        dav_accounts: ["CardDAV", "CalDAV"].map(|protocol| (protocol, uuid(protocol, &address))),
     };
     let download = [(header::CONTENT_DISPOSITION, "attachment; filename=\"mail.mobileconfig\"")];
     (download, document(PROFILE, &profile)).into_response()

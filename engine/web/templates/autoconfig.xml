@@ -41,4 +41,16 @@
     </outgoingServer>
 {%- endif %}
   </emailProvider>
+{%- if let Some(url) = dav_url %}
+  <addressBook type="carddav">
+    <username>%EMAILADDRESS%</username>
+    <authentication>http-basic</authentication>
+    <serverURL>{{ url }}</serverURL>
+  </addressBook>
+  <calendar type="caldav">
+    <username>%EMAILADDRESS%</username>
+    <authentication>http-basic</authentication>
+    <serverURL>{{ url }}</serverURL>
+  </calendar>
+{%- endif %}
 </clientConfig>

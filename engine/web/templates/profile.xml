@@ -31,6 +31,22 @@
       <key>OutgoingMailServerUsername</key><string>{{ address }}</string>
       <key>OutgoingPasswordSameAsIncomingPassword</key><true/>
     </dict>
+{%- if let Some(port) = https_port %}
+{%- for (protocol, uuid) in dav_accounts %}
+    <dict>
+      <key>PayloadType</key><string>com.apple.{{ protocol|lower }}.account</string>
+      <key>PayloadVersion</key><integer>1</integer>
+      <key>PayloadIdentifier</key><string>estafette.mail.{{ uuid }}</string>
+      <key>PayloadUUID</key><string>{{ uuid }}</string>
+      <key>PayloadDisplayName</key><string>{{ address }}</string>
+      <key>{{ protocol }}AccountDescription</key><string>{{ address }}</string>
+      <key>{{ protocol }}HostName</key><string>{{ hostname }}</string>
+      <key>{{ protocol }}Port</key><integer>{{ port }}</integer>
+      <key>{{ protocol }}UseSSL</key><true/>
+      <key>{{ protocol }}Username</key><string>{{ address }}</string>
+    </dict>
+{%- endfor %}
+{%- endif %}
   </array>
 </dict>
 </plist>

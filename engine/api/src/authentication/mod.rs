@@ -114,7 +114,9 @@ impl FromRequestParts<Api> for Caller {
         // is checked again below.
         let is_explicit =
             authorization(parts, "bearer").is_some() || crate::jmap::needs_preflight(&parts.headers);
-        if !(route.is_jmap() && is_explicit) {
+        // Any method but POST needs a preflight, which DAV never allows.
+        let is_dav = route.is_dav() && parts.method != axum::http::Method::POST;
+        if !(is_dav || (route.is_jmap() && is_explicit)) {
             cookie::reject_cross_site(parts)?;
         }
         let has_authorization = parts.headers.contains_key(header::AUTHORIZATION);
@@ -172,18 +174,20 @@ async fn by_password(
     let (name, password) = credentials(parts)?;
     let (outcome, proof) = match route.is_jmap() {
         true => api.auth.login_jmap(&name, &password, from).await,
+        false if route.is_dav() => api.auth.login_dav(&name, &password, from).await,
         false => api.auth.login_basic(&name, &password, from).await,
     };
     let (account, directory) = (accepted(outcome)?, api.directory());
+    let is_management = !route.is_jmap() && !route.is_dav();
     if let estafette_auth::Proof::AppPassword(_) = proof {
-        if !route.is_jmap() {
+        if is_management {
             route.allow_app_password(&directory, account.id)?;
         }
         return Ok((account.id, Credential::AppPassword, Proof::Password(account, proof)));
     }
-    // Like the other mail protocols, JMAP accepts a password that its owner has yet to change.
+    // Like the other mail protocols, JMAP and DAV accept a password that its owner has yet to change.
     let state = duty(&directory, account.id);
-    if !route.is_jmap() && !route.is_open_in(&directory, state, account.id) {
+    if is_management && !route.is_open_in(&directory, state, account.id) {
         return Err(incomplete(state, StatusCode::FORBIDDEN));
     }
     Ok((account.id, Credential::Password, Proof::Password(account, proof)))

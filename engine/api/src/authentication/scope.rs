@@ -66,6 +66,8 @@ const DOMAIN_TERMS: [&str; 7] = [
 /// Stands for all paths of JMAP. They count as reads here, because JMAP sends reads by POST too, and
 /// itself refuses the changes of a read-only token.
 const JMAP: &str = "/jmap";
+/// Stands for all paths of CardDAV and CalDAV, in the same way.
+const DAV: &str = "/dav";
 
 /// The route of a request.
 pub(crate) struct Route {
@@ -95,6 +97,9 @@ impl Route {
     pub(crate) async fn of(parts: &mut Parts) -> Route {
         if crate::jmap::owns(parts.uri.path()) {
             return Route { is_read: true, template: JMAP.to_owned(), names: HashMap::new() };
+        }
+        if crate::dav::owns(parts.uri.path()) {
+            return Route { is_read: true, template: DAV.to_owned(), names: HashMap::new() };
         }
         // A nested router has removed the base path from the URI.
         let template = template_of(&crate::ROUTES.templates, parts.uri.path()).unwrap_or_default().to_owned();
@@ -130,6 +135,10 @@ impl Route {
 
     pub(crate) fn is_jmap(&self) -> bool {
         self.template == JMAP
+    }
+
+    pub(crate) fn is_dav(&self) -> bool {
+        self.template == DAV
     }
 
     /// Whether the route tells callers who they are.
@@ -168,8 +177,9 @@ impl Route {
 
     pub(crate) fn allow_token(&self, directory: &Directory, scope: &TokenScope) -> Result<(), ApiError> {
         // A token for the management API must not send mail, even if it has all areas of that API.
-        if self.is_jmap() {
-            let is_listed = scope.areas.as_ref().is_some_and(|areas| areas.contains(&TokenArea::Jmap));
+        if self.is_jmap() || self.is_dav() {
+            let area = if self.is_dav() { TokenArea::Dav } else { TokenArea::Jmap };
+            let is_listed = scope.areas.as_ref().is_some_and(|areas| areas.contains(&area));
             return if is_listed && scope.domain.is_none() { Ok(()) } else { Err(out_of_scope()) };
         }
         let allowed = !self.template.is_empty()

@@ -15,13 +15,14 @@ use estafette_directory::{
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 6] = [
+const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 7] = [
     (AppProtocol::Imap, wire::AppProtocol::Imap),
     (AppProtocol::Pop3, wire::AppProtocol::Pop3),
     (AppProtocol::Submission, wire::AppProtocol::Submission),
     (AppProtocol::Http, wire::AppProtocol::Http),
     (AppProtocol::ManageSieve, wire::AppProtocol::ManageSieve),
     (AppProtocol::Jmap, wire::AppProtocol::Jmap),
+    (AppProtocol::Dav, wire::AppProtocol::Dav),
 ];
 
 const LIST: ShortList<wire::AppPassword> = ShortList {

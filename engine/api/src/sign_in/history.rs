@@ -25,6 +25,7 @@ fn to_wire(SignIn { attempt, first_ms, last_ms, count }: SignIn) -> wire::SignIn
         SignInProtocol::Smtp => wire::SignInProtocol::Smtp,
         SignInProtocol::ManageSieve => wire::SignInProtocol::ManageSieve,
         SignInProtocol::Jmap => wire::SignInProtocol::Jmap,
+        SignInProtocol::Dav => wire::SignInProtocol::Dav,
     };
     let result = match attempt.result {
         SignInResult::Success => wire::SignInResult::Success,

@@ -21,7 +21,7 @@ const LISTED_MAX: usize = 10_000;
 /// The maximum length of a token's name, in characters.
 const NAME_MAX_CHARS: usize = 100;
 
-const AREAS: [(TokenArea, wire::TokenArea); 11] = [
+const AREAS: [(TokenArea, wire::TokenArea); 12] = [
     (TokenArea::Accounts, wire::TokenArea::Accounts),
     (TokenArea::Aliases, wire::TokenArea::Aliases),
     (TokenArea::Domains, wire::TokenArea::Domains),
@@ -33,6 +33,7 @@ const AREAS: [(TokenArea, wire::TokenArea); 11] = [
     (TokenArea::Tickets, wire::TokenArea::Tickets),
     (TokenArea::Metrics, wire::TokenArea::Metrics),
     (TokenArea::Jmap, wire::TokenArea::Jmap),
+    (TokenArea::Dav, wire::TokenArea::Dav),
 ];
 
 pub(super) fn routes() -> OpenApiRouter<Api> {

@@ -51,6 +51,13 @@ impl Draft<'_> {
                 Ok(Reply::Done)
             }
             HostingChange::ManagerHost { domain, host } => self.set_manager_host(*domain, host.as_ref()),
+            HostingChange::AddressBook { domain, enabled } => {
+                self.audit.object = self.directory.need_domain(*domain)?.record.name.to_string();
+                let before = self.directory.has_address_book(*domain);
+                self.audit.changed("address-book", Some(before), Some(*enabled));
+                self.put_if(!*enabled, HostingRecord::NoAddressBook(*domain));
+                Ok(Reply::Done)
+            }
         }
     }
 

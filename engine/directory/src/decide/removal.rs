@@ -123,6 +123,7 @@ impl<'a> Draft<'a> {
         self.remove(RecordName::DomainAccess(id));
         self.remove(RecordName::Hosting(HostingKey::StorageFull(id)));
         self.remove(RecordName::Hosting(HostingKey::ManagerHost(id)));
+        self.remove(RecordName::Hosting(HostingKey::NoAddressBook(id)));
     }
 
     /// Removes the records that are keyed by an account's ID. The account may be detached already.

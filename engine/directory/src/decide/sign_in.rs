@@ -39,9 +39,14 @@ impl Draft<'_> {
         let mut record = self.sign_in_record(id);
         match change {
             SignInChange::CreateToken(token) => {
-                // An owner needs a token only for a JMAP client that cannot send a password.
-                let is_for_jmap = token.scope.areas == Some([crate::TokenArea::Jmap].into());
-                if self.directory.standing(account) == Standing::Owner && !is_for_jmap {
+                // An owner needs a token only for a JMAP or DAV client that cannot send a password.
+                let own = BTreeSet::from([crate::TokenArea::Jmap, crate::TokenArea::Dav]);
+                let is_for_client = token
+                    .scope
+                    .areas
+                    .as_ref()
+                    .is_some_and(|areas| !areas.is_empty() && areas.is_subset(&own));
+                if self.directory.standing(account) == Standing::Owner && !is_for_client {
                     return Err(Refusal::NotAllowed);
                 }
                 self.create_api_token(&mut record, token)?;

@@ -70,6 +70,13 @@ pub enum HostingChange {
         /// A name directly below the domain or one of its domain aliases.
         host: Option<Domain>,
     },
+    /// Chooses whether the accounts of a domain see each other in an address book.
+    AddressBook {
+        /// The domain.
+        domain: DomainId,
+        /// True if they do.
+        enabled: bool,
+    },
 }
 
 impl HostingChange {
@@ -85,6 +92,7 @@ impl HostingChange {
             HostingChange::Overcommit { .. } => "plan.overcommit",
             HostingChange::StorageFull { .. } => "domain.storage-full",
             HostingChange::ManagerHost { .. } => "domain.manager-host",
+            HostingChange::AddressBook { .. } => "domain.address-book",
         }
     }
 
@@ -113,6 +121,7 @@ pub(crate) enum HostingRecord {
     Overcommit(PlanId),
     StorageFull(DomainId),
     ManagerHost(DomainId, Domain),
+    NoAddressBook(DomainId),
 }
 
 /// Identifies a row.
@@ -125,6 +134,7 @@ pub(crate) enum HostingKey {
     Overcommit(PlanId),
     StorageFull(DomainId),
     ManagerHost(DomainId),
+    NoAddressBook(DomainId),
 }
 
 impl HostingRecord {
@@ -137,6 +147,7 @@ impl HostingRecord {
             HostingRecord::Overcommit(plan) => HostingKey::Overcommit(*plan),
             HostingRecord::StorageFull(domain) => HostingKey::StorageFull(*domain),
             HostingRecord::ManagerHost(domain, _) => HostingKey::ManagerHost(*domain),
+            HostingRecord::NoAddressBook(domain) => HostingKey::NoAddressBook(*domain),
         }
     }
 }
@@ -152,6 +163,7 @@ impl HostingKey {
             HostingKey::Overcommit(plan) => (4, plan.0.into()),
             HostingKey::StorageFull(domain) => (5, domain.0),
             HostingKey::ManagerHost(domain) => (6, domain.0),
+            HostingKey::NoAddressBook(domain) => (7, domain.0),
         };
         [&[kind][..], &id.to_be_bytes()].concat()
     }
@@ -169,6 +181,7 @@ pub(crate) struct HostingTables {
     pub(crate) overcommitted: BTreeSet<PlanId>,
     pub(crate) full: BTreeSet<DomainId>,
     pub(crate) manager_hosts: BTreeMap<DomainId, Domain>,
+    without_address_book: BTreeSet<DomainId>,
 }
 
 impl HostingTables {
@@ -186,6 +199,7 @@ impl HostingTables {
             HostingRecord::Overcommit(plan) => drop(self.overcommitted.insert(plan)),
             HostingRecord::StorageFull(domain) => drop(self.full.insert(domain)),
             HostingRecord::ManagerHost(domain, host) => drop(self.manager_hosts.insert(domain, host)),
+            HostingRecord::NoAddressBook(domain) => drop(self.without_address_book.insert(domain)),
         }
     }
 
@@ -201,6 +215,7 @@ impl HostingTables {
             HostingKey::KeepDeleted => self.keep_ms = None,
             HostingKey::Overcommit(plan) => drop(self.overcommitted.remove(&plan)),
             HostingKey::StorageFull(domain) => drop(self.full.remove(&domain)),
+            HostingKey::NoAddressBook(domain) => drop(self.without_address_book.remove(&domain)),
             HostingKey::ManagerHost(domain) => drop(self.manager_hosts.remove(&domain)),
         }
     }
@@ -253,6 +268,11 @@ impl Directory {
         self.family(self.root_of(domain)).map(|entry| entry.record.id)
     }
 
+    /// Whether the accounts of a domain see each other in an address book, as they do by default.
+    pub fn has_address_book(&self, domain: DomainId) -> bool {
+        !self.hosting.without_address_book.contains(&domain)
+    }
+
     /// A domain's own host name for the manager. The customer controls where it leads.
     pub fn manager_host(&self, domain: DomainId) -> Option<&Domain> {
         self.hosting.manager_hosts.get(&domain).filter(|host| self.controls_host(domain, host))
@@ -281,6 +301,7 @@ impl Directory {
             | HostingChange::RestoreDomain { domain, .. }
             | HostingChange::PurgeDomain(domain)
             | HostingChange::StorageFull { domain, .. }
+            | HostingChange::AddressBook { domain, .. }
             | HostingChange::ManagerHost { domain, .. } => Some(domain),
             HostingChange::KeepDeleted { .. } | HostingChange::Overcommit { .. } => None,
         }
@@ -303,7 +324,9 @@ impl Directory {
                     PlanSource::Plan(_) => false,
                 })
             }
-            HostingChange::ManagerHost { domain, .. } => self.administers(actor, domain),
+            HostingChange::ManagerHost { domain, .. } | HostingChange::AddressBook { domain, .. } => {
+                self.administers(actor, domain)
+            }
             _ => false,
         };
         if allowed { Ok(()) } else { Err(Refusal::NotAllowed) }

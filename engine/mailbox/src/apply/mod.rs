@@ -13,6 +13,7 @@ mod add;
 pub(crate) mod auto_reply;
 mod change;
 mod delivery;
+mod documents;
 mod edit;
 mod folders;
 mod index;
@@ -246,6 +247,7 @@ impl<'a> Applier<'a> {
             }
             Action::SetAnnotations { mailbox, entries } => self.set_annotations(*mailbox, entries),
             Action::Edit { if_state, edits, quota } => self.edit(*if_state, edits, *quota),
+            Action::Documents { edits, quota } => self.documents(edits, *quota),
         }
     }
 

@@ -5,6 +5,7 @@ use super::mailbox::MailboxCheck;
 use super::{Report, prefix};
 use crate::apply::PERMANENT;
 use crate::command::Response;
+use crate::documents;
 use crate::error::Error;
 use crate::key::{AccountRef, INDEX, Kind, Parsed};
 use crate::objects::{Object, ObjectKind};
@@ -23,6 +24,8 @@ pub(super) struct AccountCheck {
     purging: BTreeSet<MailboxId>,
     validities: BTreeSet<u32>,
     bytes: u64,
+    /// The size of the documents according to the collections, and as counted.
+    document_bytes: (u64, u64),
     messages: u64,
     mailbox: Option<MailboxCheck>,
     index: IndexCheck,
@@ -38,6 +41,7 @@ impl AccountCheck {
             purging: BTreeSet::new(),
             validities: BTreeSet::new(),
             bytes: 0,
+            document_bytes: (0, 0),
             messages: 0,
             mailbox: None,
             index: IndexCheck::default(),
@@ -112,6 +116,10 @@ impl AccountCheck {
                     report.problem(key, "the annotation belongs to a nonexistent mailbox");
                 }
             }
+            Kind::Collection => {
+                self.document_bytes.0 += documents::decode::<documents::Collection>(value)?.bytes
+            }
+            Kind::Document => self.document_bytes.1 += documents::content_bytes(parsed.tail, value)?,
             Kind::Duplicates => drop(crate::duplicates::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,
@@ -205,7 +213,9 @@ impl AccountCheck {
         report.accounts += 1;
         report.messages = report.messages.saturating_add(self.messages);
         report.bytes = report.bytes.saturating_add(self.bytes);
-        report.equal(&key, "bytes of the account", row.bytes, self.bytes);
+        let (stored, counted) = self.document_bytes;
+        report.equal(&key, "bytes of the collections", stored, counted);
+        report.equal(&key, "bytes of the account", row.bytes, self.bytes.saturating_add(counted));
         report.equal(&key, "messages of the account", row.messages, self.messages);
         report.equal(&key, "mailboxes of the account", u64::from(row.mailboxes), self.names.len() as u64);
         for (id, seen) in &self.named {

@@ -97,13 +97,14 @@ pub fn check<R: Read + ?Sized>(
     Ok(report)
 }
 
-/// Recomputes the bytes and messages of an account from its message rows. The result should equal
-/// [`read::usage`].
+/// Recomputes the bytes and messages of an account from its messages and collections. The result
+/// should equal [`read::usage`].
 ///
 /// # Errors
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn recount<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<(u64, u64), Error> {
-    let (mut bytes, mut messages) = (0u64, 0u64);
+    let mut bytes: u64 = crate::documents::collections(rows, at)?.iter().map(|(_, one)| one.bytes).sum();
+    let mut messages = 0u64;
     for (_, name) in read::names(rows, at)? {
         let Some(mailbox) = name.mailbox.map(|id| at.mailbox(id)) else { continue };
         for message in read::messages(rows, mailbox, estafette_types::Uid::MIN..=estafette_types::Uid::MAX)? {

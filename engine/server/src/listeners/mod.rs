@@ -52,18 +52,18 @@ pub(crate) struct Protocols {
 impl Protocols {
     pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
         Protocols {
-            inbound: Current::new(inbound(services, config)),
+            inbound: Current::new(inbound(services, config, Default::default())),
             access: Current::new(access(services, config)),
         }
     }
 
     pub(crate) fn reload(&self, services: &Services, config: &Config) {
-        self.inbound.set(inbound(services, config));
+        self.inbound.set(inbound(services, config, Arc::clone(&self.inbound.get().observer)));
         self.access.set(access(services, config));
     }
 }
 
-fn inbound(services: &Services, config: &Config) -> Inbound {
+fn inbound(services: &Services, config: &Config, observer: estafette_inbound::Observer) -> Inbound {
     Inbound {
         settings: config.smtp.clone(),
         hostname: Arc::clone(&services.hostname),
@@ -75,6 +75,7 @@ fn inbound(services: &Services, config: &Config) -> Inbound {
         notifier: Arc::clone(&services.notifier),
         limiter: Arc::clone(&services.limiter),
         acceptor: Acceptor::of(&services.mail, &services.hostname),
+        observer,
     }
 }
 
@@ -190,10 +191,11 @@ pub(crate) fn start(
     opener.open("managesieve", &listen.managesieve, false, managesieve)?;
     opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
     let jmap = estafette_jmap_server::Jmap::start(inbound, tasks);
+    let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
     opener.open_http("http", &listen.http, |socket| {
-        estafette_api::serve_network(services, &jmap, socket, tasks)
+        estafette_api::serve_network(services, &web, socket, tasks)
     })?;
-    let public = PublicServer::new(services, &jmap, certificates, sessions, Arc::clone(&opener.proxy_from));
+    let public = PublicServer::new(services, &web, certificates, sessions, Arc::clone(&opener.proxy_from));
     opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, tasks))?;
     match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, tasks)) {
         // A web server on the same host must not keep mail from being served.

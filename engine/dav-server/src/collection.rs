@@ -1,0 +1,241 @@
+//! Address books and calendars: the stored ones, those that exist without set-up, and the domain's
+//! directory.
+//!
+//! A default collection has no row until its first change, so reading never writes.
+
+use crate::context::{Context, OrFail, not_found};
+use crate::digest;
+use crate::target::{Home, Target};
+use estafette_dav::xml::{CALDAV, DAV, Element};
+use estafette_dav::{Calendar, Condition, Error, TimeRange, Zone, card};
+use estafette_mailbox::{self as mailbox, Document, DocumentEdit};
+use std::collections::BTreeMap;
+
+pub(crate) const DEFAULT: &str = "default";
+pub(crate) const INBOX: &str = "inbox";
+pub(crate) const OUTBOX: &str = "outbox";
+const DIRECTORY: &str = "directory";
+/// The collections that every account has, with their display names.
+const BUILT_IN: [(Home, &str, &str, Role); 6] = [
+    (Home::Books, DEFAULT, "Contacts", Role::Default),
+    (Home::Books, "collected", "Collected recipients", Role::Default),
+    (Home::Books, DIRECTORY, "Directory", Role::Directory),
+    (Home::Calendars, DEFAULT, "Calendar", Role::Default),
+    (Home::Calendars, INBOX, "Inbox", Role::Scheduling),
+    (Home::Calendars, OUTBOX, "Outbox", Role::Scheduling),
+];
+const TOKEN_PREFIX: &str = "urn:estafette:sync:";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// Made by the user.
+    Own,
+    /// Writable, but cannot be deleted.
+    Default,
+    /// The accounts of the domain; read-only.
+    Directory,
+    /// The inbox and outbox of RFC 6638 §2. They stay empty, because messages travel by mail.
+    Scheduling,
+}
+
+pub(crate) struct Collection {
+    pub(crate) home: Home,
+    pub(crate) name: String,
+    pub(crate) role: Role,
+    /// The name in the store.
+    pub(crate) key: String,
+    pub(crate) row: Option<mailbox::Collection>,
+    /// A `DAV:prop` with the properties that clients have set.
+    pub(crate) properties: Element,
+    /// The vCards of the directory, by name.
+    cards: BTreeMap<String, String>,
+}
+
+pub(crate) fn is_reserved(home: Home, name: &str) -> bool {
+    BUILT_IN.iter().any(|known| (known.0, known.1) == (home, name))
+}
+
+pub(crate) fn storage_key(home: Home, name: &str) -> String {
+    format!("{}/{name}", home.pick('a', 'c'))
+}
+
+pub(crate) fn etag(document: &Document) -> String {
+    format!("\"{}\"", hex::encode(document.tag))
+}
+
+/// Describes a valid object for the store. The summary of a calendar object is its bounds.
+pub(crate) fn describe(text: &str, uid: &str, calendar: Option<&Calendar>) -> Document {
+    let bounds = calendar.map(Calendar::bounds);
+    let summary = bounds.map(|bounds| [bounds.start.to_be_bytes(), bounds.end.to_be_bytes()].concat());
+    let (tag, key) = (digest(text.as_bytes()), digest(uid.as_bytes()));
+    Document {
+        tag,
+        key,
+        summary: summary.unwrap_or_default(),
+        size: text.len() as u64,
+        ..Document::default()
+    }
+}
+
+pub(crate) fn bounds(document: &Document) -> TimeRange {
+    let read = |bytes: Option<&[u8; 8]>| bytes.map(|bytes| i64::from_be_bytes(*bytes));
+    let parts = read(document.summary.first_chunk()).zip(read(document.summary.last_chunk()));
+    parts.map_or(TimeRange::ALL, |(start, end)| TimeRange { start, end })
+}
+
+impl Context {
+    /// The vCards of the domain's accounts; `None` if its administrator has switched the directory off.
+    fn directory_cards(&self) -> Option<BTreeMap<String, String>> {
+        let people: Vec<_> = {
+            let directory = self.dav.mail.directory().read();
+            let domain = self.account.domain.filter(|domain| directory.has_address_book(*domain))?;
+            let listed = directory.accounts_of(domain).filter(|account| {
+                !account.disabled && account.addresses.first().is_some_and(|one| one.enabled)
+            });
+            listed.filter_map(|one| Some((one.real_name.clone(), directory.primary_address(one)?))).collect()
+        };
+        let card = |(name, address): (Box<str>, estafette_types::Address)| {
+            let address = address.to_string();
+            let uid = hex::encode(digest(address.as_bytes()));
+            (format!("{uid}.vcf"), card::of_address(&uid, &name, &address))
+        };
+        Some(people.into_iter().map(card).collect())
+    }
+
+    pub(crate) fn find_collection(&self, home: Home, name: &str) -> Result<Option<Collection>, Error> {
+        let (key, built_in) =
+            (storage_key(home, name), BUILT_IN.iter().find(|one| (one.0, one.1) == (home, name)));
+        let (row, role) = (self.view.collection(&key).or_fail()?, built_in.map_or(Role::Own, |one| one.3));
+        let cards = match role {
+            Role::Own if row.is_none() => None,
+            Role::Directory => self.directory_cards(),
+            _ => Some(BTreeMap::new()),
+        };
+        let Some(cards) = cards else { return Ok(None) };
+        let mut properties = match row.as_ref().filter(|row| !row.properties.is_empty()) {
+            Some(row) => Element::parse(&row.properties)?,
+            None => Element::dav("prop"),
+        };
+        if properties.child(DAV, "displayname").is_none() {
+            properties
+                .children
+                .push(Element::dav("displayname").with_text(built_in.map_or(name, |one| one.2)));
+        }
+        Ok(Some(Collection { home, name: name.to_owned(), role, key, row, properties, cards }))
+    }
+
+    pub(crate) fn collection(&self, home: Home, name: &str) -> Result<Collection, Error> {
+        self.find_collection(home, name)?.ok_or_else(not_found)
+    }
+
+    /// The collections of a home, the built-in ones first.
+    pub(crate) fn collections(&self, home: Home) -> Result<Vec<Collection>, Error> {
+        let (stored, prefix) = (self.view.collections().or_fail()?, storage_key(home, ""));
+        let own = stored
+            .iter()
+            .filter_map(|(key, _)| key.strip_prefix(&prefix))
+            .filter(|name| !is_reserved(home, name));
+        let names = BUILT_IN.iter().filter(|one| one.0 == home).map(|one| one.1).chain(own);
+        names.filter_map(|name| self.find_collection(home, name).transpose()).collect()
+    }
+}
+
+impl Collection {
+    pub(crate) fn target(&self) -> Target {
+        Target::Collection(self.home, self.name.clone())
+    }
+
+    pub(crate) fn member(&self, name: &str) -> Target {
+        Target::Object(self.home, self.name.clone(), name.to_owned())
+    }
+
+    pub(crate) fn is_writable(&self) -> bool {
+        matches!(self.role, Role::Own | Role::Default)
+    }
+
+    pub(crate) fn require_writable(&self) -> Result<(), Error> {
+        if self.is_writable() {
+            Ok(())
+        } else {
+            Err(Condition::PRIVILEGES.failed("the collection is read-only"))
+        }
+    }
+
+    /// The zone of floating times, if a client has set one.
+    pub(crate) fn zone(&self) -> Option<Zone> {
+        Zone::parse(&self.properties.child(CALDAV, "calendar-timezone")?.text).ok()
+    }
+
+    /// A number that tells the collection from others of its name, and the number of its latest change.
+    /// The directory has no history, so each of its states counts as another collection.
+    pub(crate) fn state(&self) -> (u64, u64) {
+        if self.role == Role::Directory {
+            let hash = digest(self.cards.values().map(String::as_str).collect::<String>().as_bytes());
+            return (u64::from_be_bytes(hash.first_chunk().copied().unwrap_or_default()), 0);
+        }
+        // A default collection is never deleted, so its tokens from before its first change stay valid.
+        let identity = |row: &mailbox::Collection| if self.role == Role::Own { row.created_ms } else { 0 };
+        self.row.as_ref().map_or((0, 0), |row| (identity(row), row.change))
+    }
+
+    pub(crate) fn token(&self, change: u64) -> String {
+        format!("{TOKEN_PREFIX}{}-{change}", self.state().0)
+    }
+
+    /// The number of the change in a token, if all changes since then are known.
+    pub(crate) fn parse_token(&self, token: &str) -> Option<u64> {
+        let (identity, change) = token.strip_prefix(TOKEN_PREFIX)?.split_once('-')?;
+        let (state, floor) = (self.state(), self.row.as_ref().map_or(0, |row| row.floor));
+        change
+            .parse()
+            .ok()
+            .filter(|change| identity.parse() == Ok(state.0) && (floor..=state.1).contains(change))
+    }
+
+    pub(crate) fn documents(&self, context: &Context) -> Result<Vec<(String, Document)>, Error> {
+        match self.role {
+            Role::Directory => {
+                Ok(self.cards.iter().map(|(name, text)| (name.clone(), describe(text, name, None))).collect())
+            }
+            _ => context.view.documents(&self.key).or_fail(),
+        }
+    }
+
+    pub(crate) fn document(&self, context: &Context, name: &str) -> Result<Option<Document>, Error> {
+        match self.role {
+            Role::Directory => Ok(self.cards.get(name).map(|text| describe(text, name, None))),
+            _ => context.view.document(&self.key, name).or_fail(),
+        }
+    }
+
+    pub(crate) fn text(&self, context: &Context, name: &str, document: &Document) -> Result<String, Error> {
+        if let Some(text) = self.cards.get(name) {
+            return Ok(text.clone());
+        }
+        let content = context.view.document_content(&self.key, document).or_fail()?;
+        String::from_utf8(content).map_err(|_| estafette_mailstore::Error::Unexpected).or_fail()
+    }
+
+    /// The edits that store an object in place of `old`.
+    pub(crate) fn put(
+        &self,
+        name: &str,
+        old: Option<&Document>,
+        document: Document,
+        text: String,
+    ) -> Vec<DocumentEdit> {
+        let collection = || self.key.clone();
+        let create = || DocumentEdit::PutCollection {
+            collection: collection(),
+            expected: None,
+            properties: Vec::new(),
+        };
+        let (name, expected, content) = (name.to_owned(), old.map(|old| old.tag), text.into_bytes());
+        let put = DocumentEdit::Put { collection: collection(), name, expected, document, content };
+        self.row.is_none().then(create).into_iter().chain([put]).collect()
+    }
+
+    pub(crate) fn delete(&self, name: &str, old: &Document) -> DocumentEdit {
+        DocumentEdit::Delete { collection: self.key.clone(), name: name.to_owned(), expected: old.tag }
+    }
+}

@@ -1,0 +1,197 @@
+//! Turns HTTP requests into [`Call`]s, and [`Answer`]s into HTTP responses, within limits of memory and
+//! time.
+
+use crate::context::busy;
+use crate::proxy::Job;
+use crate::{Dav, User};
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{HeaderName, HeaderValue, StatusCode, header};
+use axum::response::Response;
+use bytes::Bytes;
+use estafette_dav::Error;
+use estafette_mailbox::DOCUMENT_MAX_BYTES;
+use estafette_types::AccountId;
+use futures_util::future::BoxFuture;
+use http_body_util::BodyExt;
+use serde::{Deserialize, Serialize};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
+
+/// The most requests of one account that a node receives, runs or answers at once. Others wait.
+const TURNS_MAX: usize = 4;
+/// The timeout for a turn, for a request body, and for each chunk of a large response.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum size of a request body.
+const BODY_MAX_BYTES: usize = 2 * DOCUMENT_MAX_BYTES;
+/// The size of the chunks of a large response.
+const CHUNK_BYTES: usize = 256 * 1024;
+/// The request headers that matter. Credentials are not among them.
+const HEADERS: [&str; 7] =
+    ["content-type", "depth", "destination", "if-match", "if-none-match", "overwrite", "schedule-reply"];
+const XML: &str = "application/xml; charset=utf-8";
+pub(crate) const METHODS: &str =
+    "OPTIONS, GET, HEAD, PUT, DELETE, MOVE, PROPFIND, PROPPATCH, REPORT, MKCOL, MKCALENDAR";
+const CLASSES: &str = "1, 3, extended-mkcol, addressbook, calendar-access, calendar-auto-schedule";
+
+/// A complete request.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Call {
+    pub(crate) method: String,
+    pub(crate) path: String,
+    headers: Vec<(String, String)>,
+    /// `None` if it exceeds [`BODY_MAX_BYTES`].
+    body: Option<Vec<u8>>,
+}
+
+/// A complete response.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Answer {
+    pub(crate) status: u16,
+    headers: Vec<(String, String)>,
+    body: String,
+}
+
+impl Call {
+    /// The value of one of [`HEADERS`].
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+        self.headers.iter().find(|(key, _)| key == name).map(|(_, value)| value.trim())
+    }
+
+    pub(crate) fn body(&self) -> Result<&[u8], Error> {
+        self.body.as_deref().ok_or_else(|| Error::http(413, "the body of a request has at most 2 MiB"))
+    }
+
+    async fn receive(request: Request) -> Result<Call, Error> {
+        let (head, mut body) = request.into_parts();
+        let mut bytes = Vec::new();
+        while let Some(frame) = body.frame().await {
+            let frame = frame.map_err(|_| Error::http(400, "the body is incomplete"))?;
+            bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
+            if bytes.len() > BODY_MAX_BYTES {
+                break;
+            }
+        }
+        let header = |name: &str| {
+            let values =
+                head.headers.get_all(name).iter().map(|value| String::from_utf8_lossy(value.as_bytes()));
+            head.headers.contains_key(name).then(|| (name.to_owned(), values.collect::<Vec<_>>().join(",")))
+        };
+        Ok(Call {
+            method: head.method.to_string(),
+            path: head.uri.path().to_owned(),
+            headers: HEADERS.into_iter().filter_map(header).collect(),
+            body: (bytes.len() <= BODY_MAX_BYTES).then_some(bytes),
+        })
+    }
+}
+
+impl Answer {
+    pub(crate) fn empty(status: u16) -> Answer {
+        Answer { status, headers: Vec::new(), body: String::new() }
+    }
+
+    pub(crate) fn of(status: u16, media_type: &str, body: String) -> Answer {
+        Answer { body, ..Answer::empty(status) }.with("content-type", media_type)
+    }
+
+    pub(crate) fn xml(status: u16, body: String) -> Answer {
+        Answer::of(status, XML, body)
+    }
+
+    pub(crate) fn with(mut self, name: &str, value: &str) -> Answer {
+        self.headers.push((name.to_owned(), value.to_owned()));
+        self
+    }
+}
+
+impl From<Error> for Answer {
+    fn from(error: Error) -> Answer {
+        let answer = Answer::xml(error.status(), error.to_xml());
+        match error.status() {
+            401 => answer.with("www-authenticate", "Basic realm=\"Estafette\""),
+            405 => answer.with("allow", METHODS),
+            503 => answer.with("retry-after", "5"),
+            _ => answer,
+        }
+    }
+}
+
+/// Sends a body from a task, which frees it and `held` if the client stops reading. The connection then
+/// breaks, because the body falls short of its Content-Length.
+fn paced(body: String, held: impl Send + 'static) -> Body {
+    let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
+    tokio::spawn(async move {
+        let _held = held;
+        for chunk in body.as_bytes().chunks(CHUNK_BYTES) {
+            let chunk = Ok::<_, std::convert::Infallible>(Bytes::copy_from_slice(chunk));
+            if sender.send_timeout(chunk, WAIT_TIMEOUT).await.is_err() {
+                break;
+            }
+        }
+    });
+    Body::from_stream(futures_util::stream::poll_fn(move |context| receiver.poll_recv(context)))
+}
+
+impl Dav {
+    /// Answers an authenticated request for a path below [`crate::ROOT`]. `is_valid` tells whether the
+    /// credential is still valid once the body has arrived.
+    pub fn serve(
+        self: Arc<Self>,
+        user: User,
+        is_valid: Box<dyn Fn() -> bool + Send + Sync>,
+        request: Request,
+    ) -> BoxFuture<'static, Response> {
+        Box::pin(async move {
+            let Some(turn) = self.turn(user.account).await else { return self.respond(busy().into(), None) };
+            let answer = match timeout(WAIT_TIMEOUT, Call::receive(request)).await {
+                Ok(Ok(_)) if !is_valid() => Error::http(401, "the login has been revoked").into(),
+                Ok(Ok(call)) => self.run(user, Job::Call(call), Some(Arc::clone(&turn))).await,
+                Ok(Err(error)) => error.into(),
+                Err(_) => Error::http(408, "the body arrives too slowly").into(),
+            };
+            self.respond(answer, Some(turn))
+        })
+    }
+
+    /// Waits until the account has fewer than [`TURNS_MAX`] requests in progress.
+    async fn turn(&self, account: AccountId) -> Option<Arc<OwnedSemaphorePermit>> {
+        let turns = {
+            let mut all = self.turns.lock();
+            all.get(&account).and_then(Weak::upgrade).unwrap_or_else(|| {
+                let turns = Arc::new(Semaphore::new(TURNS_MAX));
+                all.retain(|_, turns| turns.strong_count() > 0);
+                all.insert(account, Arc::downgrade(&turns));
+                turns
+            })
+        };
+        timeout(WAIT_TIMEOUT, turns.acquire_owned()).await.ok()?.ok().map(Arc::new)
+    }
+
+    fn respond(&self, answer: Answer, turn: Option<Arc<OwnedSemaphorePermit>>) -> Response {
+        let Answer { status, headers, body } = answer;
+        let length = body.len();
+        let mut response = if length <= CHUNK_BYTES {
+            Response::new(Body::from(body))
+        } else {
+            let bytes = u32::try_from(length).unwrap_or(u32::MAX);
+            let Ok(memory) = Arc::clone(&self.responses).try_acquire_many_owned(bytes) else {
+                return self.respond(busy().into(), None);
+            };
+            let mut response = Response::new(paced(body, (turn, memory)));
+            response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+            response
+        };
+        *response.status_mut() = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        let fixed = [("dav", CLASSES), ("cache-control", "no-store"), ("x-content-type-options", "nosniff")];
+        for (name, value) in headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).chain(fixed)
+        {
+            if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) {
+                response.headers_mut().insert(name, value);
+            }
+        }
+        response
+    }
+}

@@ -1,0 +1,156 @@
+//! Applies [`DocumentEdit`]s, all or none, and keeps the counters of the collections and the account.
+
+use super::{Abort, Applier};
+use crate::command::{Refusal, Response};
+use crate::documents::{
+    CHUNK_BYTES, COLLECTIONS_MAX, Collection, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES, DOCUMENTS_MAX,
+    DOCUMENTS_MAX_BYTES, Document, DocumentEdit, Keys, PROPERTIES_MAX_BYTES, Space, TOMBSTONES_MAX,
+    collections, decode, encode, encode_chunk, tombstone,
+};
+use crate::key::Kind;
+use crate::read;
+use estafette_storage::Family;
+
+/// The maximum number of edits in one command.
+const EDITS_MAX: usize = 8;
+
+fn check_name(name: &str) -> Result<(), Refusal> {
+    if (1..=DOCUMENT_NAME_MAX_BYTES).contains(&name.len()) { Ok(()) } else { Err(Refusal::BadName) }
+}
+
+impl Applier<'_> {
+    pub(super) fn documents(
+        &mut self,
+        edits: &[DocumentEdit],
+        quota: Option<u64>,
+    ) -> Result<Response, Abort> {
+        if edits.len() > EDITS_MAX {
+            return Err(Refusal::TooMuch.into());
+        }
+        let bytes_before = self.account.bytes;
+        edits.iter().try_for_each(|edit| self.edit_documents(edit))?;
+        // An account that is over quota may still shrink, move and delete its documents.
+        if self.account.bytes > bytes_before {
+            self.check_quota(0, quota)?;
+        }
+        let all = collections(&*self.tx, self.at)?;
+        let total = |of: fn(&Collection) -> u64| all.iter().map(|(_, one)| of(one)).sum::<u64>();
+        if all.len() > COLLECTIONS_MAX
+            || total(|one| one.documents) > DOCUMENTS_MAX
+            || total(|one| one.bytes) > DOCUMENTS_MAX_BYTES
+        {
+            return Err(Refusal::TooManyObjects.into());
+        }
+        Ok(Response::Done)
+    }
+
+    fn edit_documents(&mut self, edit: &DocumentEdit) -> Result<(), Abort> {
+        let (DocumentEdit::PutCollection { collection, .. }
+        | DocumentEdit::DeleteCollection { collection }
+        | DocumentEdit::Put { collection, .. }
+        | DocumentEdit::Delete { collection, .. }) = edit;
+        check_name(collection)?;
+        let keys = Keys(self.at, collection);
+        let old: Option<Collection> = read::row(&*self.tx, Kind::Collection, keys.own(), decode)?;
+        let is_new = old.is_none();
+        let mut row = old.unwrap_or(Collection { created_ms: self.context.time_ms, ..Collection::default() });
+        row.change = row.change.saturating_add(1);
+        match edit {
+            DocumentEdit::PutCollection { expected, properties, .. } => {
+                if expected.as_ref() != (!is_new).then_some(&row.properties) {
+                    return Err(Refusal::StateMismatch.into());
+                }
+                if properties.len() > PROPERTIES_MAX_BYTES {
+                    return Err(Refusal::ValueTooLarge.into());
+                }
+                row.properties.clone_from(properties);
+            }
+            _ if is_new => return Err(Refusal::StateMismatch.into()),
+            DocumentEdit::DeleteCollection { .. } => {
+                self.account.bytes = self.account.bytes.saturating_sub(row.bytes);
+                self.tx.delete_range(Family::Row, keys.all());
+                self.remove_row(keys.own());
+                return Ok(());
+            }
+            DocumentEdit::Put { name, expected, document, content, .. } => {
+                self.remove_document(keys, &mut row, name, *expected)?;
+                self.add_document(keys, &mut row, name, document, content)?;
+            }
+            DocumentEdit::Delete { name, expected, .. } => {
+                self.remove_document(keys, &mut row, name, Some(*expected))?;
+                self.add_tombstone(keys, &mut row, name)?;
+            }
+        }
+        self.put(keys.own(), encode(&row));
+        Ok(())
+    }
+
+    /// Removes the document of a name, if it has the expected tag or is expected to be absent.
+    fn remove_document(
+        &mut self,
+        keys: Keys<'_>,
+        row: &mut Collection,
+        name: &str,
+        expected: Option<[u8; 16]>,
+    ) -> Result<(), Abort> {
+        check_name(name)?;
+        let head = keys.of(Space::Head, name.as_bytes());
+        let old: Option<Document> = read::row(&*self.tx, Kind::Document, &head, decode)?;
+        if old.as_ref().map(|old| old.tag) != expected {
+            return Err(Refusal::StateMismatch.into());
+        }
+        let Some(old) = old else { return Ok(()) };
+        self.remove_row(head);
+        self.remove_row(keys.of(Space::Key, &old.key));
+        for index in 0..old.size.div_ceil(CHUNK_BYTES as u64) {
+            self.remove_row(keys.chunk(old.change, index));
+        }
+        row.documents = row.documents.saturating_sub(1);
+        row.bytes = row.bytes.saturating_sub(old.size);
+        self.account.bytes = self.account.bytes.saturating_sub(old.size);
+        Ok(())
+    }
+
+    fn add_document(
+        &mut self,
+        keys: Keys<'_>,
+        row: &mut Collection,
+        name: &str,
+        document: &Document,
+        content: &[u8],
+    ) -> Result<(), Abort> {
+        if content.len() > DOCUMENT_MAX_BYTES || document.summary.len() > DOCUMENT_NAME_MAX_BYTES {
+            return Err(Refusal::ValueTooLarge.into());
+        }
+        let key = keys.of(Space::Key, &document.key);
+        if read::row(&*self.tx, Kind::Document, &key, decode::<String>)?.is_some() {
+            return Err(Refusal::Exists.into());
+        }
+        let (size, modified_ms) = (content.len() as u64, self.context.time_ms);
+        let document = Document { size, change: row.change, modified_ms, ..document.clone() };
+        self.put(keys.of(Space::Head, name.as_bytes()), encode(&document));
+        self.put(key, encode(&name));
+        for (index, chunk) in (0..).zip(content.chunks(CHUNK_BYTES)) {
+            self.put(keys.chunk(row.change, index), encode_chunk(chunk));
+        }
+        row.documents += 1;
+        row.bytes += size;
+        self.account.bytes = self.account.bytes.saturating_add(size);
+        Ok(())
+    }
+
+    fn add_tombstone(&mut self, keys: Keys<'_>, row: &mut Collection, name: &str) -> Result<(), Abort> {
+        if row.tombstones < TOMBSTONES_MAX {
+            row.tombstones += 1;
+        } else {
+            let range = keys.starting_at(Space::Tombstone, &row.floor.to_be_bytes());
+            let oldest = read::scan(&*self.tx, range)?.next().transpose()?;
+            if let Some(oldest) = oldest {
+                row.floor = tombstone(&oldest)?.0;
+                self.remove_row(oldest.key.to_vec());
+            }
+        }
+        self.put(keys.of(Space::Tombstone, &row.change.to_be_bytes()), encode(&name));
+        Ok(())
+    }
+}

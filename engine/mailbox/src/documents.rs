@@ -1,0 +1,258 @@
+//! Named collections of documents whose content only their protocol understands, such as address
+//! books and calendars. The content counts towards the quota.
+//!
+//! Invariants:
+//! - Each change in a collection has its own number, and numbers only grow.
+//! - Every deletion after [`Collection::floor`] has a tombstone.
+//! - No two documents of a collection have the same [`Document::key`].
+
+use crate::error::{Error, HexKey};
+use crate::key::{AccountRef, HEAD, Kind, after};
+use crate::read::{self, damaged};
+use crate::view::AccountView;
+use estafette_storage::Read;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+/// The maximum size of the content of a document.
+pub const DOCUMENT_MAX_BYTES: usize = 1 << 20;
+/// The maximum total size of an account's documents. A migration compares them all at its cutover.
+pub const DOCUMENTS_MAX_BYTES: u64 = 256 << 20;
+/// The maximum number of documents in an account.
+pub const DOCUMENTS_MAX: u64 = 100_000;
+/// The maximum number of collections in an account.
+pub const COLLECTIONS_MAX: usize = 100;
+/// The maximum size of the properties of a collection.
+pub const PROPERTIES_MAX_BYTES: usize = 32 * 1024;
+/// The maximum length of the name of a collection or a document, and of a summary.
+pub const DOCUMENT_NAME_MAX_BYTES: usize = 255;
+/// The number of deletions that a collection remembers.
+pub const TOMBSTONES_MAX: u64 = 2000;
+/// The size of a row of content, so that one always fits in a batch of a migration.
+pub(crate) const CHUNK_BYTES: usize = 256 * 1024;
+const ROW_VERSION: u8 = 1;
+
+/// The properties and counters of a collection.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Collection {
+    /// The time of creation in ms since 1970, which tells it from an earlier one of the same name.
+    pub created_ms: u64,
+    /// The number of the latest change.
+    pub change: u64,
+    /// The number of the latest deletion that is forgotten.
+    pub floor: u64,
+    /// The number of documents.
+    pub documents: u64,
+    /// The total size of their content in bytes.
+    pub bytes: u64,
+    /// The number of remembered deletions.
+    pub tombstones: u64,
+    /// Whatever the protocol stores about the collection.
+    pub properties: Vec<u8>,
+}
+
+/// A document without its content.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Document {
+    /// A hash of the content.
+    pub tag: [u8; 16],
+    /// A hash of an identifier that is unique in the collection.
+    pub key: [u8; 16],
+    /// Whatever lets the protocol rule the document out of a search without reading it.
+    pub summary: Vec<u8>,
+    /// The size of the content in bytes. Ignored in an edit.
+    pub size: u64,
+    /// The number of its latest change. Ignored in an edit.
+    pub change: u64,
+    /// The time of that change in ms since 1970. Ignored in an edit.
+    pub modified_ms: u64,
+}
+
+/// One change of [`crate::Action::Documents`]. Each states what its author has read, and is rejected
+/// with [`crate::Refusal::StateMismatch`] if that is out of date. The order is in Raft logs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DocumentEdit {
+    /// Creates a collection, or replaces its properties.
+    PutCollection {
+        /// Its name.
+        collection: String,
+        /// The present properties; `None` if it must not exist.
+        expected: Option<Vec<u8>>,
+        /// The new properties.
+        properties: Vec<u8>,
+    },
+    /// Deletes a collection with its documents.
+    DeleteCollection {
+        /// Its name.
+        collection: String,
+    },
+    /// Creates or replaces a document. [`crate::Refusal::Exists`] if another one has its key.
+    Put {
+        /// The collection.
+        collection: String,
+        /// The name within the collection.
+        name: String,
+        /// The present tag; `None` if the name must be unused.
+        expected: Option<[u8; 16]>,
+        /// The tag, key and summary.
+        document: Document,
+        /// The content.
+        content: Vec<u8>,
+    },
+    /// Deletes a document.
+    Delete {
+        /// The collection.
+        collection: String,
+        /// The name within the collection.
+        name: String,
+        /// The present tag.
+        expected: [u8; 16],
+    },
+}
+
+/// The kinds of rows within a collection. The numbers are on disk.
+#[derive(Clone, Copy)]
+#[repr(u8)]
+pub(crate) enum Space {
+    /// Name → [`Document`].
+    Head = 1,
+    /// Key → name.
+    Key = 2,
+    /// The number of a deletion → name.
+    Tombstone = 3,
+    /// The number of a document's change, and of a chunk → bytes.
+    Content = 4,
+}
+
+/// Makes the keys of one collection. Its name is followed by 0xFF, which UTF-8 never contains.
+#[derive(Clone, Copy)]
+pub(crate) struct Keys<'a>(pub(crate) AccountRef, pub(crate) &'a str);
+
+impl Keys<'_> {
+    pub(crate) fn own(self) -> Vec<u8> {
+        self.0.key(Kind::Collection, self.1.as_bytes())
+    }
+
+    fn prefix(self) -> Vec<u8> {
+        self.0.key(Kind::Document, &[self.1.as_bytes(), &[0xFF]].concat())
+    }
+
+    pub(crate) fn of(self, space: Space, tail: &[u8]) -> Vec<u8> {
+        [&self.prefix()[..], &[space as u8], tail].concat()
+    }
+
+    pub(crate) fn chunk(self, change: u64, index: u64) -> Vec<u8> {
+        self.of(Space::Content, &[change.to_be_bytes(), index.to_be_bytes()].concat())
+    }
+
+    pub(crate) fn all(self) -> Range<Vec<u8>> {
+        self.prefix()..after(self.prefix())
+    }
+
+    pub(crate) fn starting_at(self, space: Space, tail: &[u8]) -> Range<Vec<u8>> {
+        self.of(space, tail)..after(self.of(space, &[]))
+    }
+}
+
+pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
+    postcard::to_extend(value, vec![ROW_VERSION]).unwrap_or_default()
+}
+
+pub(crate) fn encode_chunk(chunk: &[u8]) -> Vec<u8> {
+    [&[ROW_VERSION], chunk].concat()
+}
+
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    postcard::from_bytes(bytes.strip_prefix(&[ROW_VERSION])?).ok()
+}
+
+/// Validates a row of [`Kind::Document`], and returns the number of bytes of content in it.
+pub(crate) fn content_bytes(tail: &[u8], value: &[u8]) -> Option<u64> {
+    let space = *tail.get(tail.iter().position(|byte| *byte == 0xFF)? + 1)?;
+    match space {
+        _ if space == Space::Content as u8 => Some(value.strip_prefix(&[ROW_VERSION])?.len() as u64),
+        _ if space == Space::Head as u8 => decode::<Document>(value).map(|_| 0),
+        _ => decode::<String>(value).map(|_| 0),
+    }
+}
+
+/// Reads rows whose keys end in a name from `start` on.
+fn named<R: Read + ?Sized, T: DeserializeOwned>(
+    rows: &R,
+    kind: Kind,
+    range: Range<Vec<u8>>,
+    start: usize,
+) -> Result<Vec<(String, T)>, Error> {
+    let mut all = Vec::new();
+    for row in read::scan(rows, range)? {
+        let row = row?;
+        let name = row.key.get(start..).and_then(|name| String::from_utf8(name.to_vec()).ok());
+        all.push(name.zip(decode(&row.value)).ok_or_else(|| damaged(kind, &row.key))?);
+    }
+    Ok(all)
+}
+
+pub(crate) fn collections<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+) -> Result<Vec<(String, Collection)>, Error> {
+    named(rows, Kind::Collection, at.kind_range(Kind::Collection), HEAD)
+}
+
+/// Parses a tombstone into the number of the deletion and the name.
+pub(crate) fn tombstone(row: &estafette_storage::Row) -> Result<(u64, String), Error> {
+    let number = row.key.last_chunk::<8>().map(|number| u64::from_be_bytes(*number));
+    number.zip(decode(&row.value)).ok_or_else(|| damaged(Kind::Document, &row.key))
+}
+
+#[allow(clippy::missing_errors_doc, reason = "the type documents the errors of all methods")]
+impl AccountView {
+    /// Lists the collections in byte order of their names.
+    pub fn collections(&self) -> Result<Vec<(String, Collection)>, Error> {
+        collections(self.rows(), self.at())
+    }
+
+    /// Reads a collection.
+    pub fn collection(&self, name: &str) -> Result<Option<Collection>, Error> {
+        read::row(self.rows(), Kind::Collection, Keys(self.at(), name).own(), decode)
+    }
+
+    /// Lists the documents of a collection in byte order of their names.
+    pub fn documents(&self, collection: &str) -> Result<Vec<(String, Document)>, Error> {
+        let range = Keys(self.at(), collection).starting_at(Space::Head, &[]);
+        let start = range.start.len();
+        named(self.rows(), Kind::Document, range, start)
+    }
+
+    /// Reads a document without its content.
+    pub fn document(&self, collection: &str, name: &str) -> Result<Option<Document>, Error> {
+        let key = Keys(self.at(), collection).of(Space::Head, name.as_bytes());
+        read::row(self.rows(), Kind::Document, key, decode)
+    }
+
+    /// Finds the name of the document that has a key.
+    pub fn document_with_key(&self, collection: &str, key: &[u8; 16]) -> Result<Option<String>, Error> {
+        read::row(self.rows(), Kind::Document, Keys(self.at(), collection).of(Space::Key, key), decode)
+    }
+
+    /// Reads the content of a document of this snapshot.
+    pub fn document_content(&self, collection: &str, document: &Document) -> Result<Vec<u8>, Error> {
+        let mut content = Vec::new();
+        for index in 0..document.size.div_ceil(CHUNK_BYTES as u64) {
+            let key = Keys(self.at(), collection).chunk(document.change, index);
+            let append = |row: &[u8]| row.strip_prefix(&[ROW_VERSION]).map(|chunk| content.extend(chunk));
+            let found = read::row(self.rows(), Kind::Document, &key, append)?;
+            found.ok_or(Error::Missing { what: Kind::Document.name(), key: HexKey(key) })?;
+        }
+        Ok(content)
+    }
+
+    /// Lists the numbers and names of the deletions after change `since`. A name may be in use again.
+    pub fn deleted_documents(&self, collection: &str, since: u64) -> Result<Vec<(u64, String)>, Error> {
+        let first = since.saturating_add(1).to_be_bytes();
+        let range = Keys(self.at(), collection).starting_at(Space::Tombstone, &first);
+        read::scan(self.rows(), range)?.map(|row| tombstone(&row?)).collect()
+    }
+}

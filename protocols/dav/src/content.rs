@@ -1,0 +1,236 @@
+//! The content lines that iCalendar (RFC 5545 §3.1) and vCard (RFC 6350 §3.3) share.
+//!
+//! Invariant: a property keeps its original lines until it is edited.
+
+use crate::xml::is_allowed;
+use std::fmt;
+
+/// The maximum nesting of components.
+const DEPTH_MAX: usize = 8;
+/// The maximum number of content lines, plus that of their parameters.
+const ITEMS_MAX: usize = 100_000;
+/// The length at which new lines are folded.
+const LINE_BYTES: usize = 75;
+
+/// A content line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Property {
+    /// The name in upper case, without the group of a vCard.
+    pub name: String,
+    /// The value, still escaped.
+    value: String,
+    /// Names in upper case, and values as they are written.
+    parameters: Vec<(String, String)>,
+    /// The folded text, with CRLF after each line.
+    text: String,
+}
+
+/// What lies between `BEGIN` and `END`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Component {
+    /// The name in upper case.
+    pub name: String,
+    /// Its own properties.
+    pub properties: Vec<Property>,
+    /// The nested components.
+    pub children: Vec<Component>,
+}
+
+fn is_name(name: &str) -> bool {
+    !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+}
+
+/// Splits at the first `;` or `:` outside quotes, which begins the second part.
+fn split_unquoted(text: &str) -> Option<(&str, &str)> {
+    let mut is_quoted = false;
+    let end = text.bytes().position(|byte| {
+        is_quoted ^= byte == b'"';
+        !is_quoted && matches!(byte, b';' | b':')
+    })?;
+    text.split_at_checked(end)
+}
+
+impl Property {
+    /// Makes a property from a value that is already escaped.
+    pub fn new(name: &str, value: impl Into<String>) -> Property {
+        let (name, value) = (name.to_owned(), value.into());
+        let mut property = Property { name, value, parameters: Vec::new(), text: String::new() };
+        property.fold();
+        property
+    }
+
+    fn parse(line: &str, text: String) -> Option<Property> {
+        let (name, mut rest) = split_unquoted(line)?;
+        let name = name.rsplit('.').next().filter(|name| is_name(name))?.to_ascii_uppercase();
+        let mut parameters = Vec::new();
+        while let Some(more) = rest.strip_prefix(';') {
+            let parameter;
+            (parameter, rest) = split_unquoted(more).filter(|_| parameters.len() < ITEMS_MAX)?;
+            // vCard 2.1 writes types without a name.
+            let (key, value) = parameter.split_once('=').unwrap_or(("TYPE", parameter));
+            parameters.push((key.to_ascii_uppercase(), value.to_owned()));
+        }
+        Some(Property { name, value: rest.strip_prefix(':')?.to_owned(), parameters, text })
+    }
+
+    fn fold(&mut self) {
+        let mut line = self.name.clone();
+        self.parameters.iter().for_each(|(key, value)| line.extend([";", key, "=", value]));
+        line.extend([":", &self.value]);
+        let (mut text, mut length) = (String::new(), 0);
+        for character in line.chars() {
+            if length + character.len_utf8() > LINE_BYTES {
+                text.push_str("\r\n ");
+                length = 1;
+            }
+            text.push(character);
+            length += character.len_utf8();
+        }
+        self.text = text + "\r\n";
+    }
+
+    /// The value, still escaped.
+    pub fn value(&self) -> &str {
+        &self.value
+    }
+
+    /// The value without the escapes of a text (RFC 5545 §3.3.11).
+    pub fn unescaped(&self) -> String {
+        let (mut text, mut characters) = (String::new(), self.value.chars());
+        while let Some(character) = characters.next() {
+            let escaped = if character == '\\' { characters.next() } else { None };
+            text.push(escaped.map_or(character, |next| if matches!(next, 'n' | 'N') { '\n' } else { next }));
+        }
+        text
+    }
+
+    /// The values of all parameters of an upper-case name, without quotes.
+    pub fn parameters<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
+        self.parameters.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.trim_matches('"'))
+    }
+
+    /// The first of [`Property::parameters`].
+    pub fn parameter(&self, name: &str) -> Option<&str> {
+        self.parameters(name).next()
+    }
+
+    /// Replaces or removes a parameter. The value must need no quotes.
+    pub(crate) fn set_parameter(&mut self, name: &str, value: Option<&str>) {
+        if self.parameter(name) != value {
+            self.parameters.retain(|(key, _)| key != name);
+            self.parameters.extend(value.map(|value| (name.to_owned(), value.to_owned())));
+            self.fold();
+        }
+    }
+}
+
+/// Joins folded lines. Returns each content line with its original text.
+fn unfold(text: &str) -> Result<Vec<(String, String)>, &'static str> {
+    let (mut lines, mut is_quoted_printable) = (Vec::<(String, String)>::new(), false);
+    for line in text.trim_start_matches('\u{feff}').lines().map(|line| line.trim_end_matches('\r')) {
+        if line.contains(|character| character == '\r' || !is_allowed(character)) {
+            return Err("it contains a control character");
+        }
+        let is_full = lines.len() == ITEMS_MAX;
+        match (lines.last_mut(), line.strip_prefix([' ', '\t'])) {
+            _ if line.is_empty() => is_quoted_printable = false,
+            (Some((joined, original)), rest)
+                if rest.is_some() || (is_quoted_printable && joined.ends_with('=')) =>
+            {
+                joined.push_str(rest.unwrap_or(line));
+                original.extend([line, "\r\n"]);
+            }
+            _ if is_full => return Err("it has too many lines"),
+            _ => {
+                // The soft line breaks of vCard 2.1.
+                is_quoted_printable =
+                    line.split(':').next().is_some_and(|head| head.contains("QUOTED-PRINTABLE"));
+                lines.push((line.to_owned(), format!("{line}\r\n")));
+            }
+        }
+    }
+    Ok(lines)
+}
+
+impl Component {
+    /// Makes a component without children.
+    pub fn new(name: &str, properties: Vec<Property>) -> Component {
+        Component { name: name.to_owned(), properties, children: Vec::new() }
+    }
+
+    /// Parses exactly one component of the given name, or says why that fails.
+    pub(crate) fn parse(text: &str, name: &str) -> Result<Component, String> {
+        let (mut stack, mut items) = (Vec::<Component>::new(), 0);
+        let mut lines = unfold(text)?.into_iter();
+        while let Some((line, text)) = lines.next() {
+            let start = || line.chars().take(40).collect::<String>();
+            let property =
+                Property::parse(&line, text).ok_or_else(|| format!("the line '{}' is malformed", start()))?;
+            items += 1 + property.parameters.len();
+            let value = || property.value.trim().to_ascii_uppercase();
+            match property.name.as_str() {
+                _ if items > ITEMS_MAX => return Err("it has too many lines and parameters".to_owned()),
+                "BEGIN" if stack.len() < DEPTH_MAX && is_name(&value()) => {
+                    stack.push(Component::new(&value(), Vec::new()));
+                }
+                "BEGIN" => return Err("a component is misnamed or nested too deeply".to_owned()),
+                "END" => {
+                    let done =
+                        stack.pop().filter(|open| open.name == value()).ok_or("END does not match BEGIN")?;
+                    match stack.last_mut() {
+                        Some(parent) => parent.children.push(done),
+                        None if done.name == name && lines.next().is_none() => return Ok(done),
+                        None => break,
+                    }
+                }
+                _ => stack.last_mut().ok_or("it does not start with BEGIN")?.properties.push(property),
+            }
+        }
+        Err(format!("it must be exactly one complete {name}"))
+    }
+
+    /// The properties of an upper-case name.
+    pub fn all<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Property> {
+        self.properties.iter().filter(move |property| property.name == name)
+    }
+
+    /// The first property of an upper-case name.
+    pub fn get(&self, name: &str) -> Option<&Property> {
+        self.all(name).next()
+    }
+
+    /// The value of [`Component::get`].
+    pub fn value(&self, name: &str) -> Option<&str> {
+        self.get(name).map(Property::value)
+    }
+
+    /// Whether a property has this value, ignoring case.
+    pub(crate) fn has(&self, name: &str, value: &str) -> bool {
+        self.value(name).is_some_and(|own| own.eq_ignore_ascii_case(value))
+    }
+
+    pub(crate) fn remove(&mut self, names: &[&str]) {
+        self.properties.retain(|property| !names.contains(&property.name.as_str()));
+    }
+
+    /// Replaces all properties of this one's name.
+    pub(crate) fn set(&mut self, property: Property) {
+        self.remove(&[&property.name]);
+        self.properties.push(property);
+    }
+
+    /// The approximate size of its text in bytes.
+    pub(crate) fn size(&self) -> usize {
+        let own: usize = self.properties.iter().map(|property| property.text.len()).sum();
+        own + 2 * self.name.len() + self.children.iter().map(Component::size).sum::<usize>()
+    }
+}
+
+impl fmt::Display for Component {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "BEGIN:{}\r\n", self.name)?;
+        self.properties.iter().try_for_each(|property| out.write_str(&property.text))?;
+        self.children.iter().try_for_each(|child| child.fmt(out))?;
+        write!(out, "END:{}\r\n", self.name)
+    }
+}

@@ -1,0 +1,172 @@
+//! The XML bodies of PROPFIND, PROPPATCH, MKCOL, MKCALENDAR and REPORT.
+
+use crate::xml::{CALDAV, CARDDAV, DAV, Element};
+use crate::{Calendar, CalendarFilter, CardFilter, Component, Condition, Error, TimeRange, Zone};
+
+/// The maximum number of properties that a request names.
+const PROPERTIES_MAX: usize = 200;
+
+/// The properties that a request asks for (RFC 4918 §14.20).
+#[derive(Clone, Debug)]
+pub enum Wanted {
+    /// `allprop`.
+    All,
+    /// `propname`.
+    Names,
+    /// `prop`, without duplicates.
+    Some(Vec<Element>),
+}
+
+/// A report.
+#[derive(Clone, Debug)]
+pub enum Report {
+    /// `calendar-multiget` and `addressbook-multiget`, with their URLs.
+    Multiget(Vec<String>),
+    /// `calendar-query`, with the zone for floating times.
+    CalendarQuery(CalendarFilter, Option<Zone>),
+    /// `addressbook-query`, with its limit.
+    CardQuery(CardFilter, Option<usize>),
+    /// `sync-collection` (RFC 6578), with its token and its limit.
+    Sync(String, Option<usize>),
+    /// `free-busy-query`.
+    FreeBusy(TimeRange),
+    /// `principal-property-search` (RFC 3744 §9.4), with the texts to find.
+    PrincipalSearch(Vec<String>),
+}
+
+fn count(element: &Element) -> usize {
+    element.children.iter().map(|child| 1 + count(child)).sum()
+}
+
+fn check_count(count: usize) -> Result<(), Error> {
+    if count > PROPERTIES_MAX {
+        Err(Error::http(400, "the request names too many properties"))
+    } else {
+        Ok(())
+    }
+}
+
+impl Wanted {
+    fn of(root: &Element) -> Result<Wanted, Error> {
+        let Some(list) = root.child(DAV, "prop") else {
+            return Ok(if root.child(DAV, "propname").is_some() { Wanted::Names } else { Wanted::All });
+        };
+        check_count(count(list))?;
+        let mut distinct = Vec::<Element>::new();
+        for one in &list.children {
+            if !distinct.iter().any(|known| known.is(&one.namespace, &one.name)) {
+                distinct.push(one.clone());
+            }
+        }
+        Ok(Wanted::Some(distinct))
+    }
+}
+
+/// Parses the body of PROPFIND, which may be empty.
+///
+/// # Errors
+/// Status 400.
+pub fn propfind(body: &[u8]) -> Result<Wanted, Error> {
+    if body.trim_ascii().is_empty() {
+        return Ok(Wanted::All);
+    }
+    let root = Element::parse(body)?;
+    if root.is(DAV, "propfind") { Wanted::of(&root) } else { Err(Error::http(400, "expected DAV:propfind")) }
+}
+
+/// Parses the body of PROPPATCH, MKCOL or MKCALENDAR into properties, each with whether it is set or
+/// removed. `root` is the name of the outermost element. An empty body changes nothing.
+///
+/// # Errors
+/// Status 400.
+pub fn updates(body: &[u8], root: &str) -> Result<Vec<(Element, bool)>, Error> {
+    if body.trim_ascii().is_empty() {
+        return Ok(Vec::new());
+    }
+    let document = Element::parse(body)?;
+    if document.name != root {
+        return Err(Error::http(400, format!("expected {root}")));
+    }
+    let mut all = Vec::new();
+    for step in document.children.iter().filter(|step| step.is(DAV, "set") || step.is(DAV, "remove")) {
+        let properties = step.all(DAV, "prop").flat_map(|list| &list.children);
+        all.extend(properties.map(|property| (property.clone(), step.name == "set")));
+    }
+    check_count(all.len()).map(|()| all)
+}
+
+/// Parses the body of REPORT.
+///
+/// # Errors
+/// Status 400, [`Condition::REPORT`], or the precondition of an invalid filter.
+pub fn report(body: &[u8]) -> Result<(Report, Wanted), Error> {
+    let root = Element::parse(body)?;
+    let namespace = root.namespace.as_str();
+    let text = |element: &Element| element.text.trim().to_owned();
+    let required =
+        |name| root.child(namespace, name).ok_or_else(|| Error::http(400, format!("{name} is missing")));
+    let limit = root.child(namespace, "limit").and_then(|limit| limit.child(namespace, "nresults"));
+    let limit = limit.map(|limit| text(limit).parse().map_err(|_| Error::http(400, "invalid nresults")));
+    let report = match (namespace, root.name.as_str()) {
+        (CALDAV, "calendar-multiget") | (CARDDAV, "addressbook-multiget") => {
+            Report::Multiget(root.all(DAV, "href").map(text).collect())
+        }
+        (CALDAV, "calendar-query") => {
+            let zone = root.child(CALDAV, "timezone").map(|zone| Zone::parse(&zone.text)).transpose()?;
+            Report::CalendarQuery(CalendarFilter::parse(required("filter")?)?, zone)
+        }
+        (CARDDAV, "addressbook-query") => {
+            let filter = root.child(CARDDAV, "filter").map(CardFilter::parse).transpose()?;
+            Report::CardQuery(filter.unwrap_or_default(), limit.transpose()?)
+        }
+        (DAV, "sync-collection") => {
+            Report::Sync(root.child(DAV, "sync-token").map(text).unwrap_or_default(), limit.transpose()?)
+        }
+        (CALDAV, "free-busy-query") => Report::FreeBusy(TimeRange::parse(required("time-range")?)?),
+        (DAV, "principal-property-search") => {
+            let searches = root.all(DAV, "property-search");
+            Report::PrincipalSearch(searches.filter_map(|one| one.child(DAV, "match")).map(text).collect())
+        }
+        _ => return Err(Condition::REPORT.failed("the report is not supported")),
+    };
+    Ok((report, Wanted::of(&root)?))
+}
+
+/// Keeps the properties and components that a `comp` or an `address-data` lists.
+fn select(component: &mut Component, list: &Element) {
+    let namespace = list.namespace.as_str();
+    let find = |kind, name: &str| {
+        list.all(namespace, kind)
+            .find(|one| one.attribute("name").is_some_and(|n| n.eq_ignore_ascii_case(name)))
+    };
+    if list.children.is_empty() {
+        return;
+    }
+    if list.child(namespace, "allprop").is_none() {
+        component.properties.retain(|property| find("prop", &property.name).is_some());
+    }
+    if list.child(namespace, "allcomp").is_none() {
+        component
+            .children
+            .retain_mut(|child| find("comp", &child.name).map(|list| select(child, list)).is_some());
+    }
+}
+
+/// Shapes a stored object as `calendar-data` (RFC 4791 §9.6) or `address-data` (RFC 6352 §10.4) asks.
+/// Without `expand` or a selection, the text is returned unchanged.
+///
+/// # Errors
+/// As [`Calendar::expand`].
+pub fn shape(request: &Element, text: String, floating: Option<&Zone>) -> Result<String, Error> {
+    let (expand, list) = (request.child(CALDAV, "expand"), request.child(CALDAV, "comp"));
+    let (mut component, list) = match (expand, list) {
+        _ if request.child(CARDDAV, "prop").is_some() => (crate::card::parse(&text)?, Some(request)),
+        (None, None) => return Ok(text),
+        (Some(range), _) => (Calendar::parse(&text)?.expand(TimeRange::parse(range)?, floating)?, list),
+        (None, _) => (Calendar::parse(&text)?.root, list),
+    };
+    if let Some(list) = list {
+        select(&mut component, list);
+    }
+    Ok(component.to_string())
+}

@@ -1,0 +1,104 @@
+//! Time zones, which turn wall-clock times into UTC.
+//!
+//! A name of the IANA database or of Windows gets the current rules of that database, because the
+//! VTIMEZONE in an old event is often out of date. Other names get the rules of their VTIMEZONE.
+//! A skipped or repeated time has the offset from before the change (RFC 5545 §3.3.5).
+
+use crate::rule::{Budget, Rule};
+use crate::time::{DAY, Time, parse_offset, to_civil};
+use crate::{Component, Condition, Error};
+use jiff::tz::TimeZone;
+use std::ops::ControlFlow;
+
+/// How far back the latest onset of a yearly rule can lie.
+const ONSET_WINDOW: i64 = 400 * DAY;
+
+/// A time zone.
+#[derive(Clone, Debug)]
+pub struct Zone(Rules);
+
+#[derive(Clone, Debug)]
+enum Rules {
+    Database(TimeZone),
+    Defined(Vec<Observance>),
+}
+
+/// A STANDARD or DAYLIGHT component.
+#[derive(Clone, Debug)]
+struct Observance {
+    start: i64,
+    dates: Vec<i64>,
+    rule: Option<Rule>,
+    from: i64,
+    to: i64,
+}
+
+impl Observance {
+    fn parse(component: &Component) -> Option<Observance> {
+        let dates = component.all("RDATE").flat_map(|dates| dates.value().split(','));
+        Some(Observance {
+            start: Time::parse(component.value("DTSTART")?)?.wall,
+            dates: dates.filter_map(Time::parse).map(|time| time.wall).collect(),
+            rule: component.value("RRULE").and_then(Rule::parse),
+            from: parse_offset(component.value("TZOFFSETFROM")?)?,
+            to: parse_offset(component.value("TZOFFSETTO")?)?,
+        })
+    }
+
+    /// The latest onset that applies to a wall-clock time.
+    fn onset(&self, wall: i64, budget: &Budget) -> Option<i64> {
+        let limit = wall - (self.to - self.from).max(0);
+        budget.spend(1 + self.dates.len()).continue_value()?;
+        let mut latest = self.dates.iter().copied().chain([self.start]).filter(|date| *date <= limit).max();
+        if let Some(rule) = &self.rule {
+            let last = rule.until.map_or(limit, |until| limit.min(until.wall + DAY));
+            let _ = rule.each(self.start, last - ONSET_WINDOW..=last, budget, &mut |onset| {
+                latest = latest.max(Some(onset));
+                ControlFlow::Continue(())
+            });
+        }
+        latest
+    }
+}
+
+impl Zone {
+    /// Parses the iCalendar object of `calendar-timezone` (RFC 4791 §5.2.2).
+    ///
+    /// # Errors
+    /// [`Condition::CALENDAR_DATA`] unless it has a usable VTIMEZONE.
+    pub fn parse(text: &str) -> Result<Zone, Error> {
+        let root = Component::parse(text.trim(), "VCALENDAR").ok();
+        let definition =
+            root.as_ref().and_then(|root| root.children.iter().find(|one| one.name == "VTIMEZONE"));
+        let zone = definition.and_then(|definition| Zone::named(definition.value("TZID")?, Some(definition)));
+        zone.ok_or_else(|| {
+            Condition::CALENDAR_DATA.failed("the time zone must be a VCALENDAR with a VTIMEZONE")
+        })
+    }
+
+    pub(crate) fn named(name: &str, definition: Option<&Component>) -> Option<Zone> {
+        let known = |name: &str| TimeZone::get(name).ok().map(|zone| Zone(Rules::Database(zone)));
+        known(name).or_else(|| {
+            let guess = name.parse::<calcard::common::timezone::Tz>().ok().and_then(|zone| zone.name());
+            let observances = definition.into_iter().flat_map(|definition| &definition.children);
+            let observances: Vec<_> = observances.filter_map(Observance::parse).collect();
+            // A fixed offset is guessed from names such as "(UTC+01:00) Somewhere", and has no summer time.
+            let guess = guess.filter(|guess| observances.is_empty() || !guess.starts_with("Etc/"));
+            let defined = (!observances.is_empty()).then_some(Zone(Rules::Defined(observances)));
+            guess.and_then(|guess| known(&guess)).or(defined)
+        })
+    }
+
+    /// The result is meaningless once the budget is spent.
+    pub(crate) fn to_utc(&self, wall: i64, budget: &Budget) -> i64 {
+        match &self.0 {
+            Rules::Database(zone) => zone.to_timestamp(to_civil(wall)).map_or(wall, |time| time.as_second()),
+            Rules::Defined(_) if budget.is_spent() => wall,
+            Rules::Defined(all) => {
+                let current = all.iter().filter_map(|one| Some((one.onset(wall, budget)?, one.to))).max();
+                let initial = || all.iter().min_by_key(|one| one.start).map_or(0, |one| one.from);
+                wall - current.map_or_else(initial, |(_, offset)| offset)
+            }
+        }
+    }
+}

@@ -1,0 +1,282 @@
+"""Tests CardDAV and CalDAV with plain requests: storage, limits, access, invitations and clusters."""
+
+import concurrent.futures
+import email
+import email.policy
+import re
+
+import pytest
+
+import mail
+from clustered import equal, group_of, leader
+from dav import Dav, calendar, card, component, event, unfolded
+from jmap import CONFIG
+from nodes import Cluster, Server
+from tenants import Tenant, call, console
+from test_jmap_access import ELSEWHERE, PAGE, app_password, cookie, token
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    made = Server(tmp_path_factory.mktemp("dav"), accounts=1, shards=1, config=CONFIG).start()
+    yield made
+    made.stop()
+
+
+@pytest.fixture
+def tenant(server):
+    return Tenant(server)
+
+
+@pytest.fixture
+def ann(server, tenant):
+    return Dav(server, tenant.ann)
+
+
+def test_discovery_leads_to_the_default_collections(server, tenant, ann):
+    for name in "caldav", "carddav":
+        response = Dav(server, tenant.ann, {})("PROPFIND", f"/.well-known/{name}")
+        assert (response.status, response.headers["location"]) == (307, "/dav/")
+    principal = ann.find("/dav/", "<D:current-user-principal/>", "0")["dav"].findtext(".//{DAV:}current-user-principal/{DAV:}href")
+    (found,) = ann.find(principal, "<C:calendar-home-set/><A:addressbook-home-set/><C:calendar-user-address-set/>", "0").values()
+    assert [href.text for href in found.findall(".//{DAV:}prop//{DAV:}href")] == [ann.calendars, ann.books, f"mailto:{tenant.ann['address']}"]
+    assert list(ann.find(ann.books))[1:] == ["default", "collected", "directory"]
+    assert list(ann.find(ann.calendars))[1:] == ["default", "inbox", "outbox"]
+    assert ann("DELETE", ann.book).status == 403
+    assert ann("PUT", ann.calendar, "", if_match="nothing").status == 405
+
+
+def test_bytes_are_kept_and_conflicts_are_reported(ann):
+    text, url = card("a/b", "A & <B>", "item1.x-odd;type=a:long\r\n  folded", "PHOTO:" + "x" * 700_000), ann.book + "a%252Fb.vcf"
+    etag = ann.put(url, text, if_none_match="*").headers["etag"]
+    assert (ann("GET", url).text, ann("GET", url, if_none_match=etag).status) == (text, 304)
+    found = ann.multistatus("REPORT", ann.book, "A:addressbook-multiget", f"<D:prop><A:address-data/></D:prop><D:href>{url}</D:href>")[0]
+    assert found["a%252Fb.vcf"].findtext(".//{*}address-data") == text
+    assert ann("PUT", url, text, if_none_match="*").status == ann("DELETE", url, if_match='"old"').status == 412
+    conflict = ann("PUT", ann.book + "other.vcf", card("a/b"))
+    assert conflict.status == 409 and "no-uid-conflict" in conflict.text and url in conflict.text
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        statuses = pool.map(lambda number: ann("PUT", url, card("a/b", f"n{number}"), if_match=etag).status, range(8))
+        assert sorted(statuses) == [204] + [412] * 7
+    assert ann("MOVE", url, destination=ann.books + "collected/b.vcf").status == 201
+    assert (ann("GET", url).status, ann("GET", ann.books + "collected/b.vcf").status) == (404, 200)
+
+
+def test_bad_objects_and_requests_change_nothing(ann):
+    book, agenda = ann.book + "a.vcf", ann.calendar + "a.ics"
+    ann.put(book, card("a")), ann.put(agenda, event("a"))
+    before = ann.sync(ann.book), ann.sync(ann.calendar), ann.used()
+    for url, body, condition in [
+        (book, "hello", "valid-address-data"),
+        (book, card("a") * 2, "valid-address-data"),
+        (book, card(""), "valid-address-data"),
+        (book, card("a", "\x01"), "valid-address-data"),
+        (book, card("a").encode("latin-1"), "valid-address-data"),
+        (book, card("a", "n", "NOTE:" + "x" * 2**20), "max-resource-size"),
+        (agenda, event("a", "DESCRIPTION:" + "x" * 2**22), "max-resource-size"),
+        (agenda, event("a")[:-10], "valid-calendar-data"),
+        (agenda, event("a", start="DTSTART:20270230T100000Z"), "valid-calendar-data"),
+        (agenda, event("a", "RRULE:FREQ=DAILY;INTERVAL=0"), "valid-calendar-data"),
+        (agenda, event("a", *["BEGIN:X-A"] * 20), "valid-calendar-data"),
+        (agenda, calendar(*component("a"), *component("b")), "valid-calendar-object-resource"),
+        (agenda, calendar("METHOD:REQUEST", *component("a")), "valid-calendar-object-resource"),
+    ]:
+        response = ann("PUT", url, body)
+        assert response.status == 403 and f":{condition}/>" in response.text, (body[:200], response.text)
+    for body in "<a", "<a>" * 100, "<!DOCTYPE a><a/>", "<x:propfind/>":
+        assert ann("PROPFIND", ann.book, body).status == 400
+    assert (ann.sync(ann.book), ann.sync(ann.calendar), ann.used()) == before
+
+
+def test_collections_and_synchronization(ann):
+    url, colour = ann.calendars + "work/", '<calendar-color xmlns="http://apple.com/ns/ical/">#123456</calendar-color>'
+    make = lambda: ann.xml("MKCALENDAR", url, "C:mkcalendar", "<D:set><D:prop><D:displayname>Work</D:displayname></D:prop></D:set>")
+    patch = lambda content: ann.xml("PROPPATCH", url, "D:propertyupdate", f"<D:set><D:prop>{content}</D:prop></D:set>").text
+    assert (make().status, make().status) == (201, 405)
+    assert "200 OK" in patch(colour) and "424" in patch("<D:displayname>No</D:displayname><D:getetag>x</D:getetag>")
+    found = ann.find(url, "<D:displayname/>" + colour, "0")["work"]
+    assert (found.findtext(".//{DAV:}displayname"), found.findtext(".//{*}calendar-color")) == ("Work", "#123456")
+    for name in "abc":
+        ann.put(url + name, event(name))
+    part, middle = ann.sync(url, more="<D:limit><D:nresults>2</D:nresults></D:limit>")
+    rest, first = ann.sync(url, middle)
+    assert (part, rest) == ({"a": True, "b": True, "work": False}, {"c": True})
+    ann("DELETE", url + "a"), ann("DELETE", url + "b"), ann.put(url + "b", event("b"))
+    changes, second = ann.sync(url, first)
+    assert changes == {"a": False, "b": True} and ann.sync(url, second) == ({}, second)
+    assert (ann("DELETE", url).status, make().status, ann.used()) == (204, 201, 0)
+    assert "valid-sync-token" in ann.xml("REPORT", url, "D:sync-collection", f"<D:sync-token>{first}</D:sync-token>").text
+
+
+def test_expansion_has_current_zones_and_is_bounded(ann):
+    for name, start, rule in [
+        ("vancouver", ";TZID=America/Vancouver:20260115T090000", "FREQ=YEARLY"),
+        ("old", ":19000115T090000Z", "FREQ=DAILY"),
+        ("never", ":20000101T090000Z", "FREQ=SECONDLY;BYMONTH=2;BYMONTHDAY=30"),
+        ("dense", ":20000101T090000Z", "FREQ=SECONDLY"),
+        ("counted", ":20000101T090000Z", "FREQ=SECONDLY;COUNT=4000000000"),
+    ]:
+        ann.put(ann.calendar + name, event(name, f"RRULE:{rule}", start=f"DTSTART{start}"))
+    found = ann.expand("20270115T000000Z", "20270116T000000Z")
+    assert {name: re.findall(r"DTSTART:(\w+)", text) or text.split()[1] for name, text in found.items()} == {
+        "vancouver": ["20270115T160000Z"], "old": ["20270115T090000Z"], "dense": "507", "counted": "507"}
+
+
+def test_objects_count_in_the_quota(server, tenant):
+    small = Dav(server, tenant.create("small", quota_bytes=2**20))
+    first, second = (card(uid, "n", "NOTE:" + "x" * 600_000) for uid in "ab")
+    small.put(small.book + "a", first)
+    refusal = small("PUT", small.book + "b", second)
+    assert (refusal.status, small.used()) == (507, len(first)) and "quota-not-exceeded" in refusal.text
+    small("DELETE", small.book + "a"), small.put(small.book + "b", second)
+
+
+def test_another_account_is_unreachable(server, tenant, ann):
+    ann.put(ann.book + "a", card("a", "secret"))
+    for account in tenant.bob, tenant.admin:
+        other = Dav(server, account)
+        for method in "GET", "PUT", "DELETE", "PROPFIND", "REPORT", "MKCOL":
+            assert other(method, ann.book + "a", card("a")).status == 403
+        assert other("GET", other.book + "../../" + ann.book.split("/", 3)[3] + "a").status == 400
+        other.put(other.book + "a", card("a"))
+        assert other("MOVE", other.book + "a", destination=ann.book + "a").status == 403
+        found = other.multistatus("REPORT", other.book, "A:addressbook-multiget", f"<D:prop><A:address-data/></D:prop><D:href>{ann.book}a</D:href>")[0]
+        assert "404" in found["a"].findtext("{DAV:}status")
+    assert "secret" in ann("GET", ann.book + "a").text
+
+
+def test_credentials_and_their_scopes(server, tenant, ann):
+    session = cookie(server, tenant.ann)
+    for headers, statuses in [
+        ({}, (401, 401)),
+        (app_password(server, tenant.ann, "dav"), (207, 204)),
+        (app_password(server, tenant.ann, "imap", "jmap", "http"), (401, 401)),
+        (token(server, tenant.ann, areas=["dav"]), (207, 204)),
+        (token(server, tenant.ann, areas=["dav"], read_only=True), (207, 403)),
+        (token(server, tenant.ann, areas=["jmap"]), (403, 403)),
+        (session | PAGE, (207, 204)),
+        (session, (403, 403)),
+        (session | PAGE | ELSEWHERE, (403, 403)),
+    ]:
+        ann.put(ann.book + "a", card("a"))
+        client = Dav(server, tenant.ann, headers)
+        assert (client("PROPFIND", ann.book).status, client("DELETE", ann.book + "a").status) == statuses, headers
+    assert Dav(server, tenant.ann, {})("PROPFIND", "/dav/").headers["www-authenticate"].startswith("Basic")
+    assert Dav(server, tenant.ann, PAGE)("PROPFIND", "/dav/").headers["www-authenticate"].startswith("Bearer")
+    assert Dav(server, tenant.ann, app_password(server, tenant.ann, "dav"))("GET", "/api/v1/me").status == 401
+
+
+def test_the_directory_lists_the_domain_until_it_is_switched_off(server, tenant, ann):
+    url = ann.books + "directory/"
+    tenant.create("zoe", real_name="Zoé; Z"), Tenant(server).create("zoe", real_name="Zoé of another domain")
+    search = "<D:prop><A:address-data/></D:prop><A:filter><A:prop-filter name='FN'><A:text-match>ZOÉ</A:text-match></A:prop-filter></A:filter>"
+    ((name, found),) = ann.multistatus("REPORT", url, "A:addressbook-query", search)[0].items()
+    assert f"FN:Zoé\\; Z\r\nEMAIL:zoe@{tenant.name}" in found.findtext(".//{*}address-data")
+    assert ann("PUT", url + "a", card("a")).status == ann("DELETE", url + name).status == 403
+    switch = lambda account: call(server, account, "PATCH", f"/domains/{tenant.name}", {"address_book": False})
+    assert switch(tenant.ann)[0] in (403, 404) and ann("GET", url + name).status == 200
+    assert switch(tenant.admin)[1]["domain"]["address_book"] is False
+    assert "directory" not in ann.find(ann.books) and ann("GET", url + name).status == 404
+
+
+def received(server, account):
+    """The subject and the iCalendar object of each message in the inbox."""
+    with mail.imap(server, account) as client:
+        messages = [email.message_from_bytes(body, policy=email.policy.default) for body in mail.bodies(client)]
+    return [(one["subject"], unfolded(one.get_body(("calendar",)).get_content())) for one in messages]
+
+
+def party(client, url, account):
+    return re.search(f"ATTENDEE(.*):mailto:{account['address']}", unfolded(client("GET", url).text))[1]
+
+
+def test_an_invitation_is_sent_answered_moved_and_cancelled(server, tenant, ann):
+    bob, url, nobody = Dav(server, tenant.bob), ann.calendar + "a.ics", {"address": f"nobody@{tenant.name}"}
+    people = [f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{one['address']}" for one in (tenant.bob, nobody))]
+    alarm = "BEGIN:VALARM", "TRIGGER:-PT5M", "END:VALARM"
+    assert "etag" not in ann.put(url, event("a", "SUMMARY:Thé", "RRULE:FREQ=DAILY", *people, *alarm)).headers
+    assert "STATUS=1.1" in party(ann, url, tenant.bob) and "STATUS=3.7" in party(ann, url, nobody)
+    ((subject, text),) = received(server, tenant.bob)
+    assert subject == "Invitation: Thé" and "METHOD:REQUEST" in text and "VALARM" not in text and "SCHEDULE-" not in text
+    bob.put(bob.calendar + "b.ics", re.sub(r"METHOD.*\n", "", text).replace("NEEDS-ACTION", "ACCEPTED"))
+    mail.wait_for(lambda: "PARTSTAT=ACCEPTED" in party(ann, url, tenant.bob), "the reply")
+    assert "NEEDS-ACTION" in party(ann, url, nobody)
+    assert "etag" in ann.put(url, ann("GET", url).text.replace("-PT5M", "-PT9M")).headers
+    ann.put(url, ann("GET", url).text.replace("T100000Z", "T110000Z", 1))
+    assert "NEEDS-ACTION" in party(ann, url, tenant.bob)
+    assert ann("DELETE", url).status == 204
+    later = received(server, tenant.bob)[1:]
+    assert [(subject, re.search(r"SEQUENCE:(\d)", text)[1]) for subject, text in later] == [("Updated invitation: Thé", "1"), ("Cancelled: Thé", "2")]
+    assert [subject for subject, _ in received(server, tenant.ann)] == ["Accepted: Thé"]
+
+
+def test_an_attendee_declines_one_instance_and_then_all(server, tenant, ann):
+    bob, url = Dav(server, tenant.bob), ann.calendar + "a.ics"
+    lines = "RRULE:FREQ=DAILY", f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{tenant.bob['address']}"
+    ann.put(url, event("a", *lines), schedule_reply="F"), bob.put(bob.calendar + "a", event("a", *lines), schedule_reply="F")
+    bob.put(bob.calendar + "a", event("a", *lines, "EXDATE:20900302T100000Z"))
+    answers = lambda: re.findall(r"PARTSTAT=(\w+)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a.ics"]))
+    mail.wait_for(lambda: answers() == ["ACCEPTED", "DECLINED", "ACCEPTED"], "the reply for one instance")
+    bob("DELETE", bob.calendar + "a")
+    mail.wait_for(lambda: answers() == ["DECLINED"] * 3, "the reply for the series")
+
+
+def test_nothing_is_sent_for_imports_past_events_or_a_client_that_sends(server, tenant, ann):
+    organizer, attendee = f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE:mailto:{tenant.bob['address']}"
+    by_client = lambda line: line.replace(":", ";SCHEDULE-AGENT=CLIENT:", 1)
+    for name, text, headers in [
+        ("import", event("import", organizer, attendee), {"schedule_reply": "F"}),
+        ("past", event("past", organizer, attendee, start="DTSTART:20200101T100000Z"), {}),
+        ("attendee", event("attendee", organizer, by_client(attendee)), {}),
+        ("organizer", event("organizer", by_client(organizer), attendee), {}),
+        ("foreign", event("foreign", "ORGANIZER:mailto:boss@elsewhere.test", attendee), {}),
+    ]:
+        ann.put(ann.calendar + name, text, **headers)
+        assert ann("GET", ann.calendar + name).text == text
+        assert ann("DELETE", ann.calendar + name, **headers).status == 204
+    assert received(server, tenant.bob) == []
+
+
+def test_forged_and_stale_replies_are_ignored(server, tenant, ann):
+    url, eve, last = ann.calendar + "a", tenant.create("eve"), tenant.create("last")
+    outsider, organizer = {"address": "out@elsewhere.test"}, f"ORGANIZER:mailto:{tenant.ann['address']}"
+    attendees = (f"ATTENDEE:mailto:{one['address']}" for one in (tenant.bob, outsider, last))
+    ann.put(url, event("a", "SEQUENCE:1", organizer, *attendees), schedule_reply="F")
+
+    def reply(client, author, attendee, sequence=1):
+        lines = component("a", f"SEQUENCE:{sequence}", organizer, f"ATTENDEE;PARTSTAT=DECLINED:mailto:{attendee['address']}")
+        text = f"From: {author['address']}\r\nContent-Type: text/calendar; method=REPLY\r\n\r\n" + calendar("METHOD:REPLY", *lines)
+        with client:
+            client.sendmail(author["address"], [tenant.ann["address"]], text)
+
+    reply(mail.lmtp(server), outsider, outsider)
+    reply(mail.submission(server, eve), eve, tenant.bob)
+    reply(mail.submission(server, eve), eve, eve)
+    reply(mail.submission(server, tenant.bob), tenant.bob, tenant.bob, sequence=0)
+    reply(mail.submission(server, last), last, last)
+    mail.wait_for(lambda: "DECLINED" in party(ann, url, last), "the genuine reply")
+    assert unfolded(ann("GET", url).text).count("DECLINED") == 1
+
+
+def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_path):
+    cluster = Cluster(tmp_path, nodes=4, accounts=2, shards=2, config=CONFIG).start()
+    try:
+        account, large = cluster.accounts[0], card("a", "n", "NOTE:" + "x" * 1_040_000)
+        groups, first = {group["group"]: group for group in cluster.status()["groups"]}, group_of(cluster, account)
+        members = [member["node"] for member in groups[first]["members"]]
+        (outside,) = [node for node in cluster.nodes if node.number not in members]
+        client = Dav(outside, account)
+        client.put(client.book + "a", large), client.put(client.book + "b", card("b"))
+        since = client.sync(client.book)[1]
+        assert client("DELETE", client.book + "b").status == 204
+        shard = console(outside, "GET", f"/accounts/{account['username']}")["account"]["shard"]
+        cluster.command("cluster", "migrate", account["username"], "--to", str(3 - shard))
+        mail.wait_for(lambda: group_of(cluster, account) != first, "the migration", 60)
+        equal(cluster)
+        leader(cluster, group_of(cluster, account)).kill()
+        for node in [node for node in cluster.nodes if node.runs]:
+            client = Dav(node, account)
+            mail.wait_for(lambda: client("GET", client.book + "a").text == large, "the card", 60)
+            assert (client.sync(client.book, since)[0], client.used()) == ({"b": False}, len(large))
+    finally:
+        cluster.stop()
