@@ -4,7 +4,10 @@ JSON on standard input. Prints the result as JSON."""
 import datetime
 import json
 import sys
+import zoneinfo
 
+# The pinned package tzdata is newer than the rules of the operating system.
+zoneinfo.reset_tzpath([])
 UTC = datetime.timezone.utc
 
 

@@ -3,8 +3,10 @@
 import concurrent.futures
 import email
 import email.policy
+import email.utils
 import re
 
+import dkim
 import pytest
 
 import mail
@@ -12,7 +14,8 @@ from clustered import equal, group_of, leader
 from dav import Dav, calendar, card, component, event, unfolded
 from jmap import CONFIG
 from nodes import Cluster, Server
-from tenants import Tenant, call, console
+from tenants import Tenant, call
+from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 from test_jmap_access import ELSEWHERE, PAGE, app_password, cookie, token
 
 
@@ -123,7 +126,7 @@ def test_expansion_has_current_zones_and_is_bounded(ann):
 
 
 def test_objects_count_in_the_quota(server, tenant):
-    small = Dav(server, tenant.create("small", quota_bytes=2**20))
+    small = Dav(server, tenant.create("small", quota=2**20))
     first, second = (card(uid, "n", "NOTE:" + "x" * 600_000) for uid in "ab")
     small.put(small.book + "a", first)
     refusal = small("PUT", small.book + "b", second)
@@ -133,7 +136,7 @@ def test_objects_count_in_the_quota(server, tenant):
 
 def test_another_account_is_unreachable(server, tenant, ann):
     ann.put(ann.book + "a", card("a", "secret"))
-    for account in tenant.bob, tenant.admin:
+    for account in tenant.bob, tenant.admin | {"address": tenant.admin["username"]}:
         other = Dav(server, account)
         for method in "GET", "PUT", "DELETE", "PROPFIND", "REPORT", "MKCOL":
             assert other(method, ann.book + "a", card("a")).status == 403
@@ -258,6 +261,23 @@ def test_forged_and_stale_replies_are_ignored(server, tenant, ann):
     assert unfolded(ann("GET", url).text).count("DECLINED") == 1
 
 
+def test_a_reply_from_outside_counts_only_if_its_domain_is_authenticated(new_server, names, key):  # noqa: F811
+    node = new_server(accounts=2, config=settings(names, "uribl = []"))
+    account, people = node.accounts[1], ["forged@plain.test", "signed-by-another@plain.test", "genuine@good.test"]
+    ann, organizer = Dav(node, account), f"ORGANIZER:mailto:{account['address']}"
+    ann.put(ann.calendar + "a", event("a", organizer, *(f"ATTENDEE:mailto:{one}" for one in people)), schedule_reply="F")
+    for author in people:
+        header = (f"From: <{author}>\r\nTo: <{account['address']}>\r\nSubject: Accepted\r\nDate: {email.utils.formatdate()}\r\n"
+                  f"Message-ID: <1.{author}>\r\nMIME-Version: 1.0\r\nContent-Type: text/calendar; method=REPLY\r\n\r\n")
+        text = (header + calendar("METHOD:REPLY", *component("a", organizer, f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{author}"))).encode()
+        with mail.smtp(node) as client:
+            client.ehlo("mail.good.test")
+            client.sendmail("a@plain.test", [account["address"]], text if "forged" in author else dkim.sign(text, b"key", b"good.test", key[0]) + text)
+    accepted = lambda: re.findall(r"ACCEPTED.*mailto:(\S+)", unfolded(ann("GET", ann.calendar + "a").text))
+    mail.wait_for(lambda: people[2] in accepted(), "the genuine reply")
+    assert accepted() == people[2:] and len(received(node, account)) == 3
+
+
 def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_path):
     cluster = Cluster(tmp_path, nodes=4, accounts=2, shards=2, config=CONFIG).start()
     try:
@@ -269,8 +289,8 @@ def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_pa
         client.put(client.book + "a", large), client.put(client.book + "b", card("b"))
         since = client.sync(client.book)[1]
         assert client("DELETE", client.book + "b").status == 204
-        shard = console(outside, "GET", f"/accounts/{account['username']}")["account"]["shard"]
-        cluster.command("cluster", "migrate", account["username"], "--to", str(3 - shard))
+        (second,) = [name for name in groups if name.startswith("shard-") and name != first]
+        cluster.command("cluster", "migrate", account["username"], "--to", second.removeprefix("shard-"))
         mail.wait_for(lambda: group_of(cluster, account) != first, "the migration", 60)
         equal(cluster)
         leader(cluster, group_of(cluster, account)).kill()

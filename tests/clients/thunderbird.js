@@ -271,3 +271,59 @@ function imapAccount() {
     outgoing: [outgoing.hostname, outgoing.port, outgoing.socketType, outgoing.username],
   };
 }
+
+// As "New Address Book" and "New Calendar" on the network. Returns the names that discovery finds.
+async function subscribe(origin, user, password) {
+  const login = Cc["@mozilla.org/login-manager/loginInfo;1"].createInstance(Ci.nsILoginInfo);
+  login.init(origin, null, "Estafette", user, password, "", "");
+  await Services.logins.addLoginAsync(login);
+  const { CardDAVUtils } = ChromeUtils.importESModule("resource:///modules/CardDAVUtils.sys.mjs");
+  const books = await CardDAVUtils.detectAddressBooks(user, password, origin);
+  await books.find(book => book.name == "Contacts").create();
+  const found = await calendars().provider.detection.detect(user, password, origin, false, [], {});
+  const all = [...found].find(([provider]) => provider.type == "caldav")[1];
+  all[0].setProperty("imip.identity.key", "id1");
+  calendars().manager.registerCalendar(all[0]);
+  return [...books, ...all].map(one => one.name);
+}
+
+function calendars() {
+  return ChromeUtils.importESModule("resource:///modules/calendar/calUtils.sys.mjs").cal;
+}
+
+function remoteCalendar() {
+  return calendars().manager.getCalendars().find(one => one.type == "caldav");
+}
+
+function remoteBook() {
+  const { CardDAVDirectory } = ChromeUtils.importESModule("resource:///modules/CardDAVDirectory.sys.mjs");
+  return CardDAVDirectory.forFile(MailServices.ab.directories.find(one => one.dirName == "Contacts").fileName);
+}
+
+function remoteEvents() {
+  const filter = Ci.calICalendar.ITEM_FILTER_TYPE_EVENT;
+  return remoteCalendar().getItemsAsArray(filter, 0, null, null);
+}
+
+// Starts a synchronization, and returns the names of the cards and the titles of the events so far.
+async function synchronize() {
+  await remoteBook().syncWithServer();
+  remoteCalendar().refresh();
+  return [...remoteBook().childCards.map(card => card.displayName), ...(await remoteEvents()).map(one => one.title)].sort();
+}
+
+function addContact(text) {
+  const { VCardUtils } = ChromeUtils.importESModule("resource:///modules/VCardUtils.sys.mjs");
+  remoteBook().addCard(VCardUtils.vCardToAbCard(text));
+}
+
+// As "Send and Close" in the event dialog, which also gives Thunderbird the chance to send mail itself.
+async function addEvent(text) {
+  const { CalEvent } = ChromeUtils.importESModule("resource:///modules/CalEvent.sys.mjs");
+  const added = await remoteCalendar().addItem(new CalEvent(text));
+  calendars().itip.checkAndSend(Ci.calIOperationListener.ADD, added, null, { responseMode: Ci.calIItipItem.AUTO });
+}
+
+async function deleteEvent(title) {
+  await remoteCalendar().deleteItem((await remoteEvents()).find(one => one.title == title));
+}

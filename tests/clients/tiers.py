@@ -45,6 +45,7 @@ TESTS = {
     "test_dav.py::test_another_account_is_unreachable": "default three_nodes any_driver",
     "test_dav.py::test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader": "full cluster",
     "test_dav_clients.py": "full any_driver",
+    "test_dav_thunderbird.py": "long any_driver",
     "test_delivery.py": "default any_driver",
     "test_delivery.py::test_an_unanswered_lookup_defers": "full any_driver",
     "test_delivery_hostile.py": "full any_driver",

@@ -214,6 +214,8 @@ pub struct ClientSettings {
     pub needs_app_password: bool,
     /// The path of the profile for Apple devices; `null` if the announced services do not suffice.
     pub apple_profile_path: Option<String>,
+    /// The URL of CardDAV and CalDAV; `null` if HTTPS is not offered.
+    pub dav_url: Option<String>,
 }
 
 /// What a correspondent would receive from an auto-reply.

@@ -1,6 +1,7 @@
 //! The integration tests of the mailbox state machine, linked as one binary.
 
 mod curve;
+mod documents;
 mod emails;
 mod fixtures;
 mod migration;

@@ -183,7 +183,7 @@ impl Rng {
             keywords: vec![Keyword::parse(["work", "home"][usize::from(self.below(2))]).unwrap()],
         };
         let id = DeliveryId { message: [self.below(40); 16], recipient: 0 };
-        match self.below(14) {
+        match self.below(15) {
             0 | 1 => Action::Deliver { id, target: Target::Inbox, message, quota },
             2 => Action::Append { mailbox, messages: vec![message; 3], quota },
             3 => Action::Import { name: name(self), messages: vec![(id, message)], quota },
@@ -208,6 +208,15 @@ impl Rng {
                 let update = Edit::UpdateEmail { id: EmailId(id), flags, mailboxes };
                 let edits = vec![update, Edit::PutObject { kind: ObjectKind::Upload, id: id % 3, object }];
                 Action::Edit { if_state: None, edits, quota }
+            }
+            13 => {
+                use crate::documents::{create, delete, put};
+                let edit = match self.below(4) {
+                    0 => create("c"),
+                    1 => delete("a", 1),
+                    _ => put("a", None, 1, 100),
+                };
+                Action::Documents { edits: vec![edit], quota }
             }
             _ => Action::Rename { from: name(self), to: name(self) },
         }

@@ -129,7 +129,14 @@ pub fn report(body: &[u8]) -> Result<(Report, Wanted), Error> {
         }
         _ => return Err(Condition::REPORT.failed("the report is not supported")),
     };
-    Ok((report, Wanted::of(&root)?))
+    let wanted = match (&report, Wanted::of(&root)?) {
+        // Python's caldav names the properties after an empty `prop`, instead of inside it.
+        (Report::PrincipalSearch(_), Wanted::Some(names)) if names.is_empty() => {
+            Wanted::Some(vec![Element::dav("displayname"), Element::new(CALDAV, "calendar-home-set")])
+        }
+        (_, wanted) => wanted,
+    };
+    Ok((report, wanted))
 }
 
 /// Keeps the properties and components that a `comp` or an `address-data` lists.

@@ -186,6 +186,7 @@ async fn show_client_settings(
             .min(api.message_max_bytes),
         needs_app_password: directory.has_second_factor(account.id),
         apple_profile_path: has_profile.then(|| format!("/mail/profile.mobileconfig?emailaddress={escaped}")),
+        dav_url: api.public.url(estafette_dav_server::ROOT),
         address,
     }))
 }

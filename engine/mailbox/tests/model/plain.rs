@@ -136,6 +136,8 @@ impl Account {
             Action::Replace { .. } | Action::SetAnnotations { .. } | Action::Edit { .. } => {
                 Err(Refusal::NotFound)
             }
+            // Tested in `tests/documents.rs`.
+            Action::Documents { .. } => Err(Refusal::StateMismatch),
             // Tested in `src/sign_ins.rs` and `src/duplicates.rs`.
             Action::RecordSignIns { .. } | Action::RecordDuplicates { .. } => Ok(Response::Done),
             // Tested in `src/apply/auto_reply.rs`.

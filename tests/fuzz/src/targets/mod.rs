@@ -5,6 +5,8 @@
 mod account_csv;
 mod autodiscover_request;
 mod dane_chain;
+mod dav_object;
+mod dav_request;
 mod directory_apply;
 mod directory_command_decode;
 mod dkim_key;
@@ -65,6 +67,8 @@ pub type Target = fn(&[u8]);
 pub const TARGETS: &[(&str, Target)] = &[
     ("account_csv", account_csv::run),
     ("autodiscover_request", autodiscover_request::run),
+    ("dav_object", dav_object::run),
+    ("dav_request", dav_request::run),
     ("directory_apply", directory_apply::run),
     ("directory_command_decode", directory_command_decode::run),
     ("dkim_key", dkim_key::run),

@@ -30,6 +30,7 @@ const PROTOCOLS: Record<Protocol, string> = {
   submission: 'SMTP',
   pop3: 'POP3',
   jmap: 'JMAP',
+  dav: 'DAV',
   managesieve: 'ManageSieve',
   http: 'HTTP',
 };

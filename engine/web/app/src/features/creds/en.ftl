@@ -77,6 +77,7 @@ creds-protocol-imap = Read mail (IMAP)
 creds-protocol-submission = Send mail (SMTP)
 creds-protocol-pop3 = Download mail (POP3)
 creds-protocol-jmap = Read and send mail (JMAP)
+creds-protocol-dav = Contacts and calendars (CardDAV, CalDAV)
 creds-protocol-managesieve = Edit the rules (ManageSieve)
 creds-protocol-http = Use the API, without administration (HTTP)
 creds-app-created = In the app, sign in as { $login } with this password.

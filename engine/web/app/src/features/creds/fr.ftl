@@ -77,6 +77,7 @@ creds-protocol-imap = Lire le courrier (IMAP)
 creds-protocol-submission = Envoyer du courrier (SMTP)
 creds-protocol-pop3 = Relever le courrier (POP3)
 creds-protocol-jmap = Lire et envoyer du courrier (JMAP)
+creds-protocol-dav = Contacts et agendas (CardDAV, CalDAV)
 creds-protocol-managesieve = Modifier les règles (ManageSieve)
 creds-protocol-http = Utiliser l’API, sans administration (HTTP)
 creds-app-created = Dans l’application, connectez-vous en tant que { $login } avec ce mot de passe.

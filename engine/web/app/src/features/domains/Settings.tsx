@@ -4,6 +4,7 @@ import { useFormat, useT } from '@/i18n';
 import {
   Button,
   Card,
+  Checkbox,
   Form,
   Loaded,
   Page,
@@ -77,6 +78,7 @@ function General({ domain }: Props) {
       plan: domain.plan,
       administrator: domain.administrator,
       manager_host: domain.manager_host ?? '',
+      address_book: domain.address_book,
     },
     fields: {
       'plan-limit': 'plan',
@@ -91,6 +93,7 @@ function General({ domain }: Props) {
         contact: values.contact.trim() || null,
         default_quota_bytes: values.default_quota_bytes,
         manager_host: values.manager_host.trim() || null,
+        address_book: values.address_book,
         plan: values.plan === domain.plan ? undefined : values.plan,
         administrator:
           values.administrator === domain.administrator ? undefined : values.administrator.trim(),
@@ -131,6 +134,11 @@ function General({ domain }: Props) {
           label={t('domains-host')}
           help={t('domains-host-help')}
           placeholder={`mail.${domain.name}`}
+        />
+        <Checkbox
+          {...form.field('address_book')}
+          label={t('domains-address-book')}
+          help={t('domains-address-book-help')}
         />
       </Form>
     </Card>

@@ -29,6 +29,11 @@ export default function Devices() {
           <>
             <Login data={data} />
             <Servers data={data} />
+            {data.dav_url && (
+              <Card title={t('own-dav')} description={t('own-dav-help')}>
+                <Details items={[[t('own-dav-url'), <Copyable text={data.dav_url} />]]} />
+              </Card>
+            )}
             <Grid columns={2}>
               {APPS.map((app) => (
                 <Steps key={app} app={app} data={data} />
