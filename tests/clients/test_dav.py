@@ -125,6 +125,18 @@ def test_expansion_has_current_zones_and_is_bounded(ann):
         "vancouver": ["20270115T160000Z"], "old": ["20270115T090000Z"], "dense": "507", "counted": "507"}
 
 
+def test_lengths_across_a_clock_change_and_a_change_of_all_later_instances(ann):
+    paris = lambda name, time: f"{name};TZID=Europe/Paris:202703{time}00"
+    first, rule = paris("DTSTART", "26T1200"), "RRULE:FREQ=DAILY;COUNT=3"
+    ann.put(ann.calendar + "exact", event("exact", rule, paris("DTEND", "27T1200"), start=first))
+    ann.put(ann.calendar + "nominal", event("nominal", rule, "DURATION:P1D", start=first))
+    later = component("later", paris("RECURRENCE-ID;RANGE=THISANDFUTURE", "27T1200"), "DURATION:PT2H", start=paris("DTSTART", "27T1500"))
+    ann.put(ann.calendar + "later", calendar(*component("later", rule, "DURATION:PT1H", start=first), *later))
+    found = ann.expand("20270301T000000Z", "20270401T000000Z")
+    assert {name: re.findall(r"DTEND:202703(\w{5})", text) for name, text in found.items()} == {
+        "exact": ["27T11", "28T11", "29T10"], "nominal": ["27T11", "28T10", "29T10"], "later": ["26T12", "27T16", "28T15"]}
+
+
 def test_objects_count_in_the_quota(server, tenant):
     small = Dav(server, tenant.create("small", quota=2**20))
     first, second = (card(uid, "n", "NOTE:" + "x" * 600_000) for uid in "ab")
@@ -289,7 +301,7 @@ def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_pa
         client.put(client.book + "a", large), client.put(client.book + "b", card("b"))
         since = client.sync(client.book)[1]
         assert client("DELETE", client.book + "b").status == 204
-        (second,) = [name for name in groups if name.startswith("shard-") and name != first]
+        second = next(name for name in groups if name.startswith("shard-") and name != first)
         cluster.command("cluster", "migrate", account["username"], "--to", second.removeprefix("shard-"))
         mail.wait_for(lambda: group_of(cluster, account) != first, "the migration", 60)
         equal(cluster)

@@ -30,5 +30,4 @@ def test_thunderbird_syncs_both_ways_and_an_invitation_is_sent_once(server, tena
         assert [subject for subject, _ in received(server, tenant.bob)] == ["Invitation: client event", "Cancelled: client event"]
         assert client.smtp() == []
     finally:
-        print(client.said()[-3000:])
         client.stop()

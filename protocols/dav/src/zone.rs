@@ -8,6 +8,8 @@ use crate::rule::{Budget, Rule};
 use crate::time::{DAY, Time, parse_offset, to_civil};
 use crate::{Component, Condition, Error};
 use jiff::tz::TimeZone;
+use std::cell::RefCell;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::ops::ControlFlow;
 
 /// How far back the latest onset of a yearly rule can lie.
@@ -29,6 +31,8 @@ struct Observance {
     start: i64,
     dates: Vec<i64>,
     rule: Option<Rule>,
+    /// The onsets of the rule in each [`ONSET_WINDOW`] that was asked for, and in the one before it.
+    onsets: RefCell<BTreeMap<i64, Vec<i64>>>,
     from: i64,
     to: i64,
 }
@@ -40,6 +44,7 @@ impl Observance {
             start: Time::parse(component.value("DTSTART")?)?.wall,
             dates: dates.filter_map(Time::parse).map(|time| time.wall).collect(),
             rule: component.value("RRULE").and_then(Rule::parse),
+            onsets: RefCell::default(),
             from: parse_offset(component.value("TZOFFSETFROM")?)?,
             to: parse_offset(component.value("TZOFFSETTO")?)?,
         })
@@ -52,10 +57,20 @@ impl Observance {
         let mut latest = self.dates.iter().copied().chain([self.start]).filter(|date| *date <= limit).max();
         if let Some(rule) = &self.rule {
             let last = rule.until.map_or(limit, |until| limit.min(until.wall + DAY));
-            let _ = rule.each(self.start, last - ONSET_WINDOW..=last, budget, &mut |onset| {
-                latest = latest.max(Some(onset));
-                ControlFlow::Continue(())
-            });
+            let (window, mut known) = (last.div_euclid(ONSET_WINDOW), self.onsets.borrow_mut());
+            if let Entry::Vacant(entry) = known.entry(window) {
+                let (mut onsets, range) =
+                    (Vec::new(), (window - 1) * ONSET_WINDOW..=(window + 1) * ONSET_WINDOW);
+                let mut collect = |onset| {
+                    onsets.push(onset);
+                    ControlFlow::Continue(())
+                };
+                rule.each(self.start, range, budget, &mut collect).continue_value()?;
+                entry.insert(onsets);
+            }
+            let onsets = known.get(&window)?;
+            let count = onsets.partition_point(|onset| *onset <= last);
+            latest = latest.max(count.checked_sub(1).and_then(|index| onsets.get(index)).copied());
         }
         latest
     }

@@ -84,7 +84,11 @@ export function TokenDialog({ jmapOnly, onClose }: { jmapOnly: boolean; onClose:
     value: `${count}`,
     label: t('tokens-days', { count }),
   }));
-  const areas = [...AREAS, ...(operator ? OPERATOR_AREAS : []), ...(address ? ['jmap', 'dav'] : [])];
+  const areas = [
+    ...AREAS,
+    ...(operator ? OPERATOR_AREAS : []),
+    ...(address ? ['jmap', 'dav'] : []),
+  ];
   return (
     <Dialog title={t('tokens-create')} onClose={onClose}>
       <Form form={form} submit={t('create')} onCancel={onClose}>
