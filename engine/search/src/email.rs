@@ -104,17 +104,20 @@ impl<C> EmailSearch<'_, C> {
     }
 
     /// Whether an email matches. `other` evaluates the caller's conditions, before any text is read.
+    /// `may_read` is called before each text condition, which may read the whole message, so that the
+    /// caller can enforce a deadline.
     ///
     /// # Errors
-    /// Those of `other`, and [`Error`] if the message cannot be read.
+    /// Those of `other` and `may_read`, and [`Error`] if the message cannot be read.
     pub fn matches<E: From<Error>>(
         &self,
         email: &Email,
         other: &mut dyn FnMut(&C, &Email) -> Result<bool, E>,
+        may_read: &dyn Fn() -> Result<(), E>,
     ) -> Result<bool, E> {
         let content = &mut Content::new(self.source, email.blob);
         Ok(self.may_match(email.id)
-            && self.root.matches(content, &mut |condition| other(condition, email))?)
+            && self.root.matches(content, &mut |condition| other(condition, email), may_read)?)
     }
 
     /// Marks the words and phrases of the filter in the subject and the body (RFC 8621 §5).
@@ -192,19 +195,23 @@ impl<C> Node<C> {
         &self,
         content: &mut Content<'_>,
         other: &mut dyn FnMut(&C) -> Result<bool, E>,
+        may_read: &dyn Fn() -> Result<(), E>,
     ) -> Result<bool, E> {
         match self {
             Node::And(nodes) | Node::Or(nodes) => {
                 let decisive = matches!(self, Node::Or(_));
                 for node in nodes {
-                    if node.matches(content, other)? == decisive {
+                    if node.matches(content, other, may_read)? == decisive {
                         return Ok(decisive);
                     }
                 }
                 Ok(!decisive)
             }
-            Node::Not(one) => Ok(!one.matches(content, other)?),
-            Node::Terms(place, terms) => Ok(terms.is_empty() || has_terms(content, place, terms)?),
+            Node::Not(one) => Ok(!one.matches(content, other, may_read)?),
+            Node::Terms(place, terms) => {
+                may_read()?;
+                Ok(terms.is_empty() || has_terms(content, place, terms)?)
+            }
             Node::Other(condition) => other(condition),
         }
     }

@@ -105,13 +105,13 @@ impl<'a> Matcher<'a> {
     }
 
     fn matches(&mut self, email: &Email) -> Result<bool, Error> {
-        match self.evaluate(email) {
-            Err(error) if error.missing_blob().is_some() => {
-                self.context.blob(&email.blob)?;
-                self.evaluate(email).or_fail()
-            }
-            result => result.or_fail(),
+        let mut result = self.evaluate(email);
+        if result.as_ref().is_err_and(|error| error.missing_blob().is_some()) {
+            self.context.blob(&email.blob)?;
+            result = self.evaluate(email);
         }
+        self.context.check_time()?;
+        result.or_fail()
     }
 
     fn evaluate(&mut self, email: &Email) -> Result<bool, store::Error> {
@@ -135,7 +135,9 @@ impl<'a> Matcher<'a> {
                 Condition::Text(..) | Condition::Header(..) => true,
             })
         };
-        self.search.matches(email, &mut test)
+        // The caller reports the timeout in place of this error.
+        let may_read = || self.context.check_time().map_err(|_| store::Error::Refused(Refusal::TooMuch));
+        self.search.matches(email, &mut test, &may_read)
     }
 }
 

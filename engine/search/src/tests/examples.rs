@@ -96,7 +96,7 @@ fn jmap_searches_ignore_markup_and_have_snippets() {
     for (filter, expected) in cases {
         let search = prepare(&filter).unwrap();
         let is_match = |email: &&Email| {
-            search.matches(email, &mut |id, email| Ok::<_, Error>(email.id.0 == *id)).unwrap()
+            search.matches(email, &mut |id, email| Ok::<_, Error>(email.id.0 == *id), &|| Ok(())).unwrap()
         };
         let found: Vec<u64> = all.iter().filter(is_match).map(|email| email.id.0).collect();
         assert_eq!(found, expected, "{filter:?}");
@@ -109,6 +109,20 @@ fn jmap_searches_ignore_markup_and_have_snippets() {
     assert_eq!(preview.unwrap(), "café <mark>crème</mark> &lt;3");
     assert_eq!(search.snippet(&all[0]).unwrap(), Snippet::default());
     assert!(matches!(prepare(&text(TextField::Text, &"a ".repeat(TERMS_MAX + 1))), Err(Error::TooManyTerms)));
+}
+
+#[test]
+fn a_search_can_be_stopped_between_the_conditions_on_one_email() {
+    let fixture = samples();
+    let view = fixture.view();
+    let absent = EmailFilter::<()>::Not(Box::new(EmailFilter::Text(TextField::Body, "absent".to_owned())));
+    let filter = EmailFilter::And(vec![absent; 10]);
+    let search = EmailSearch::new(fixture.source(), &mut Reader::open(&view), &filter).unwrap();
+    let reads = std::cell::Cell::new(0);
+    let may_read = || if reads.replace(reads.get() + 1) < 3 { Ok(()) } else { Err(Error::TooManyTerms) };
+    let email = view.email(EmailId(1)).unwrap().unwrap();
+    assert!(search.matches(&email, &mut |(), _| Ok(true), &may_read).is_err());
+    assert_eq!(reads.get(), 4);
 }
 
 #[test]
