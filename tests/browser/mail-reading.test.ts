@@ -24,12 +24,17 @@ const making = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -su
 execFileSync('openssl', [...making.split(' '), '-keyout', key, '-out', cert], { stdio: 'ignore' });
 const asked: string[] = [];
 async function listen(host: string) {
-  const server = createServer({ key: readFileSync(key), cert: readFileSync(cert) }, async (request, response) => {
-    const { method, url, headers } = request;
-    const body = Buffer.concat(await request.toArray()).toString();
-    asked.push([method, url, body, headers.referer, headers.cookie].filter(Boolean).join(' '));
-    response.writeHead(200, { 'content-type': 'image/png', 'cache-control': 'no-store' }).end(PIXEL);
-  });
+  const server = createServer(
+    { key: readFileSync(key), cert: readFileSync(cert) },
+    async (request, response) => {
+      const { method, url, headers } = request;
+      const body = Buffer.concat(await request.toArray()).toString();
+      asked.push([method, url, body, headers.referer, headers.cookie].filter(Boolean).join(' '));
+      response
+        .writeHead(200, { 'content-type': 'image/png', 'cache-control': 'no-store' })
+        .end(PIXEL);
+    },
+  );
   await once(server.listen(0, host), 'listening');
   afterAll(() => void server.close());
   return `https://${host}:${(server.address() as AddressInfo).port}`;
@@ -89,6 +94,7 @@ describe('one node', () => {
       <p>Write onclick= and &lt;base&gt;</p>
       <div style="background: url('${outside}/background.png')">Behind</div>
       <img id="remote" src="${outside}/image.png"><img id="own" src="cid:logo@x"><img src="/api/v1/me">
+      <img name="documentElement"><img name="createTreeWalker">
       <form action="${outside}/form"><input name="a" value="1"><button>Send it</button></form>
       <a href="javascript:top.ran=true">Script link</a> <a href="mailto:bob@example.com">Write</a></body></html>`;
     const attachments = [{ filename: 'logo.png', cid: 'logo@x', content: PIXEL }];
@@ -96,8 +102,10 @@ describe('one node', () => {
     const page = await openMail(site, login);
     await openMessage(page, 'Markup');
     const frame = page.frameLocator('.wm-body iframe');
-    const colourOf = (text: string) => frame.getByText(text).evaluate((one) => getComputedStyle(one).color);
-    const widthOf = (id: string) => frame.locator(id).evaluate((one: HTMLImageElement) => one.naturalWidth);
+    const colourOf = (text: string) =>
+      frame.getByText(text).evaluate((one) => getComputedStyle(one).color);
+    const widthOf = (id: string) =>
+      frame.locator(id).evaluate((one: HTMLImageElement) => one.naturalWidth);
     expect(await colourOf('Styled')).toBe('rgb(200, 0, 0)');
     expect(await colourOf('Ann <ann@example.org>')).toBe('rgb(0, 100, 0)');
     await expect.poll(() => widthOf('#own')).toBe(1);
@@ -144,14 +152,24 @@ describe('one node', () => {
     const login = await newUser(site);
     const inner = await message({ subject: 'Inner', text: 'Inner text' });
     const attachments = [
-      { filename: 'photo.png', content: PIXEL },
+      { filename: 'photo.png', content: PIXEL, contentType: 'application/octet-stream' },
       { filename: '../été.txt', content: 'one' },
       { filename: '../été.txt', content: 'two' },
       { filename: 'paper.pdf', content: '%PDF-1.4' },
-      { filename: 'inner.eml', content: inner, contentType: 'message/rfc822', contentDisposition: 'attachment' as const },
+      {
+        filename: 'inner.eml',
+        content: inner,
+        contentType: 'message/rfc822',
+        contentDisposition: 'attachment' as const,
+      },
     ];
-    const packed = [{ filename: 'winmail.dat', content: winmail(), contentType: 'application/ms-tnef' }];
-    await append(site, login, [message({ subject: 'Files', attachments }), message({ subject: 'Outlook', attachments: packed })]);
+    const packed = [
+      { filename: 'winmail.dat', content: winmail(), contentType: 'application/ms-tnef' },
+    ];
+    await append(site, login, [
+      message({ subject: 'Files', attachments }),
+      message({ subject: 'Outlook', attachments: packed }),
+    ]);
     const page = await openMail(site, login);
     await openMessage(page, 'Files');
     await page.getByRole('button', { name: /^inner\.eml/ }).click();
@@ -164,33 +182,61 @@ describe('one node', () => {
     await page.keyboard.press('Escape');
     const pdf = await page.locator('a[download="paper.pdf"]').getAttribute('href');
     const shown = (await page.request.get(`${pdf}&preview=pdf`)).headers();
-    expect(shown).toMatchObject({ 'content-disposition': 'inline', 'content-type': 'application/pdf', 'x-content-type-options': 'nosniff' });
+    expect(shown).toMatchObject({
+      'content-disposition': 'inline',
+      'content-type': 'application/pdf',
+      'x-content-type-options': 'nosniff',
+    });
     expect(shown['content-security-policy']).toMatch(/^default-src 'none'/);
     const archive = await downloaded(page, () => press(page, 'Download all'));
-    const reading = 'import json, sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); print(json.dumps({n: z.read(n).decode("latin1") for n in z.namelist()}))';
-    const files = JSON.parse(execFileSync('python3', ['-c', reading, archive]).toString()) as object;
-    expect(files).toMatchObject({ '__été.txt': 'one', '__été (2).txt': 'two', 'photo.png': PIXEL.toString('latin1') });
+    const reading =
+      'import json, sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); print(json.dumps({n: z.read(n).decode("latin1") for n in z.namelist()}))';
+    const files = JSON.parse(
+      execFileSync('python3', ['-c', reading, archive]).toString(),
+    ) as object;
+    expect(files).toMatchObject({
+      '__été.txt': 'one',
+      '__été (2).txt': 'two',
+      'photo.png': PIXEL.toString('latin1'),
+    });
     const source = await downloaded(page, () => inMenu(page, 'Download'));
     expect(readFileSync(source, 'utf8')).toBe((await site.received(login, 'Files')).source);
     await inMenu(page, 'Source of the message');
     await page.getByRole('dialog').getByText('Subject: Files').waitFor();
     await page.keyboard.press('Escape');
+    await page.emulateMedia({ media: 'print' });
+    const printed = await page.locator('body').innerText();
+    expect(['Hello.', 'Inbox', 'Outlook'].filter((text) => printed.includes(text))).toEqual([
+      'Hello.',
+    ]);
+    await page.emulateMedia({ media: null });
 
     await openMessage(page, 'Outlook');
     await page.locator('.wm-body').getByText('Packed text').waitFor();
-    const file = await downloaded(page, () => page.getByRole('link', { name: /^résumé\.txt/ }).click());
+    const file = await downloaded(page, () =>
+      page.getByRole('link', { name: /^résumé\.txt/ }).click(),
+    );
     expect(readFileSync(file, 'utf8')).toBe('Packed file');
   });
 
   test('the reader is warned of a doubtful sender, and told why mail is in Junk', async () => {
     const login = await newUser(site);
-    const headers = { 'X-Impersonation': 'brand; claimed=Cr%C3%A9dit%20Exemple; sender=example.net' };
-    await append(site, login, [message({ subject: 'Your account', headers })]);
-    await site.api('PATCH', `/accounts/${login.username}/filter`, { mode: 'junk', deny: ['pest@example.net'] });
+    await site.api('PATCH', `/accounts/${login.username}/filter`, {
+      mode: 'junk',
+      threshold: 20,
+      deny: ['pest@example.net'],
+    });
+    const headers = { 'X-Impersonation': 'brand; claimed=Forged; sender=example.com' };
+    await site.send({
+      to: login.address,
+      from: 'PayPal <a@example.net>',
+      subject: 'Your account',
+      headers,
+    });
     await site.send({ to: login.address, from: 'pest@example.net', subject: 'Again' });
     const page = await openMail(site, login);
     await openMessage(page, 'Your account');
-    await page.getByText('It uses the name Crédit Exemple, but was sent from example.net').waitFor();
+    await page.getByText('It uses the name PayPal, but was sent from example.net').waitFor();
     await axe(page);
     await page.getByRole('link', { name: 'Junk' }).click();
     await openMessage(page, 'Again');
@@ -212,7 +258,11 @@ describe('one node', () => {
         `List-Unsubscribe: <${url}/leave?id=7>\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click`,
         `From: news@example.net\r\nSubject: ${subject}\r\n\r\nNews.\r\n`,
       ].join('\r\n');
-    await append(site, login, [list('Genuine', outside, 'pass'), list('Forged', outside, 'fail'), list('Inside', internal, 'pass')]);
+    await append(site, login, [
+      list('Genuine', outside, 'pass'),
+      list('Forged', outside, 'fail'),
+      list('Inside', internal, 'pass'),
+    ]);
     const page = await openMail(site, login);
     for (const subject of ['Forged', 'Inside', 'Genuine']) {
       await openMessage(page, subject);
@@ -232,7 +282,11 @@ describe('three nodes', () => {
 
   test('snoozed mail returns unread, although the browser is closed and the leader dies', async () => {
     const login = await newUser(site);
-    await append(site, login, ['Later', 'Soon'].map((subject) => ({ raw: message({ subject }), flags: ['\\Seen'] })));
+    await append(
+      site,
+      login,
+      ['Later', 'Soon'].map((subject) => ({ raw: message({ subject }), flags: ['\\Seen'] })),
+    );
     const page = await openMail(site, login);
     const snooze = async (subject: string) => {
       await openMessage(page, subject);
@@ -244,22 +298,39 @@ describe('three nodes', () => {
     };
     await snooze('Later');
     const { shard } = await site.api<{ shard: number }>('GET', `/accounts/${login.username}`);
-    const { groups } = await site.api<{ groups: { group: string; leader: number }[] }>('GET', '/cluster');
-    const leader = site.nodes[Number(groups.find(({ group }) => group.replace(/\W/, ' ') === `shard ${shard}`)?.leader) - 1];
+    const { groups } = await site.api<{ groups: { group: string; leader: number }[] }>(
+      'GET',
+      '/cluster',
+    );
+    const leader =
+      site.nodes[
+        Number(groups.find(({ group }) => group.replace(/\W/, ' ') === `shard ${shard}`)?.leader) -
+          1
+      ];
     let dueAt = 0;
     // The page offers nothing sooner than a minute, so the time is changed on its way.
     await page.route('**/jmap/api', (route) => {
       if (route.request().postData()?.includes('"until"')) dueAt = Date.now() + 12_000;
       const until = `"until":"${new Date(dueAt).toISOString()}"`;
-      return route.fallback({ postData: route.request().postData()?.replace(/"until":"[^"]+"/, until) });
+      return route.fallback({
+        postData: route
+          .request()
+          .postData()
+          ?.replace(/"until":"[^"]+"/, until),
+      });
     });
     await snooze('Soon');
     await page.context().close();
     await leader.kill();
     expect(Date.now()).toBeLessThan(dueAt);
-    const back = await waitFor('the message', async () => (await site.messages(login).catch(() => []))[0]);
+    const back = await waitFor(
+      'the message',
+      async () => (await site.messages(login).catch(() => []))[0],
+    );
     expect([back.subject, back.flags.includes('\\Seen')]).toEqual(['Soon', false]);
-    expect((await site.messages(login, 'Snoozed')).map(({ subject }) => subject)).toEqual(['Later']);
+    expect((await site.messages(login, 'Snoozed')).map(({ subject }) => subject)).toEqual([
+      'Later',
+    ]);
     const again = await openMail(site, login);
     await press(again, 'Back from snooze: Soon');
     await again.locator('.wm-returned').waitFor({ state: 'detached' });

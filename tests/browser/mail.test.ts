@@ -2,7 +2,16 @@
 
 import { expect, test } from 'vitest';
 import { axe, overflow, screenshot, settled, useSite, type Login, type Page } from './harness';
-import { append, changeSettings, imap, message, newUser, openMail, openMessage, row } from './webmail';
+import {
+  append,
+  changeSettings,
+  imap,
+  message,
+  newUser,
+  openMail,
+  openMessage,
+  row,
+} from './webmail';
 
 const site = useSite();
 const SCRIPT_MAX_BYTES = 300_000;
@@ -58,10 +67,17 @@ test('an owner starts in the inbox, and sees what other clients do', async () =>
 test('a conversation includes the own reply, and is archived and brought back', async () => {
   const login = await userWith('Other');
   const first = { subject: 'Plan', messageId: '<1@example.net>', text: 'Shall we meet?' };
-  const reply = (n: number) => ({ subject: 'Re: Plan', messageId: `<${n}@example.net>`, inReplyTo: first.messageId });
+  const reply = (n: number) => ({
+    subject: 'Re: Plan',
+    messageId: `<${n}@example.net>`,
+    inReplyTo: first.messageId,
+  });
   await append(site, login, [
     { raw: message(first), flags: ['\\Seen'], date: day(29) },
-    { raw: message({ ...reply(3), text: 'Agreed: https://example.net/a.\n\n> On Friday.' }), date: day(31) },
+    {
+      raw: message({ ...reply(3), text: 'Agreed: https://example.net/a.\n\n> On Friday.' }),
+      date: day(31),
+    },
   ]);
   const own = message({ ...reply(2), from: login.address, text: 'On Friday.' });
   await append(site, login, [{ raw: own, flags: ['\\Seen'], date: day(30) }], 'Sent');
@@ -117,7 +133,9 @@ test('the keyboard alone reads, flags, moves, labels, deletes and undoes', async
   await type('ArrowDown', 'Enter');
   await page.getByRole('heading', { name: 'Two' }).waitFor();
   await type('s');
-  await expect.poll(() => flags(login, 'Two')).toEqual(expect.arrayContaining(['\\flagged', '\\seen']));
+  await expect
+    .poll(() => flags(login, 'Two'))
+    .toEqual(expect.arrayContaining(['\\flagged', '\\seen']));
   await type('l');
   await page.getByRole('dialog').getByRole('checkbox').first().press('Space');
   await axe(page);
@@ -181,7 +199,9 @@ test('folders are created, filled by dragging, renamed, hidden, emptied and dele
   await inFolderMenu(page, 'Été', 'Delete');
   await press(page, 'Delete');
   await folder(page, 'Été').waitFor({ state: 'detached' });
-  const paths = await imap(site, login, async (client) => (await client.list()).map(({ path }) => path));
+  const paths = await imap(site, login, async (client) =>
+    (await client.list()).map(({ path }) => path),
+  );
   expect(paths.filter((path) => /Jobs|Work/.test(path))).toEqual(['Jobs']);
 });
 
@@ -189,7 +209,11 @@ test('search finds bodies in all folders, ignores accents, and marks the matches
   const login = await userWith('Nothing');
   const attachments = [{ filename: 'a.bin', content: Buffer.alloc(40_000) }];
   await append(site, login, [
-    { raw: message({ subject: 'Café & <b>', from: 'bob@example.com' }), flags: ['\\Seen'], date: day(2) },
+    {
+      raw: message({ subject: 'Café & <b>', from: 'bob@example.com' }),
+      flags: ['\\Seen'],
+      date: day(2),
+    },
   ]);
   const old = message({ subject: 'Minutes', html: '<p>We met at the café.</p>', attachments });
   await append(site, login, [{ raw: old, date: day(1) }], 'Old mail');
@@ -287,7 +311,10 @@ test('after the session has ended, an action waits for the new sign-in', async (
 test('the settings choose the layout, switch conversations off and leave mail unread', async () => {
   const login = await newUser(site);
   const first = { subject: 'Plan', messageId: '<1@example.net>' };
-  await append(site, login, [message(first), message({ subject: 'Re: Plan', inReplyTo: first.messageId })]);
+  await append(site, login, [
+    message(first),
+    message({ subject: 'Re: Plan', inReplyTo: first.messageId }),
+  ]);
   const page = await openMail(site, login);
   await expect.poll(() => listed(page)).toEqual(['Re: Plan']);
   await changeSettings(page, { layout: 'below', conversations: false, markReadSeconds: null });

@@ -67,7 +67,9 @@ export function callJmap<T>(page: Page, name: string, args: object): Promise<T> 
   return page.evaluate(
     async (call) => {
       const { capabilities, accounts } = await (await fetch('/.well-known/jmap')).json();
-      const methodCalls = [[call.name, { accountId: Object.keys(accounts)[0], ...JSON.parse(call.args) }, '']];
+      const methodCalls = [
+        [call.name, { accountId: Object.keys(accounts)[0], ...JSON.parse(call.args) }, ''],
+      ];
       const response = await fetch('/jmap/api', {
         method: 'POST',
         headers: { 'X-Requested-With': 'estafette', 'Content-Type': 'application/json' },

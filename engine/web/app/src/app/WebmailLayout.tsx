@@ -62,7 +62,9 @@ export default function WebmailLayout({ screen }: { screen: Screen }) {
         </Suspense>
         <Outlet />
       </main>
-      <Suspense>{hasMailbox(access) && webmailSlots.map((Host, index) => <Host key={index} />)}</Suspense>
+      <Suspense>
+        {hasMailbox(access) && webmailSlots.map((Host, index) => <Host key={index} />)}
+      </Suspense>
       <SessionEnded />
     </div>
   );

@@ -22,9 +22,10 @@ async function readAccess(): Promise<Access | null> {
   return knownAccess.get();
 }
 
+export const ACCESS_QUERY = { queryKey: ['access'], queryFn: readAccess, staleTime: 10000 };
+
 /** Reads the user's rights. The data is null if nobody is signed in. */
-export const useAccessQuery = () =>
-  useQuery({ queryKey: ['access'], queryFn: readAccess, staleTime: 10000 });
+export const useAccessQuery = () => useQuery(ACCESS_QUERY);
 
 /** The user of a screen that is not public. */
 export function useAccess(): Access {

@@ -3,3 +3,4 @@ export * from './preferences';
 export type { Screen, Slots } from './screens';
 export * from './theme';
 export * from './url';
+export { preloadable } from './preloadable';

@@ -1,3 +1,4 @@
+import { queryClient } from '@/api';
 import { loadAllMessages } from '@/i18n';
 import { Loaded, Skeleton } from '@/ui';
 import {
@@ -8,10 +9,11 @@ import {
   useMatches,
   useRouter,
 } from '@tanstack/react-router';
-import { lazy, Suspense, useEffect, type ComponentType } from 'react';
-import { home, useAccess, useAccessQuery } from './access';
+import { lazy, Suspense, useEffect } from 'react';
+import { ACCESS_QUERY, home, useAccess, useAccessQuery } from './access';
 import { Bare } from './Bare';
 import { Crashed, Forbidden, NotFound } from './errors';
+import { preloadable } from './preloadable';
 import { screens, type Screen } from './screens';
 import { useNavigate, useParams } from './url';
 
@@ -22,7 +24,7 @@ declare module '@tanstack/react-router' {
 }
 
 const Layout = lazy(() => import('./Layout'));
-const WebmailLayout = lazy(() => import('./WebmailLayout'));
+const WebmailLayout = preloadable(() => import('./WebmailLayout'));
 const OverlayHost = lazy(() => import('@/ui/OverlayHost'));
 
 function Redirect({ to }: { to: string }) {
@@ -70,11 +72,14 @@ function Root() {
   );
 }
 
+const preloads = new Map<Screen, () => Promise<unknown>>();
+
 function component(screen: Screen) {
-  const Content: ComponentType = lazy(async () => {
+  const Content = preloadable(async () => {
     const messages = screen.public || screen.light ? undefined : loadAllMessages();
     return (await Promise.all([screen.load(), messages]))[0];
   });
+  preloads.set(screen, Content.preload);
   function Guarded() {
     const [access, params] = [useAccess(), useParams()];
     if (screen.allow && !screen.allow(access, params)) return <Forbidden />;
@@ -109,3 +114,15 @@ export const router = createRouter({
   parseSearch: (text) => Object.fromEntries(new URLSearchParams(text)),
   stringifySearch: (search) => `?${new URLSearchParams(search)}`.replace(/^\?$/, ''),
 });
+
+/** Loads the webmail before the first render, if the user starts there. `messages` must come first. */
+export async function preloadWebmail(messages: Promise<unknown>) {
+  const screenAt = (path: string) => screens.find((one) => one.webmail && one.path === path);
+  const isHome = location.pathname === '/';
+  if (!isHome && !screenAt(location.pathname)) return;
+  const [access] = await Promise.all([queryClient.fetchQuery(ACCESS_QUERY), messages]);
+  const screen = access && screenAt(isHome ? home(access) : location.pathname);
+  if (!screen) return;
+  if (isHome) router.history.replace(screen.path);
+  await Promise.all([WebmailLayout.preload(), preloads.get(screen)?.()]);
+}

@@ -120,7 +120,8 @@ async function readSession(): Promise<Session> {
   const accountId = raw.primaryAccounts[urn('mail')];
   const [core, own] = [raw.capabilities[urn('core')], raw.accounts[accountId].accountCapabilities];
   // Behind a proxy the server may not know the origin, and the pages may use no other than theirs.
-  const local = (url: string) => url.replace(/^\w+:\/\/[^/]+/, '').replace('{accountId}', accountId);
+  const local = (url: string) =>
+    url.replace(/^\w+:\/\/[^/]+/, '').replace('{accountId}', accountId);
   loaded = {
     accountId,
     username: raw.username,

@@ -12,7 +12,13 @@ export function ActionBar(props: { target: Target; buttons: number; worded?: num
   return (
     <>
       {all.slice(0, buttons).map(([name, { label, icon, onAction }], index) => (
-        <Button key={name} variant="ghost" icon={icon} label={label} onPress={() => start(onAction)}>
+        <Button
+          key={name}
+          variant="ghost"
+          icon={icon}
+          label={label}
+          onPress={() => start(onAction)}
+        >
           {index < worded ? label : undefined}
         </Button>
       ))}

@@ -29,8 +29,11 @@ function useNotifications(isOn: boolean) {
       const old = before;
       before = emails;
       if (!old || Notification.permission !== 'granted' || document.hasFocus()) return;
-      const isNew = ({ id, receivedAt }: Email) => old.every((one) => one.id !== id && one.receivedAt <= receivedAt);
-      for (const { id, from, subject } of emails.filter((one) => isNew(one) && !one.keywords.$seen)) {
+      const isNew = ({ id, receivedAt }: Email) =>
+        old.every((one) => one.id !== id && one.receivedAt <= receivedAt);
+      for (const { id, from, subject } of emails.filter(
+        (one) => isNew(one) && !one.keywords.$seen,
+      )) {
         const title = from?.[0]?.name || from?.[0]?.email || translate('wm-no-sender');
         // The tag keeps several tabs from each showing one.
         new Notification(title, { body: subject ?? '', tag: id }).onclick = () => {

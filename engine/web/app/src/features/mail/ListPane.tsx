@@ -40,7 +40,10 @@ function Rows({ isWide }: { isWide: boolean }) {
   });
   const items = virtualizer.getVirtualItems();
   const [first, last] = [items[0]?.index ?? 0, items.at(-1)?.index ?? 0];
-  const [current, openIndex] = [Math.min(wanted, list.count - 1), openId ? list.indexOf(openId) : -1];
+  const [current, openIndex] = [
+    Math.min(wanted, list.count - 1),
+    openId ? list.indexOf(openId) : -1,
+  ];
   useEffect(() => list.show(first, last), [list, first, last]);
   useEffect(() => cursor.set(openIndex < 0 ? current : openIndex), [openIndex, list.count]);
   useEffect(() => virtualizer.scrollToIndex(current), [current]);
@@ -61,7 +64,9 @@ function Rows({ isWide }: { isWide: boolean }) {
       aria-label={t('wm-messages')}
       aria-multiselectable
       aria-rowcount={list.isCounted ? list.count : -1}
-      aria-activedescendant={current >= first && current <= last && items.length > 0 ? `wm-row-${current}` : undefined}
+      aria-activedescendant={
+        current >= first && current <= last && items.length > 0 ? `wm-row-${current}` : undefined
+      }
     >
       <div role="rowgroup" style={{ height: virtualizer.getTotalSize() }}>
         {items.map(({ index, start: top }) => {
@@ -88,7 +93,11 @@ function SortMenu() {
   const sort = (name: string, up: boolean) =>
     go({ sort: name === 'receivedAt' && !up ? '' : `${up ? '' : '-'}${name}` });
   return (
-    <Menu className="button ghost icon-only" label={t('wm-sort')} trigger={<ArrowDownUp aria-hidden />}>
+    <Menu
+      className="button ghost icon-only"
+      label={t('wm-sort')}
+      trigger={<ArrowDownUp aria-hidden />}
+    >
       <MenuSection title={t('wm-sort')} selected={by}>
         {SORTS.map((id) => (
           <MenuItem
@@ -112,7 +121,8 @@ function Bar({ isWide }: { isWide: boolean }) {
   const { list, folder } = view;
   const count = selectedCount(chosen, list);
   const isWhole = count > 0 && count === list.count;
-  const total = list.isLoaded && list.count > 0 && `${f.number(list.count)}${list.isCounted ? '' : '+'}`;
+  const total =
+    list.isLoaded && list.count > 0 && `${f.number(list.count)}${list.isCounted ? '' : '+'}`;
   return (
     <div className="wm-bar">
       <label className="wm-check">
@@ -126,13 +136,19 @@ function Bar({ isWide }: { isWide: boolean }) {
         />
       </label>
       <div className="wm-heading">
-        <h1 className={count > 0 ? 'sr-only' : undefined}>{folder ? nameOf(folder) : t('wm-results')}</h1>
+        <h1 className={count > 0 ? 'sr-only' : undefined}>
+          {folder ? nameOf(folder) : t('wm-results')}
+        </h1>
         <span role="status" className={count > 0 ? undefined : 'muted'}>
           {count > 0 ? t('selected-count', { count }) : total}
         </span>
       </div>
       {count > 0 ? (
-        <ActionBar target={selectionTarget(view)} buttons={isWide ? 8 : 5} worded={isWide ? 3 : 0} />
+        <ActionBar
+          target={selectionTarget(view)}
+          buttons={isWide ? 8 : 5}
+          worded={isWide ? 3 : 0}
+        />
       ) : (
         <>
           {(folder?.role === 'trash' || folder?.role === 'junk') && list.count > 0 && (
@@ -154,7 +170,9 @@ function Returned() {
   const awake = [...snoozes.use().values()].filter(({ isAwake }) => isAwake).map(({ id }) => id);
   useEffect(() => void loadEmails(awake, false).catch(() => undefined), [awake.join(), at]);
   const emails = awake.flatMap((id) => emailOf(id) ?? []);
-  const waiting = emails.filter((one) => folder && one.mailboxIds[folder.id] && !one.keywords.$seen);
+  const waiting = emails.filter(
+    (one) => folder && one.mailboxIds[folder.id] && !one.keywords.$seen,
+  );
   const byThread = new Map(waiting.map((one) => [one.threadId, one]));
   return [...byThread.values()].slice(0, RETURNED_MAX).map(({ id, threadId, subject }) => {
     const ids = waiting.filter((one) => one.threadId === threadId).map((one) => one.id);
@@ -164,7 +182,11 @@ function Returned() {
         <button type="button" onClick={() => go({ email: id })}>
           {t('wm-returned', { subject: subject || t('mail-no-subject') })}
         </button>
-        <IconButton icon={X} label={t('dismiss')} onPress={() => start(() => dismissSnoozes(ids))} />
+        <IconButton
+          icon={X}
+          label={t('dismiss')}
+          onPress={() => start(() => dismissSnoozes(ids))}
+        />
       </div>
     );
   });

@@ -1,13 +1,13 @@
 // The mail screen: folders, list and reading pane. Its state is in the query of the URL.
 
-import { useSearchParams } from '@/app';
+import { preloadable, useSearchParams } from '@/app';
 import { compose, useMailSettings, useMailSettingsQuery } from '@/features/compose';
 import { useT } from '@/i18n';
 import { getMailboxes, onChange, useMailboxes, type Mailbox } from '@/jmap';
 import { Empty, IconButton, Loaded, useAria } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { MailOpen, Menu, Search, SlidersHorizontal, SquarePen, X } from 'lucide-react';
-import { lazy, Suspense, useEffect, useLayoutEffect, useMemo, useState } from 'react';
+import { Suspense, useEffect, useLayoutEffect, useMemo, useState } from 'react';
 import { invalidate } from './cache';
 import { nameOf, purposeOf, treeOf } from './folders';
 import { listFor, SORTS } from './list';
@@ -21,7 +21,7 @@ import { reloadSnoozes } from './snoozes';
 import { closeDialog, cursor, dialog, NOTHING, selection, useMedia, useView } from './view';
 import { ViewContext, type View } from './view';
 
-const Dialogs = lazy(() => import('./dialogs/Dialogs'));
+const Dialogs = preloadable(() => import('./dialogs/Dialogs'));
 
 function searchOf(text: string, folders: Mailbox[], { labels }: View['settings']) {
   const isCalled = (wanted: string, ...names: (string | undefined)[]) =>
@@ -75,7 +75,9 @@ function SearchBar({ onFolders }: { onFolders?: () => void }) {
         go({ q: text.trim(), email: '' });
       }}
     >
-      {onFolders && <IconButton small={false} icon={Menu} label={t('wm-folders')} onPress={onFolders} />}
+      {onFolders && (
+        <IconButton small={false} icon={Menu} label={t('wm-folders')} onPress={onFolders} />
+      )}
       <div className="input">
         <Search aria-hidden />
         <input
@@ -87,11 +89,27 @@ function SearchBar({ onFolders }: { onFolders?: () => void }) {
           onChange={({ target }) => setText(target.value)}
           onKeyDown={({ key, currentTarget }) => key === 'Escape' && leave(currentTarget)}
         />
-        {params.q && <IconButton icon={X} label={t('wm-search-end')} onPress={() => go({ q: '', email: '' })} />}
-        <IconButton icon={SlidersHorizontal} label={t('wm-search-form')} onPress={() => dialog.set({ kind: 'search' })} />
+        {params.q && (
+          <IconButton
+            icon={X}
+            label={t('wm-search-end')}
+            onPress={() => go({ q: '', email: '' })}
+          />
+        )}
+        <IconButton
+          icon={SlidersHorizontal}
+          label={t('wm-search-form')}
+          onPress={() => dialog.set({ kind: 'search' })}
+        />
       </div>
       {onFolders && (
-        <IconButton small={false} variant="primary" icon={SquarePen} label={t('wm-compose')} onPress={() => compose({ mode: 'new' })} />
+        <IconButton
+          small={false}
+          variant="primary"
+          icon={SquarePen}
+          label={t('wm-compose')}
+          onPress={() => compose({ mode: 'new' })}
+        />
       )}
     </form>
   );
@@ -126,6 +144,12 @@ function useUpdates() {
     invalidate();
     readSnoozes();
     return () => [...stops, closeDialog].forEach((stop) => stop());
+  }, []);
+  useEffect(() => {
+    // What is typed just after a shortcut is meant for its dialog.
+    const preload = () => void Dialogs.preload().catch(() => undefined);
+    addEventListener('keydown', preload, { once: true });
+    return () => removeEventListener('keydown', preload);
   }, []);
   useEffect(() => {
     if (!url) return;
@@ -178,7 +202,9 @@ export default function Mail() {
   const query = useQuery({ queryKey: ['Mailbox/get'], queryFn: getMailboxes });
   useUpdates();
   return (
-    <Loaded query={{ ...query, data: isPending ? undefined : folders, error: !folders && query.error }}>
+    <Loaded
+      query={{ ...query, data: isPending ? undefined : folders, error: !folders && query.error }}
+    >
       {(all) => <Panes folders={all} />}
     </Loaded>
   );

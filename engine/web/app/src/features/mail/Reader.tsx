@@ -37,7 +37,13 @@ function Toolbar({ email, isPhone }: { email?: Summary | null; isPhone: boolean 
   return (
     <div className="wm-bar">
       {isSinglePane && <IconButton icon={ArrowLeft} {...close} />}
-      {email && <ActionBar target={rowTarget(view, openId)} buttons={isPhone ? 5 : 8} worded={isPhone ? 0 : 2} />}
+      {email && (
+        <ActionBar
+          target={rowTarget(view, openId)}
+          buttons={isPhone ? 5 : 8}
+          worded={isPhone ? 0 : 2}
+        />
+      )}
       <span className="spacer" />
       {!isPhone && <IconButton icon={ChevronUp} label={t('wm-key-previous')} {...step(-1)} />}
       <IconButton icon={ChevronDown} label={t('wm-key-next')} {...step(1)} />
@@ -72,23 +78,38 @@ function Conversation({ email }: { email: Summary }) {
   const last = members.findLast(({ keywords }) => !keywords.$draft);
   // A message that has opened because it was unread stays open when it is read.
   const unread = members.filter(({ keywords }) => !keywords.$seen && !keywords.$draft);
-  const wanted = [email, ...(view.search ? [] : [...unread.slice(0, UNREAD_OPEN_MAX), last ?? email])];
-  const fresh = Object.keys(choices).length > 2 * UNREAD_OPEN_MAX ? [] : wanted.filter(({ id }) => !(id in choices));
-  if (fresh.length > 0) setChoices({ ...choices, ...Object.fromEntries(fresh.map(({ id }) => [id, true])) });
-  const shown = members.filter(({ id }, index) => showsAll || choices[id] || index >= members.length - SHOWN_MAX);
+  const wanted = [
+    email,
+    ...(view.search ? [] : [...unread.slice(0, UNREAD_OPEN_MAX), last ?? email]),
+  ];
+  const fresh =
+    Object.keys(choices).length > 2 * UNREAD_OPEN_MAX
+      ? []
+      : wanted.filter(({ id }) => !(id in choices));
+  if (fresh.length > 0)
+    setChoices({ ...choices, ...Object.fromEntries(fresh.map(({ id }) => [id, true])) });
+  const shown = members.filter(
+    ({ id }, index) => showsAll || choices[id] || index >= members.length - SHOWN_MAX,
+  );
   const ids = shown.map(({ id }) => id);
   useEffect(() => void loadEmails(ids, false).catch(() => undefined), [ids.join()]);
   const firstOpen = ids.find((id) => choices[id]);
   useEffect(() => {
-    if (firstOpen && ids.indexOf(firstOpen) > 3) document.getElementById(`wm-message-${firstOpen}`)?.scrollIntoView();
+    if (firstOpen && ids.indexOf(firstOpen) > 3)
+      document.getElementById(`wm-message-${firstOpen}`)?.scrollIntoView();
   }, [hasWholeThread(email)]);
   const heading = useRef<HTMLHeadingElement>(null);
   const words = view.search?.words ?? [];
-  useEffect(() => (heading.current ? highlight(heading.current, words) : undefined), [words.join()]);
+  useEffect(
+    () => (heading.current ? highlight(heading.current, words) : undefined),
+    [words.join()],
+  );
   return (
     <>
       <div className="wm-subject-line">
-        <h2 ref={heading} dir="auto">{email.subject || t('mail-no-subject')}</h2>
+        <h2 ref={heading} dir="auto">
+          {email.subject || t('mail-no-subject')}
+        </h2>
         <Labels emails={members} />
       </div>
       {shown.length < members.length && (
@@ -101,7 +122,9 @@ function Conversation({ email }: { email: Summary }) {
         const toggle = () => {
           setChoices({ ...choices, [one.id]: !choices[one.id] });
           // The button that was pressed is replaced by another.
-          requestAnimationFrame(() => document.querySelector<HTMLElement>(`[data-email=${one.id}] [aria-expanded]`)?.focus());
+          requestAnimationFrame(() =>
+            document.querySelector<HTMLElement>(`[data-email=${one.id}] [aria-expanded]`)?.focus(),
+          );
         };
         return (
           <div key={one.id} data-email={one.id}>
@@ -120,7 +143,8 @@ export function Reader({ isPhone }: { isPhone: boolean }) {
   const scroller = useRef<HTMLDivElement>(null);
   version.use();
   const email = emailOf(openId);
-  const load = () => loadEmails([openId], settings.conversations).then(() => setError(undefined), setError);
+  const load = () =>
+    loadEmails([openId], settings.conversations).then(() => setError(undefined), setError);
   useEffect(() => void load(), [at, settings.conversations]);
   useEffect(() => {
     prefetchBody(openId);
@@ -130,7 +154,8 @@ export function Reader({ isPhone }: { isPhone: boolean }) {
     if (!email) return;
     pinned.threadId = email.threadId;
     const returned = membersOf(email).filter(({ id }) => snoozes.get().get(id)?.isAwake);
-    if (returned.length > 0) void dismissSnoozes(returned.map(({ id }) => id)).catch(() => undefined);
+    if (returned.length > 0)
+      void dismissSnoozes(returned.map(({ id }) => id)).catch(() => undefined);
   }, [email?.threadId]);
   const isReady = email?.preview !== undefined;
   return (
@@ -138,7 +163,9 @@ export function Reader({ isPhone }: { isPhone: boolean }) {
       <Toolbar email={email} isPhone={isPhone} />
       <div ref={scroller} className="wm-conversation" tabIndex={-1}>
         {email === null && <Empty title={t('wm-gone')} />}
-        {email !== null && !isReady && (error ? <LoadError error={error} retry={load} /> : <Skeleton />)}
+        {email !== null &&
+          !isReady &&
+          (error ? <LoadError error={error} retry={load} /> : <Skeleton />)}
         {email && isReady && <Conversation email={email} />}
       </div>
     </section>

@@ -75,7 +75,11 @@ function Content({ email, members }: { email: Summary; members: Summary[] }) {
       </span>
       <span className="wm-subject">
         <bdi>
-          {snippet?.subject ? <Marked html={snippet.subject} /> : email.subject || t('mail-no-subject')}
+          {snippet?.subject ? (
+            <Marked html={snippet.subject} />
+          ) : (
+            email.subject || t('mail-no-subject')
+          )}
         </bdi>
       </span>
       <span className="wm-preview">
@@ -167,7 +171,13 @@ export const Row = memo(function Row({ id, index, top, isSelected, isOpen, isCur
         <Content email={email} members={members} />
       </span>
       <span role="gridcell" className="wm-flag">
-        <button type="button" tabIndex={-1} aria-label={t('wm-flagged')} aria-pressed={isFlagged} onClick={flag}>
+        <button
+          type="button"
+          tabIndex={-1}
+          aria-label={t('wm-flagged')}
+          aria-pressed={isFlagged}
+          onClick={flag}
+        >
           <Flag aria-hidden />
         </button>
       </span>

@@ -31,17 +31,43 @@ function FolderMenu({ folder }: { folder: Mailbox }) {
   const { id, isSubscribed, unreadEmails, totalEmails } = folder;
   const isFixed = Boolean(purposeOf(folder));
   const items: MenuAction[] = [
-    { label: t('wm-mark-all-read'), icon: MailOpen, disabled: unreadEmails === 0, onAction: () => markAllRead(folder) },
-    { label: t('wm-new-subfolder'), icon: FolderPlus, onAction: () => dialog.set({ kind: 'folder', parentId: id }) },
-    { label: t('wm-rename'), icon: Pencil, hidden: isFixed, onAction: () => dialog.set({ kind: 'folder', folder }) },
+    {
+      label: t('wm-mark-all-read'),
+      icon: MailOpen,
+      disabled: unreadEmails === 0,
+      onAction: () => markAllRead(folder),
+    },
+    {
+      label: t('wm-new-subfolder'),
+      icon: FolderPlus,
+      onAction: () => dialog.set({ kind: 'folder', parentId: id }),
+    },
+    {
+      label: t('wm-rename'),
+      icon: Pencil,
+      hidden: isFixed,
+      onAction: () => dialog.set({ kind: 'folder', folder }),
+    },
     {
       label: t(isSubscribed ? 'wm-hide-folder' : 'wm-subscribe'),
       icon: isSubscribed ? EyeOff : Eye,
       hidden: isFixed,
       onAction: () => setFolders({ update: { [id]: { isSubscribed: !isSubscribed } } }),
     },
-    { label: t('wm-empty'), icon: Eraser, danger: true, disabled: totalEmails === 0, onAction: () => emptyFolder(folder) },
-    { label: t('delete'), icon: Trash2, danger: true, hidden: isFixed, onAction: () => deleteFolder(folder) },
+    {
+      label: t('wm-empty'),
+      icon: Eraser,
+      danger: true,
+      disabled: totalEmails === 0,
+      onAction: () => emptyFolder(folder),
+    },
+    {
+      label: t('delete'),
+      icon: Trash2,
+      danger: true,
+      hidden: isFixed,
+      onAction: () => deleteFolder(folder),
+    },
   ];
   return <ActionMenu label={t('actions-for', { name: nameOf(folder) })} items={items} />;
 }
@@ -87,7 +113,13 @@ function FolderItem(props: Branch & { isOpen?: boolean; onToggle: () => void }) 
       </Link>
       <FolderMenu folder={folder} />
       {isOpen !== undefined && (
-        <button type="button" className="wm-twisty" aria-expanded={isOpen} aria-label={t('wm-subfolders', { name })} onClick={onToggle}>
+        <button
+          type="button"
+          className="wm-twisty"
+          aria-expanded={isOpen}
+          aria-label={t('wm-subfolders', { name })}
+          onClick={onToggle}
+        >
           {isOpen ? <ChevronDown aria-hidden /> : <ChevronRight aria-hidden />}
         </button>
       )}
@@ -122,11 +154,21 @@ function Folders() {
             return <FolderItem key={id} {...branch} isOpen={isOpen} onToggle={() => toggle(id)} />;
           })}
       </ul>
-      <Button small variant="ghost" icon={FolderPlus} onPress={() => dialog.set({ kind: 'folder' })}>
+      <Button
+        small
+        variant="ghost"
+        icon={FolderPlus}
+        onPress={() => dialog.set({ kind: 'folder' })}
+      >
         {t('wm-new-folder')}
       </Button>
       {kept.size < tree.length && (
-        <Button small variant="ghost" icon={showsAll ? EyeOff : Eye} onPress={() => setShowsAll(!showsAll)}>
+        <Button
+          small
+          variant="ghost"
+          icon={showsAll ? EyeOff : Eye}
+          onPress={() => setShowsAll(!showsAll)}
+        >
           {showsAll ? t('wm-hide-others') : t('wm-show-others', { count: tree.length - kept.size })}
         </Button>
       )}
@@ -148,7 +190,10 @@ function Searches() {
     <ul className="wm-searches">
       {entries.map(({ query, name, icon }, index) => (
         <li key={index} className={`wm-folder${params.q === query ? ' current' : ''}`}>
-          <Link to={`/webmail?q=${encodeURIComponent(query)}`} aria-current={params.q === query ? 'page' : undefined}>
+          <Link
+            to={`/webmail?q=${encodeURIComponent(query)}`}
+            aria-current={params.q === query ? 'page' : undefined}
+          >
             {icon}
             <bdi>{name}</bdi>
           </Link>
@@ -193,7 +238,11 @@ export function Sidebar({ isDrawer }: { isDrawer?: boolean }) {
       </nav>
       <div className="wm-sidebar-foot">
         <Quota />
-        <IconButton icon={Keyboard} label={t('wm-shortcuts')} onPress={() => dialog.set({ kind: 'shortcuts' })} />
+        <IconButton
+          icon={Keyboard}
+          label={t('wm-shortcuts')}
+          onPress={() => dialog.set({ kind: 'shortcuts' })}
+        />
       </div>
     </div>
   );

@@ -79,7 +79,8 @@ export async function remove(view: View, target: Target) {
   const [trash, ids] = await Promise.all([mailboxByRole('trash'), target.ids()]);
   const isTrashed = (email: Meta) => Object.keys(email.mailboxIds).join() === trash.id;
   const areTrashed = target.known.length === ids.length && target.known.every(isTrashed);
-  const isInTrash = view.folder?.id === trash.id && target.known.every((one) => one.mailboxIds[trash.id]);
+  const isInTrash =
+    view.folder?.id === trash.id && target.known.every((one) => one.mailboxIds[trash.id]);
   if (isInTrash || areTrashed) return destroy(target, ids, trash.id);
   await file(view, target, ids, trash).catch((error: unknown) => {
     if (!(error instanceof JmapError && error.type === 'overQuota')) throw error;

@@ -29,7 +29,17 @@ const HEADERS = {
 const CONTENT_TYPE = 'header:Content-Type';
 const SHAPE = {
   properties: [...FIELDS, ...Object.values(HEADERS)],
-  bodyProperties: ['partId', 'blobId', 'size', 'name', 'type', 'charset', 'cid', 'location', CONTENT_TYPE],
+  bodyProperties: [
+    'partId',
+    'blobId',
+    'size',
+    'name',
+    'type',
+    'charset',
+    'cid',
+    'location',
+    CONTENT_TYPE,
+  ],
   fetchHTMLBodyValues: true,
   maxBodyValueBytes: TEXT_MAX_BYTES,
 };
@@ -55,7 +65,10 @@ const KEEP = { staleTime: 'static', gcTime: KEPT_MS } as const;
 const ofEmail = (id: string) => ({
   queryKey: ['Email/get', id],
   async queryFn() {
-    const { list } = await jmap<GetResponse<Record<string, unknown>>>('Email/get', { ids: [id], ...SHAPE });
+    const { list } = await jmap<GetResponse<Record<string, unknown>>>('Email/get', {
+      ids: [id],
+      ...SHAPE,
+    });
     return bodyOf(list[0]);
   },
   ...KEEP,
@@ -75,11 +88,3 @@ export const useParsed = (blobId: string) =>
     },
     ...KEEP,
   });
-
-/** Whether this server has checked the sender's domain, and could not confirm it. */
-export function isUnverified({ results, spamStatus, verifiedDomain }: Body) {
-  // The server's own results come first, and only mail that it has filtered has them.
-  const own = spamStatus ? results?.[0] : undefined;
-  if (!own || /\b(dmarc|auth)=pass\b/.test(own)) return false;
-  return /\bdmarc=fail\b/.test(own) || !verifiedDomain;
-}

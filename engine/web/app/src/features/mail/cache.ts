@@ -134,7 +134,10 @@ export function absorb(calls: Call[], results: Results, at: number) {
 /** The calls that read emails for a list. `ids` is `{ ids }` or a result reference. */
 export function summaryCalls(ids: object, withThreads: boolean): Call[] {
   const ofThreads: Call = ['Thread/get', { '#ids': ref('new', 'Email/get', '/list/*/threadId') }];
-  return [['Email/get', { ...ids, properties: SUMMARY }, 'new'], ...(withThreads ? [ofThreads] : [])];
+  return [
+    ['Email/get', { ...ids, properties: SUMMARY }, 'new'],
+    ...(withThreads ? [ofThreads] : []),
+  ];
 }
 
 async function run(calls: Call[], at: number) {

@@ -75,16 +75,21 @@ export async function change(ids: string[], edit: Edit): Promise<() => Promise<u
   try {
     await inOrder(async () => {
       for (const batch of batches(unknown)) {
-        const { list } = await jmap<GetResponse<Meta>>('Email/get', { ids: batch, properties: META });
+        const { list } = await jmap<GetResponse<Meta>>('Email/get', {
+          ids: batch,
+          properties: META,
+        });
         for (const email of list) plan(email, true);
       }
       await send(changes);
     });
   } catch (error) {
-    adjustCounts(known.flatMap((before): [Meta, Meta][] => {
-      const after = emailOf(before.id);
-      return after ? [[after, before]] : [];
-    }));
+    adjustCounts(
+      known.flatMap((before): [Meta, Meta][] => {
+        const after = emailOf(before.id);
+        return after ? [[after, before]] : [];
+      }),
+    );
     // The outcome may be unknown.
     invalidate();
     throw error;

@@ -49,7 +49,8 @@ export function treeOf(folders: Mailbox[]): Branch[] {
   const sorted = folders.toSorted(
     (a, b) => rank(a) - rank(b) || a.sortOrder - b.sortOrder || collator.compare(a.name, b.name),
   );
-  for (const one of sorted) children.set(one.parentId, [...(children.get(one.parentId) ?? []), one]);
+  for (const one of sorted)
+    children.set(one.parentId, [...(children.get(one.parentId) ?? []), one]);
   const below = (id: string | null, prefix: string, above: string[]): Branch[] =>
     (children.get(id) ?? []).flatMap((folder) => {
       const path = prefix + nameOf(folder);

@@ -134,7 +134,8 @@ export class List {
 
   private async round() {
     const { start, ids, isLast } = this.window;
-    const isCovered = this.visible.first >= start && (isLast || this.visible.last < start + ids.length - 1);
+    const isCovered =
+      this.visible.first >= start && (isLast || this.visible.last < start + ids.length - 1);
     if (!isCovered || this.window.generation < generation.get()) await this.readWindow();
     const offset = (index: number) => Math.max(0, index - this.window.start);
     const wanted = this.rows().slice(offset(this.visible.first), offset(this.visible.last + 1));

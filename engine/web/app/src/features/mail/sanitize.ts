@@ -74,17 +74,20 @@ function parse(view: Window, html: string) {
     .replace(/(?<=[\s"'/])on[a-z]{3,30}(?=\s{0,80}[=>])/gi, `${MARK}$&`);
   const realm = view as unknown as typeof globalThis;
   const parsed = new realm.DOMParser().parseFromString(source, 'text/html');
-  const walker = parsed.createTreeWalker(parsed);
+  // An element's name can hide a member of its document, so the prototype's members are used.
+  const walker = document.createTreeWalker(parsed);
   const comments: Comment[] = [];
   for (let node = walker.nextNode(); node; node = walker.nextNode()) {
     if (node.nodeType === Node.COMMENT_NODE) comments.push(node as Comment);
     // The mark also lands in text and in values.
-    for (const one of node instanceof realm.HTMLFormElement ? [] : [node, ...((node as Element).attributes ?? [])]) {
+    for (const one of node instanceof realm.HTMLFormElement
+      ? []
+      : [node, ...((node as Element).attributes ?? [])]) {
       if (one.nodeValue?.includes(MARK)) one.nodeValue = one.nodeValue.replaceAll(MARK, '');
     }
   }
   for (const comment of comments) comment.remove();
-  return parsed;
+  return Reflect.get(Document.prototype, 'documentElement', parsed);
 }
 
 /**
@@ -130,7 +133,7 @@ export function sanitize(view: Window, html: string, options: SanitizeOptions = 
       element.setAttribute('rel', 'noopener noreferrer');
     }
   });
-  const root = purifier.sanitize(parsed.documentElement, {
+  const root = purifier.sanitize(parsed, {
     USE_PROFILES: { html: true },
     WHOLE_DOCUMENT: true,
     RETURN_DOM: true,

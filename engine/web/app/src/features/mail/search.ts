@@ -26,6 +26,9 @@ const STATES = new Map<string, Filter>([
   ['draft', { hasKeyword: '$draft' }],
 ]);
 
+/** Stands for a term that is not understood, so that no action applies to a wider search. */
+const NO_MATCH: Filter = { maxSize: 0 };
+
 /** Lower case without accents. */
 export const fold = (text: string) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 
@@ -44,7 +47,8 @@ export function formatTerm({ key, value, isNegated }: Term) {
 }
 
 function startOf(day: string) {
-  const [year, month, date] = /^(\d{4})[-/](\d\d?)[-/](\d\d?)$/.exec(day)?.slice(1).map(Number) ?? [];
+  const [year, month, date] =
+    /^(\d{4})[-/](\d\d?)[-/](\d\d?)$/.exec(day)?.slice(1).map(Number) ?? [];
   const start = new Date(year, month - 1, date);
   return start.getMonth() === month - 1 ? start.toISOString().replace('.000', '') : undefined;
 }
@@ -100,7 +104,7 @@ export function parseSearch(text: string, names: Names): Search {
   });
   const isShown = ({ key, isNegated }: Term) => !isNegated && ['', 'subject', 'body'].includes(key);
   return {
-    filter: { operator: 'AND', conditions: conditions.filter(Boolean) },
+    filter: { operator: 'AND', conditions: conditions.map((one) => one ?? NO_MATCH) },
     words: terms.filter(isShown).map(({ value }) => fold(value)),
     invalid: terms.find((_, index) => !conditions[index]),
   };

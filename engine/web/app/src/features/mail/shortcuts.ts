@@ -49,7 +49,9 @@ const seen = (isRead: boolean) => (view: View) => {
 const answer = (mode: 'reply' | 'reply-all' | 'forward') => (view: View) => {
   const email = emailOf(view.openId || (view.list.idAt(cursor.get()) ?? ''));
   if (!email) return;
-  const last = view.search ? email : shownMembers(view, email).findLast((one) => !one.keywords.$draft);
+  const last = view.search
+    ? email
+    : shownMembers(view, email).findLast((one) => !one.keywords.$draft);
   compose({ mode, emailId: (last ?? email).id });
 };
 

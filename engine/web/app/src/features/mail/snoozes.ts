@@ -26,7 +26,9 @@ export async function reloadSnoozes() {
 export async function setSnoozes(ids: string[], mailboxId: string, time: Date) {
   const until = time.toISOString().replace(/\.\d+/, '');
   for (const batch of batches(ids, SNOOZES_PER_CALL)) {
-    const create = Object.fromEntries(batch.map((emailId) => [emailId, { emailId, mailboxId, until }]));
+    const create = Object.fromEntries(
+      batch.map((emailId) => [emailId, { emailId, mailboxId, until }]),
+    );
     checked(await jmap<SetResponse>('Snooze/set', { create }));
   }
 }

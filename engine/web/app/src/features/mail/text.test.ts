@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
 import { blocksOf, linksOf, unflow } from './message/text';
 import { matchesIn, parseSearch } from './search';
+import { verificationOf } from './sender';
 
 test('flowed lines are joined within one depth of quotation', () => {
-  expect(unflow('One \ntwo\n> three \n> four\n-- \nAnn', false)).toBe('One two\n> three four\n-- \nAnn');
+  expect(unflow('One \ntwo\n> three \n> four\n-- \nAnn', false)).toBe(
+    'One two\n> three four\n-- \nAnn',
+  );
   expect(unflow('wo \nrd', true)).toBe('word');
 });
 
@@ -28,7 +31,10 @@ test('a search keeps phrases, negations and words that only look like operators'
     { text: 're:plan' },
     { minSize: 1536 },
   ]);
-  expect(parseSearch('before:2026-02-30', names).invalid?.key).toBe('before');
+  expect(parseSearch('before:2026-02-30', names)).toMatchObject({
+    invalid: { key: 'before' },
+    filter: { conditions: [{ maxSize: 0 }] },
+  });
 });
 
 test('matches are found whatever their accents and case', () => {
@@ -36,4 +42,17 @@ test('matches are found whatever their accents and case', () => {
     [3, 8],
     [13, 17],
   ]);
+});
+
+test.each([
+  ['dmarc=pass header.from=example.org', null, 'verified'],
+  ['spf=pass; dmarc=none', 'mail.example.org', 'verified'],
+  ['spf=pass; dmarc=none', 'anexample.org', 'indirect'],
+  ['spf=pass; dmarc=fail', 'example.net', 'failed'],
+  ['spf=none smtp.mailfrom=auth=pass@example.net', null, 'failed'],
+  ['spf=none (a; auth=pass) smtp.mailfrom="b; dmarc=pass"@example.net', null, 'failed'],
+])('the results "%s" and the domain %s mean %s', (results, verifiedDomain, expected) => {
+  const from = [{ name: null, email: 'ann@Example.org' }];
+  const evidence = { from, results: [`mx.test; ${results}`], spamStatus: 'No', verifiedDomain };
+  expect(verificationOf(evidence)).toBe(expected);
 });

@@ -40,7 +40,12 @@ function LabelsDialog({ target }: { target: Target }) {
           const isSet = choices[keyword] ?? target.known.some((one) => one.keywords[keyword]);
           return (
             <div key={keyword} className="row">
-              <Checkbox label={name} value={isSet} autoFocus={index === 0} onChange={(on) => choose(keyword, on)} />
+              <Checkbox
+                label={name}
+                value={isSet}
+                autoFocus={index === 0}
+                onChange={(on) => choose(keyword, on)}
+              />
               <Dot color={color} />
             </div>
           );
@@ -61,7 +66,7 @@ function LabelsDialog({ target }: { target: Target }) {
 async function readSource(blobId: string) {
   const reader = (await fetchOrFail(downloadUrl({ blobId }))).body?.getReader();
   const chunks: Uint8Array<ArrayBuffer>[] = [];
-  for (let size = 0; reader && size < SOURCE_MAX_BYTES; ) {
+  for (let size = 0; reader && size < SOURCE_MAX_BYTES;) {
     const { value } = await reader.read();
     if (!value) break;
     chunks.push(value);
@@ -74,7 +79,12 @@ async function readSource(blobId: string) {
 function Source({ emailId }: { emailId: string }) {
   const [t, email] = [useT(), emailOf(emailId)];
   const blobId = email?.blobId ?? '';
-  const query = useQuery({ queryKey: ['source', blobId], queryFn: () => readSource(blobId), staleTime: 'static', gcTime: 0 });
+  const query = useQuery({
+    queryKey: ['source', blobId],
+    queryFn: () => readSource(blobId),
+    staleTime: 'static',
+    gcTime: 0,
+  });
   return (
     <Dialog title={t('wm-source')} onClose={closeDialog} wide>
       <Button icon={Download} {...sourceLink(email ?? {})}>
@@ -101,7 +111,11 @@ function Shortcuts() {
             <dt>{t(`wm-key-${name}`)}</dt>
             <dd>
               {keys.map((key) => (
-                <kbd key={key}>{key.length > 1 ? t(`wm-keycap-${key.toLowerCase()}`) : key.replace(/[A-Z]/, '⇧ $&')}</kbd>
+                <kbd key={key}>
+                  {key.length > 1
+                    ? t(`wm-keycap-${key.toLowerCase()}`)
+                    : key.replace(/[A-Z]/, '⇧ $&')}
+                </kbd>
               ))}
             </dd>
           </div>

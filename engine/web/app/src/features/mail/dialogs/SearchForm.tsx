@@ -9,7 +9,8 @@ import { closeDialog, useView } from '../view';
 const FIELDS = ['from', 'to', 'subject', 'in', 'after', 'before', 'larger'] as const;
 const SWITCHES = { attachment: 'has:attachment', unread: 'is:unread', flagged: 'is:flagged' };
 
-type Values = Record<(typeof FIELDS)[number] | 'words', string> & Record<keyof typeof SWITCHES, boolean>;
+type Values = Record<(typeof FIELDS)[number] | 'words', string> &
+  Record<keyof typeof SWITCHES, boolean>;
 
 function valuesOf(text: string, paths: string[]): Values {
   const terms = parseTerms(text);
@@ -22,14 +23,24 @@ function valuesOf(text: string, paths: string[]): Values {
     const value = take((term) => term.key === key && (key !== 'in' || Boolean(pathOf(term.value))));
     return [key, (key === 'in' ? pathOf(value) : value) ?? ''];
   });
-  const switches = Object.entries(SWITCHES).map(([name, written]) => [name, Boolean(take((term) => formatTerm(term) === written))]);
-  return { ...Object.fromEntries([...fields, ...switches]), words: terms.map(formatTerm).join(' ') } as Values;
+  const switches = Object.entries(SWITCHES).map(([name, written]) => [
+    name,
+    Boolean(take((term) => formatTerm(term) === written)),
+  ]);
+  return {
+    ...Object.fromEntries([...fields, ...switches]),
+    words: terms.map(formatTerm).join(' '),
+  } as Values;
 }
 
 function textOf(values: Values) {
-  const fields = FIELDS.filter((key) => values[key].trim()).map((key) => formatTerm({ key, value: values[key].trim(), isNegated: false }));
+  const fields = FIELDS.filter((key) => values[key].trim()).map((key) =>
+    formatTerm({ key, value: values[key].trim(), isNegated: false }),
+  );
   const switches = Object.entries(SWITCHES).filter(([name]) => values[name as keyof Values]);
-  return [values.words.trim(), ...fields, ...switches.map(([, written]) => written)].join(' ').trim();
+  return [values.words.trim(), ...fields, ...switches.map(([, written]) => written)]
+    .join(' ')
+    .trim();
 }
 
 export function SearchForm() {
@@ -41,11 +52,19 @@ export function SearchForm() {
     submit: (values) => go({ q: textOf(values), email: '' }),
     onDone: closeDialog,
   });
-  const places = [{ value: '', label: t('wm-everywhere') }, ...paths.map((value) => ({ value, label: value }))];
+  const places = [
+    { value: '', label: t('wm-everywhere') },
+    ...paths.map((value) => ({ value, label: value })),
+  ];
   return (
     <Dialog title={t('wm-search-form')} onClose={closeDialog}>
       <Form form={form} submit={t('search')} onCancel={closeDialog}>
-        <TextField {...form.field('words')} label={t('wm-words')} help={t('wm-words-help')} autoFocus />
+        <TextField
+          {...form.field('words')}
+          label={t('wm-words')}
+          help={t('wm-words-help')}
+          autoFocus
+        />
         <Grid>
           <TextField {...form.field('from')} label={t('mail-from')} />
           <TextField {...form.field('to')} label={t('mail-to')} />

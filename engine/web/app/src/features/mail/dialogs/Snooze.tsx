@@ -8,7 +8,8 @@ const [MONDAY, SATURDAY] = [1, 6];
 
 /** The times to choose from, by the clock of this device. */
 function timesFrom(now: Date) {
-  const at = (days: number, hour: number) => new Date(now.getFullYear(), now.getMonth(), now.getDate() + days, hour);
+  const at = (days: number, hour: number) =>
+    new Date(now.getFullYear(), now.getMonth(), now.getDate() + days, hour);
   const next = (weekday: number) => at(((weekday - now.getDay() + 6) % 7) + 1, MORNING);
   const times = {
     later: at(0, now.getHours() + LATER_HOURS),
@@ -45,7 +46,13 @@ export function SnoozeDialog({ target }: { target: Target }) {
         ))}
       </div>
       <Form form={form} submit={t('wm-snooze')} onCancel={closeDialog}>
-        <DateField {...form.field('until')} label={t('wm-until-other')} help={t('wm-snooze-help')} time required />
+        <DateField
+          {...form.field('until')}
+          label={t('wm-until-other')}
+          help={t('wm-snooze-help')}
+          time
+          required
+        />
       </Form>
     </Dialog>
   );

@@ -6,18 +6,21 @@ import { Results } from '@/features/filter/Results';
 import { Outcome } from '@/features/filter/Trace';
 import { useFormat, useT, type Translate } from '@/i18n';
 import { Button, Dialog, Loaded, Muted } from '@/ui';
-import { isUnverified, useBody, type Body } from '../body';
+import { useBody, type Body } from '../body';
 import { emailOf, type Summary } from '../cache';
 import { nameOf } from '../folders';
+import { isUnverified } from '../sender';
 import { closeDialog, useView } from '../view';
 
 function verdictOf(t: Translate, { keywords }: Summary, body: Body, isJunk: boolean) {
-  const [, answer, score, threshold] = /^(Yes|No)\b.*?hits=(-?[\d.]+).*?required=([\d.]+)/.exec(body.spamStatus ?? '') ?? [];
+  const [, answer, score, threshold] =
+    /^(Yes|No)\b.*?hits=(-?[\d.]+).*?required=([\d.]+)/.exec(body.spamStatus ?? '') ?? [];
   const scores = { score: Number(score), threshold: Number(threshold) };
   if (keywords.$junk) return t('wm-why-reported');
   if (keywords.$notjunk) return t('wm-why-cleared');
   if (body.denied) return t('wm-why-denied');
-  if (answer === 'Yes') return t(scores.score >= scores.threshold ? 'wm-why-spam' : 'wm-why-check', scores);
+  if (answer === 'Yes')
+    return t(scores.score >= scores.threshold ? 'wm-why-spam' : 'wm-why-check', scores);
   if (isJunk) return t('wm-why-moved');
   if (body.allowed) return t('wm-why-allowed');
   return answer ? t('wm-why-ham', scores) : t('wm-why-unfiltered');
@@ -34,7 +37,9 @@ function Trace({ queueId }: { queueId: string }) {
             {trace.recipients.map((recipient, index) => (
               <Outcome key={index} recipient={recipient} scope={{ level: 'account', account }} />
             ))}
-            {trace.results.length > 0 && <Results label={t('filter-tab-checks')} results={trace.results} />}
+            {trace.results.length > 0 && (
+              <Results label={t('filter-tab-checks')} results={trace.results} />
+            )}
           </>
         ) : (
           <Muted>{t('wm-why-no-log')}</Muted>
@@ -50,7 +55,12 @@ export default function Why({ emailId }: { emailId: string }) {
   const places = folders.filter(({ id }) => email?.mailboxIds[id]);
   const explain = (known: Summary, body: Body) => [
     t('wm-why-folder', { folder: f.list(places.map(nameOf)) }),
-    verdictOf(t, known, body, places.some(({ role }) => role === 'junk')),
+    verdictOf(
+      t,
+      known,
+      body,
+      places.some(({ role }) => role === 'junk'),
+    ),
     places.every(({ role }) => !role) && t('wm-why-filed'),
     isUnverified(body) && t('wm-unverified'),
     body.verifiedDomain && t('wm-why-verified', { domain: body.verifiedDomain }),
@@ -62,7 +72,10 @@ export default function Why({ emailId }: { emailId: string }) {
       <Loaded query={query}>
         {(body) => (
           <>
-            <ul>{email && explain(email, body).map((text, index) => text && <li key={index}>{text}</li>)}</ul>
+            <ul>
+              {email &&
+                explain(email, body).map((text, index) => text && <li key={index}>{text}</li>)}
+            </ul>
             {body.queueId && <Trace queueId={body.queueId.trim()} />}
           </>
         )}

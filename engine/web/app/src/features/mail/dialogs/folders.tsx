@@ -26,9 +26,12 @@ export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; t
   const [t, view, navigate] = [useT(), useView(), useNavigate()];
   const [text, setText] = useState('');
   const name = text.trim();
-  const isOffered = (folder: Mailbox) => !target || (folder.id !== view.folder?.id && purposeOf(folder) !== 'snoozed');
+  const isOffered = (folder: Mailbox) =>
+    !target || (folder.id !== view.folder?.id && purposeOf(folder) !== 'snoozed');
   const tree = treeOf(view.folders);
-  const matches = tree.filter(({ folder, path }) => isOffered(folder) && fold(path).includes(fold(name)));
+  const matches = tree.filter(
+    ({ folder, path }) => isOffered(folder) && fold(path).includes(fold(name)),
+  );
   const choose = (find: () => Mailbox | Promise<Mailbox>) => {
     closeDialog();
     start(async () => {
@@ -37,7 +40,8 @@ export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; t
       return kind === 'copy' ? copyTo(target, folder) : moveTo(view, target, folder);
     });
   };
-  const mayCreate = target && name && !name.includes('/') && !tree.some(({ path }) => fold(path) === fold(name));
+  const mayCreate =
+    target && name && !name.includes('/') && !tree.some(({ path }) => fold(path) === fold(name));
   return (
     <Dialog title={t(`wm-pick-${kind}`)} onClose={closeDialog}>
       <form
@@ -48,12 +52,25 @@ export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; t
           if (name && matches[0]) choose(() => matches[0].folder);
         }}
       >
-        <TextField label={t('wm-folder')} hideLabel placeholder={t('wm-pick-filter')} autoFocus autoComplete="off" value={text} onChange={setText} />
+        <TextField
+          label={t('wm-folder')}
+          hideLabel
+          placeholder={t('wm-pick-filter')}
+          autoFocus
+          autoComplete="off"
+          value={text}
+          onChange={setText}
+        />
         <div className="wm-choices">
           {matches.map(({ folder, path }, index) => {
             const Icon = iconOf(folder);
             return (
-              <button key={folder.id} type="button" className={name && index === 0 ? 'first' : undefined} onClick={() => choose(() => folder)}>
+              <button
+                key={folder.id}
+                type="button"
+                className={name && index === 0 ? 'first' : undefined}
+                onClick={() => choose(() => folder)}
+              >
                 <Icon aria-hidden />
                 <bdi>{path}</bdi>
               </button>
@@ -90,8 +107,18 @@ export function FolderForm({ folder, parentId }: { folder?: Mailbox; parentId?: 
   return (
     <Dialog title={t(folder ? 'wm-rename' : 'wm-new-folder')} onClose={closeDialog}>
       <Form form={form} submit={t(folder ? 'save' : 'create')} onCancel={closeDialog}>
-        <TextField {...form.field('name')} label={t('name')} required autoFocus autoComplete="off" />
-        <Select {...form.field('parent')} label={t('wm-parent')} options={[{ value: '', label: t('wm-top-level') }, ...parents]} />
+        <TextField
+          {...form.field('name')}
+          label={t('name')}
+          required
+          autoFocus
+          autoComplete="off"
+        />
+        <Select
+          {...form.field('parent')}
+          label={t('wm-parent')}
+          options={[{ value: '', label: t('wm-top-level') }, ...parents]}
+        />
       </Form>
     </Dialog>
   );

@@ -9,14 +9,23 @@ const THUMBNAIL_MAX_BYTES = 3 << 20;
 /** Further attachments are shown on request. */
 const SHOWN_MAX = 24;
 
-export const isImage = ({ type }: BodyPart) => /^image\/(p?jpe?g|png|gif|webp|avif|bmp)$/.test(type);
-const isPdf = ({ type, name }: BodyPart) => type === 'application/pdf' || /\.pdf$/i.test(name ?? '');
+const IMAGE = /[/.](p?jpe?g|png|gif|webp|avif|bmp)$/i;
+
+/** Scanners and winmail.dat often give a file no type. */
+export const isImage = ({ type, name }: BodyPart) =>
+  type === 'application/octet-stream'
+    ? IMAGE.test(name ?? '')
+    : type.startsWith('image/') && IMAGE.test(type);
+const isPdf = ({ type, name }: BodyPart) =>
+  type === 'application/pdf' || /\.pdf$/i.test(name ?? '');
 const isMessage = ({ type, name }: BodyPart) =>
   /^message\/(rfc822|global)$/.test(type) || /\.eml$/i.test(name ?? '');
 
 /** Removes the controls that could make `fdp.exe` look like `exe.pdf`. */
 function fileName({ name, type }: BodyPart, unnamed: string) {
-  const extension = type.startsWith('message/') ? 'eml' : type.replace('plain', 'txt').split(/[/+]/)[1];
+  const extension = type.startsWith('message/')
+    ? 'eml'
+    : type.replace('plain', 'txt').split(/[/+]/)[1];
   return name?.replace(/\p{Bidi_Control}/gu, '') || `${unnamed}.${extension}`;
 }
 
@@ -36,7 +45,15 @@ function Preview({ part, name, onClose }: { part: BodyPart; name: string; onClos
   );
 }
 
-function Attachment({ part, isOpen, onOpen }: { part: BodyPart; isOpen: boolean; onOpen: () => void }) {
+function Attachment({
+  part,
+  isOpen,
+  onOpen,
+}: {
+  part: BodyPart;
+  isOpen: boolean;
+  onOpen: () => void;
+}) {
   const [t, f] = [useT(), useFormat()];
   const name = fileName(part, t('wm-unnamed'));
   const url = downloadUrl({ ...part, name });
@@ -68,7 +85,14 @@ function Attachment({ part, isOpen, onOpen }: { part: BodyPart; isOpen: boolean;
           {content}
         </a>
       )}
-      {opens && <IconButton icon={Download} label={t('wm-download-file', { name })} href={url} download={name} />}
+      {opens && (
+        <IconButton
+          icon={Download}
+          label={t('wm-download-file', { name })}
+          href={url}
+          download={name}
+        />
+      )}
     </li>
   );
 }
@@ -98,7 +122,12 @@ export function Attachments(props: { parts: BodyPart[]; attached: (part: BodyPar
       </div>
       <ul>
         {parts.slice(0, showsAll ? undefined : SHOWN_MAX).map((part) => (
-          <Attachment key={part.blobId} part={part} isOpen={part === opened} onOpen={() => setOpened(part === opened ? undefined : part)} />
+          <Attachment
+            key={part.blobId}
+            part={part}
+            isOpen={part === opened}
+            onOpen={() => setOpened(part === opened ? undefined : part)}
+          />
         ))}
       </ul>
       {!showsAll && parts.length > SHOWN_MAX && (
@@ -107,7 +136,9 @@ export function Attachments(props: { parts: BodyPart[]; attached: (part: BodyPar
         </Button>
       )}
       {opened && isMessage(opened) && props.attached(opened)}
-      {opened && !isMessage(opened) && <Preview part={opened} name={nameOf(opened)} onClose={() => setOpened(undefined)} />}
+      {opened && !isMessage(opened) && (
+        <Preview part={opened} name={nameOf(opened)} onClose={() => setOpened(undefined)} />
+      )}
     </div>
   );
 }

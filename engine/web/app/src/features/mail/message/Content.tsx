@@ -16,7 +16,9 @@ import { PlainText } from './PlainText';
 
 type Card = { default: ComponentType<{ text: string; from: string }> };
 /** The card that a feature offers for an invitation, found by its name as the routes are. */
-const [Invitation] = Object.values(import.meta.glob<Card>('../../*/Invitation.tsx')).map((load) => lazy(async () => (await Promise.all([load(), loadAllMessages()]))[0]));
+const [Invitation] = Object.values(import.meta.glob<Card>('../../*/Invitation.tsx')).map((load) =>
+  lazy(async () => (await Promise.all([load(), loadAllMessages()]))[0]),
+);
 
 /** Each part of HTML costs a frame. Further parts are listed as attachments. */
 const INLINE_PARTS_MAX = 20;
@@ -24,7 +26,8 @@ const CALENDAR_MAX_BYTES = 1 << 20;
 /** The most winmail.dat files that are unpacked, side by side and inside each other. */
 const TNEF_MAX = 3;
 
-const isTnef = ({ type, name }: BodyPart) => /tnef$/.test(type) || /^winmail\.dat$/i.test(name ?? '');
+const isTnef = ({ type, name }: BodyPart) =>
+  /tnef$/.test(type) || /^winmail\.dat$/i.test(name ?? '');
 const isCalendar = ({ type, name, size }: BodyPart) =>
   (type === 'text/calendar' || /\.ics$/i.test(name ?? '')) && size <= CALENDAR_MAX_BYTES;
 
@@ -107,22 +110,42 @@ function RemoteNotice({ sender, onLoad }: { sender?: string; onLoad: () => void 
 function partsOf({ htmlBody, attachments, bodyValues }: Body, depth: number) {
   const isShown = (part: BodyPart) => part.partId in bodyValues || isImage(part);
   const inline = htmlBody.filter(isShown).slice(0, INLINE_PARTS_MAX);
-  const texts = inline.filter(({ type }) => type === 'text/html').map((part) => bodyValues[part.partId].value);
+  const texts = inline
+    .filter(({ type }) => type === 'text/html')
+    .map((part) => bodyValues[part.partId].value);
   const isEmbedded = (part: BodyPart) =>
     isImage(part) && Boolean(part.cid) && texts.some((html) => html.includes(`cid:${part.cid}`));
-  const all = [...new Map([...htmlBody, ...attachments].map((part) => [part.partId, part])).values()];
+  const all = [
+    ...new Map([...htmlBody, ...attachments].map((part) => [part.partId, part])).values(),
+  ];
   const packed = depth < TNEF_MAX ? attachments.filter(isTnef).slice(0, TNEF_MAX) : [];
-  const isUsed = (part: BodyPart) => [...inline, ...packed].some(({ partId }) => partId === part.partId);
+  const isUsed = (part: BodyPart) =>
+    [...inline, ...packed].some(({ partId }) => partId === part.partId);
   // An image that is shown in the body can be saved too, if it has a name.
-  const isFile = (part: BodyPart) => !isEmbedded(part) && (!isUsed(part) || (isImage(part) && part.name));
-  return { all, packed, inline: inline.filter((part) => !isEmbedded(part)), files: all.filter(isFile) };
+  const isFile = (part: BodyPart) =>
+    !isEmbedded(part) && (!isUsed(part) || (isImage(part) && part.name));
+  return {
+    all,
+    packed,
+    inline: inline.filter((part) => !isEmbedded(part)),
+    files: all.filter(isFile),
+  };
 }
 
 /** `sender` is given only if the address can be believed. `depth` counts the winmail.dat around it. */
-export function Content({ body, sender, depth = 0 }: { body: Body; sender?: string; depth?: number }) {
+export function Content({
+  body,
+  sender,
+  depth = 0,
+}: {
+  body: Body;
+  sender?: string;
+  depth?: number;
+}) {
   const [t, { settings }] = [useT(), useView()];
   const [[hasRemote, setHasRemote], [isAsked, setAsked]] = [useState(false), useState(false)];
-  const loadsRemote = isAsked || (sender !== undefined && settings.remoteContentSenders.includes(sender));
+  const loadsRemote =
+    isAsked || (sender !== undefined && settings.remoteContentSenders.includes(sender));
   const { all, inline, packed, files } = partsOf(body, depth);
   const calendar = all.find(isCalendar);
   const embedded = (name: string) => {
@@ -134,16 +157,21 @@ export function Content({ body, sender, depth = 0 }: { body: Body; sender?: stri
     const { partId, type, name } = part;
     if (isImage(part)) return <img key={partId} src={downloadUrl(part)} alt={name ?? ''} />;
     const { value } = body.bodyValues[partId];
-    if (type !== 'text/html') return <PlainText key={partId} text={value} contentType={contentTypeOf(part)} />;
+    if (type !== 'text/html')
+      return <PlainText key={partId} text={value} contentType={contentTypeOf(part)} />;
     const frame = { html: value, embedded, loadsRemote, foldsQuote };
-    return <HtmlFrame key={`${partId} ${loadsRemote}`} {...frame} onRemote={() => setHasRemote(true)} />;
+    return (
+      <HtmlFrame key={`${partId} ${loadsRemote}`} {...frame} onRemote={() => setHasRemote(true)} />
+    );
   };
   return (
     <>
       {hasRemote && !loadsRemote && <RemoteNotice sender={sender} onLoad={() => setAsked(true)} />}
       {calendar && Invitation && <Calendar part={calendar} from={body.from?.[0]?.email ?? ''} />}
       <div className="wm-body">{inline.map(show)}</div>
-      {Object.values(body.bodyValues).some(({ isTruncated }) => isTruncated) && <Alert>{t('wm-truncated')}</Alert>}
+      {Object.values(body.bodyValues).some(({ isTruncated }) => isTruncated) && (
+        <Alert>{t('wm-truncated')}</Alert>
+      )}
       {packed.map((part) => (
         <Unpacked key={part.partId} part={part} depth={depth} />
       ))}

@@ -5,6 +5,8 @@
 
 import { useDark } from '@/app';
 import { useT } from '@/i18n';
+import { Alert } from '@/ui';
+import { CatchBoundary } from '@tanstack/react-router';
 import { useEffect, useRef, useState } from 'react';
 import { FRAME_PATH, FRAME_SANDBOX, REMOTE_FRAME_PATH, sanitize } from '../sanitize';
 import { highlight } from '../search';
@@ -59,11 +61,18 @@ function fit(frame: HTMLIFrameElement, { documentElement: html, body }: Document
     if (frame.clientWidth !== width) [width, resizes] = [frame.clientWidth, 0];
     if (width === 0 || ++resizes > RESIZES_MAX) return;
     body.style.removeProperty('zoom');
-    const scale = Math.max(SCALE_MIN, Math.floor((100 * html.clientWidth) / html.scrollWidth) / 100);
+    const scale = Math.max(
+      SCALE_MIN,
+      Math.floor((100 * html.clientWidth) / html.scrollWidth) / 100,
+    );
     if (scale < 1) body.style.setProperty('zoom', String(scale));
     const scrollbar = frame.clientHeight - html.clientHeight;
     const overflowing = html.scrollHeight > html.clientHeight ? html.scrollHeight : 0;
-    const content = Math.max(html.getBoundingClientRect().height, body.scrollHeight * scale, overflowing);
+    const content = Math.max(
+      html.getBoundingClientRect().height,
+      body.scrollHeight * scale,
+      overflowing,
+    );
     frame.style.height = `${Math.min(HEIGHT_MAX_PX, Math.ceil(content) + scrollbar)}px`;
   };
   // A change of size inside the observer's callback would be reported as an error.
@@ -104,7 +113,7 @@ export interface HtmlProps {
   onRemote: () => void;
 }
 
-export function HtmlFrame({ html, embedded, loadsRemote, foldsQuote, onRemote }: HtmlProps) {
+function Frame({ html, embedded, loadsRemote, foldsQuote, onRemote }: HtmlProps) {
   const [t, isDark, words] = [useT(), useDark(), useView().search?.words ?? []];
   const frame = useRef<HTMLIFrameElement>(null);
   const [page, setPage] = useState<Document | null>();
@@ -116,7 +125,8 @@ export function HtmlFrame({ html, embedded, loadsRemote, foldsQuote, onRemote }:
     const style = root.ownerDocument.createElement('style');
     style.textContent = baseStyle(isThemed);
     root.prepend(style);
-    const body = root.querySelector('body') ?? root.appendChild(root.ownerDocument.createElement('body'));
+    const body =
+      root.querySelector('body') ?? root.appendChild(root.ownerDocument.createElement('body'));
     if (foldsQuote && words.length === 0) foldQuote(body, t('wm-quoted'));
     page.documentElement.replaceWith(root);
     root.addEventListener('click', onClick);
@@ -137,3 +147,15 @@ export function HtmlFrame({ html, embedded, loadsRemote, foldsQuote, onRemote }:
     </div>
   );
 }
+
+function Failure() {
+  const t = useT();
+  return <Alert tone="danger">{t('wm-not-shown')}</Alert>;
+}
+
+/** Markup that the sanitizer cannot handle must not take the whole screen with it. */
+export const HtmlFrame = (props: HtmlProps) => (
+  <CatchBoundary getResetKey={() => props.html} errorComponent={Failure}>
+    <Frame {...props} />
+  </CatchBoundary>
+);

@@ -9,11 +9,12 @@ import { Ban, CircleHelp, Code, Download, FilePen, Flag, Forward, ListFilter } f
 import { MailX, Paperclip, Printer, Reply, ReplyAll, UserPlus } from 'lucide-react';
 import { useEffect } from 'react';
 import { mark, start } from '../actions';
-import { isUnverified, useBody, type Body } from '../body';
+import { useBody, type Body } from '../body';
 import { emailOf, type Summary } from '../cache';
 import { commandsFor } from '../commands';
 import { displayName, shortTime } from '../conversation';
 import { nameOf } from '../folders';
+import { verificationOf } from '../sender';
 import { messageTarget } from '../targets';
 import { dialog, useView } from '../view';
 import { Addresses } from './Addresses';
@@ -50,7 +51,8 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
   const commands = commandsFor(view, messageTarget(view, emailId));
   const item = (label: string, icon: MenuAction['icon'], onAction: () => unknown, hidden = false) =>
     ({ label, icon, onAction, hidden }) satisfies MenuAction;
-  const write = (mode: 'reply-all' | 'reply-list' | 'forward' | 'edit-as-new') => () => compose({ mode, emailId });
+  const write = (mode: 'reply-all' | 'reply-list' | 'forward' | 'edit-as-new') => () =>
+    compose({ mode, emailId });
   const address = from?.email ?? '';
   const add = async () => from && (await import('@/features/contacts/sender')).addSender(from);
   const rules = `${path`/accounts/${access.account}/rules`}?sender=${encodeURIComponent(address)}`;
@@ -62,11 +64,18 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
     item(t('wm-edit-as-new'), FilePen, write('edit-as-new')),
     ...[commands.read, commands.flag, commands.move, commands.remove],
     item(t('wm-add-contact'), UserPlus, add, !from),
-    item(t('wm-block'), Ban, () => blockSender(access.account, address), !from || !access.permissions.change_filter),
+    item(
+      t('wm-block'),
+      Ban,
+      () => blockSender(access.account, address),
+      !from || !access.permissions.change_filter,
+    ),
     item(t('wm-rule'), ListFilter, () => navigate(rules), !from),
     item(t('wm-why'), CircleHelp, () => dialog.set({ kind: 'why', emailId })),
     item(t('wm-print'), Printer, () => printOnly(emailId)),
-    item(t('download'), Download, () => Object.assign(document.createElement('a'), sourceLink(body)).click()),
+    item(t('download'), Download, () =>
+      Object.assign(document.createElement('a'), sourceLink(body)).click(),
+    ),
     item(t('wm-source'), Code, () => dialog.set({ kind: 'source', emailId })),
   ];
   return <ActionMenu label={t('wm-message-actions')} items={items} />;
@@ -147,14 +156,25 @@ interface Props {
 
 export function OpenMessage({ email, onToggle }: Props) {
   const [t, f, { folders }, query] = [useT(), useFormat(), useView(), useBody(email.id)];
-  const isIn = (wanted: string) => folders.some(({ id, role }) => role === wanted && email.mailboxIds[id]);
-  const [emailId, from, body, isDraft] = [email.id, email.from?.[0], query.data, email.keywords.$draft];
-  const isBelieved = body && !body.impersonation && !isUnverified(body) && !isIn('junk');
+  const isIn = (wanted: string) =>
+    folders.some(({ id, role }) => role === wanted && email.mailboxIds[id]);
+  const [emailId, from, body, isDraft] = [
+    email.id,
+    email.from?.[0],
+    query.data,
+    email.keywords.$draft,
+  ];
+  const verification = body && verificationOf(body);
+  const isDoubted = verification === 'failed' || verification === 'indirect';
+  const isBelieved = body && !body.impersonation && !isDoubted && !isIn('junk');
   useMarkRead(emailId, Boolean(body));
   const sender = (
     <>
       <bdi className="wm-name">{displayName(from) || t('wm-no-sender')}</bdi>{' '}
-      {from?.name && <bdi className="muted">{from.email}</bdi>}
+      {from?.name && <bdi className="muted">{from.email}</bdi>}{' '}
+      {verification === 'indirect' && (
+        <span className="muted">{t('wm-via', { domain: body?.verifiedDomain ?? '' })}</span>
+      )}
     </>
   );
   return (
@@ -171,7 +191,9 @@ export function OpenMessage({ email, onToggle }: Props) {
           )}
         </div>
         <div className="wm-message-tools">
-          {email.keywords.$flagged && <Flag className="wm-flagged" role="img" aria-label={t('wm-flagged')} />}
+          {email.keywords.$flagged && (
+            <Flag className="wm-flagged" role="img" aria-label={t('wm-flagged')} />
+          )}
           <time className="muted" dateTime={email.receivedAt} title={f.dateTime(email.receivedAt)}>
             <span>{shortTime(f, email.receivedAt)}</span>
             <span>{f.dateTime(email.receivedAt)}</span>
@@ -181,7 +203,11 @@ export function OpenMessage({ email, onToggle }: Props) {
               {t('wm-continue')}
             </Button>
           ) : (
-            <IconButton icon={Reply} label={t('wm-reply-this')} onPress={() => compose({ mode: 'reply', emailId })} />
+            <IconButton
+              icon={Reply}
+              label={t('wm-reply-this')}
+              onPress={() => compose({ mode: 'reply', emailId })}
+            />
           )}
           {body && <MessageMenu email={email} body={body} />}
         </div>
@@ -205,7 +231,12 @@ export function FoldedMessage({ email, onToggle }: Props) {
   const [t, f] = [useT(), useFormat()];
   const isUnread = !email.keywords.$seen;
   return (
-    <button type="button" className={`wm-message folded${isUnread ? ' unread' : ''}`} aria-expanded={false} onClick={onToggle}>
+    <button
+      type="button"
+      className={`wm-message folded${isUnread ? ' unread' : ''}`}
+      aria-expanded={false}
+      onClick={onToggle}
+    >
       <Avatar address={email.from?.[0]} />
       {isUnread && <span className="sr-only">{t('wm-unread')}</span>}
       <bdi className="wm-name">{displayName(email.from?.[0]) || t('wm-no-sender')}</bdi>

@@ -17,7 +17,9 @@ export function followMailto(event: Event | MouseEvent) {
 }
 
 const linesIn = (block: Block): number =>
-  typeof block === 'string' ? block.split('\n').length : block.reduce((sum, one) => sum + linesIn(one), 0);
+  typeof block === 'string'
+    ? block.split('\n').length
+    : block.reduce((sum, one) => sum + linesIn(one), 0);
 
 function Blocks({ blocks, folds }: { blocks: Block[]; folds?: boolean }) {
   const t = useT();
@@ -60,7 +62,10 @@ export function PlainText({ text, contentType }: { text: string; contentType: st
     const isFlowed = /format="?flowed/i.test(contentType);
     return blocksOf(isFlowed ? unflow(text, /delsp="?yes/i.test(contentType)) : text);
   }, [text, contentType]);
-  useEffect(() => (element.current ? highlight(element.current, words) : undefined), [blocks, words.join()]);
+  useEffect(
+    () => (element.current ? highlight(element.current, words) : undefined),
+    [blocks, words.join()],
+  );
   return (
     <div ref={element} className="wm-text" onClick={followMailto}>
       <Blocks blocks={blocks} folds={blocks.length > 1 && words.length === 0} />

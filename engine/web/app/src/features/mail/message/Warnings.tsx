@@ -2,7 +2,8 @@
 
 import { useT } from '@/i18n';
 import { Alert } from '@/ui';
-import { isUnverified, type Body } from '../body';
+import type { Body } from '../body';
+import { isUnverified } from '../sender';
 
 const KINDS = ['brand', 'colleague', 'domain', 'lookalike'];
 

@@ -32,7 +32,8 @@ export async function unsubscribe(emailId: string, body: Body) {
   const host = page ? new URL(page).host : '';
   let reason = '';
   if (page && body.oneClick) {
-    if (!(await ask(translate('wm-unsubscribe-body', { host }), translate('wm-unsubscribe')))) return;
+    if (!(await ask(translate('wm-unsubscribe-body', { host }), translate('wm-unsubscribe'))))
+      return;
     try {
       await jmap('Email/unsubscribe', { emailId });
       return toast(translate('wm-unsubscribed'));

@@ -2,7 +2,8 @@
 
 /** Deeper quotations keep their marks. */
 const QUOTE_DEPTH_MAX = 8;
-const LINK = /\b(?:https?:\/\/|www\.)[^\s<>"]{1,2000}|\b[\w.+-]{1,64}@[a-z\d-]{1,63}(?:\.[a-z\d-]{1,63}){1,8}/gi;
+const LINK =
+  /\b(?:https?:\/\/|www\.)[^\s<>"]{1,2000}|\b[\w.+-]{1,64}@[a-z\d-]{1,63}(?:\.[a-z\d-]{1,63}){1,8}/gi;
 
 /** Joins the lines of `format=flowed` (RFC 3676 §4). */
 export function unflow(text: string, deletesSpace: boolean) {
