@@ -77,6 +77,7 @@ async function startDovecot(folder, maildir) {
     passdb {\n driver = static\n args = password=${PASSWORD}\n}
     userdb {\n driver = static\n args = uid=mail gid=mail home=${maildir}\n}
     service imap-login {\n inet_listener imap {\n port = ${port}\n }\n}\n`;
+  fs.mkdirSync(join(folder, 'dovecot'));
   const config = write(folder, 'dovecot.conf', settings);
   await start(join(folder, 'dovecot/master.pid'), 'dovecot', '-F', '-c', config);
   return port;

@@ -8,9 +8,9 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { axe, screenshot, settled, useSite, waitFor, type Page } from './harness';
-import { append, message, newUser, openMail, openMessage, row } from './webmail';
+import { append, callJmap, message, newUser, openMail, openMessage, row } from './webmail';
 
 const PIXEL = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==',
@@ -40,6 +40,7 @@ async function listen(host: string) {
   return `https://${host}:${(server.address() as AddressInfo).port}`;
 }
 const [outside, internal] = [await listen('127.0.0.1'), await listen('127.0.0.2')];
+beforeEach(() => void asked.splice(0));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** A name server that has no records. */
@@ -136,7 +137,9 @@ describe('one node', () => {
     site.problems.splice(0);
 
     await press(page, 'Load images');
-    await expect.poll(() => asked.toSorted()).toEqual(['GET /background.png', 'GET /image.png']);
+    // For a URL in CSS, Chromium sends the origin as Referer, whatever the frame's referrer policy.
+    const background = expect.toBeOneOf(['GET /background.png', `GET /background.png ${site.url}/`]);
+    await expect.poll(() => asked.toSorted()).toEqual([background, 'GET /image.png']);
     await page.reload();
     await press(page, 'Always for this sender');
     await expect.poll(() => widthOf('#remote')).toBe(1);
@@ -145,7 +148,6 @@ describe('one node', () => {
     await expect.poll(() => widthOf('#remote')).toBe(1);
     await click('Write');
     await page.getByText('bob@example.com').first().waitFor();
-    asked.splice(0);
   });
 
   test('attachments are previewed, unpacked and downloaded', async () => {
@@ -273,7 +275,7 @@ describe('one node', () => {
       await press(page, 'Cancel');
     }
     await page.getByText('The list has accepted').waitFor();
-    expect(asked.splice(0)).toEqual(['POST /leave?id=7 List-Unsubscribe=One-Click']);
+    expect(asked).toEqual(['POST /leave?id=7 List-Unsubscribe=One-Click']);
   });
 });
 
@@ -296,7 +298,7 @@ describe('three nodes', () => {
       await row(page, subject).waitFor({ state: 'detached' });
       await site.received(login, subject, 'Snoozed');
     };
-    await snooze('Later');
+    await snooze('Soon');
     const { shard } = await site.api<{ shard: number }>('GET', `/accounts/${login.username}`);
     const { groups } = await site.api<{ groups: { group: string; leader: number }[] }>(
       'GET',
@@ -307,22 +309,14 @@ describe('three nodes', () => {
         Number(groups.find(({ group }) => group.replace(/\W/, ' ') === `shard ${shard}`)?.leader) -
           1
       ];
-    let dueAt = 0;
-    // The page offers nothing sooner than a minute, so the time is changed on its way.
-    await page.route('**/jmap/api', (route) => {
-      if (route.request().postData()?.includes('"until"')) dueAt = Date.now() + 12_000;
-      const until = `"until":"${new Date(dueAt).toISOString()}"`;
-      return route.fallback({
-        postData: route
-          .request()
-          .postData()
-          ?.replace(/"until":"[^"]+"/, until),
-      });
-    });
-    await snooze('Soon');
-    await page.context().close();
-    await leader.kill();
-    expect(Date.now()).toBeLessThan(dueAt);
+    // The page offers nothing sooner than a minute, so the time is brought forward.
+    const { list } = await callJmap<{ list: { id: string; mailboxId: string }[] }>(page, 'Snooze/get', {});
+    expect(list).toHaveLength(1);
+    await snooze('Later');
+    const [{ id: emailId, mailboxId }] = list;
+    const until = new Date(Date.now() + 5000).toISOString();
+    await callJmap(page, 'Snooze/set', { create: { soon: { emailId, mailboxId, until } } });
+    await Promise.all([leader.kill(), page.context().close()]);
     const back = await waitFor(
       'the message',
       async () => (await site.messages(login).catch(() => []))[0],
