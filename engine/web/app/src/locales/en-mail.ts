@@ -3,7 +3,7 @@ export default import.meta.glob<string>(
   [
     './{en,*.en}.ftl',
     '../jmap/en.ftl',
-    '../features/{session,creds,dashboard,mail,compose,contacts}/{en,*.en}.ftl',
+    '../features/{session,creds,dashboard,mail,compose}/{en,*.en}.ftl',
   ],
   { query: '?raw', import: 'default', eager: true },
 );

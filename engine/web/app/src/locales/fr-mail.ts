@@ -3,7 +3,7 @@ export default import.meta.glob<string>(
   [
     './{fr,*.fr}.ftl',
     '../jmap/fr.ftl',
-    '../features/{session,creds,dashboard,mail,compose,contacts}/{fr,*.fr}.ftl',
+    '../features/{session,creds,dashboard,mail,compose}/{fr,*.fr}.ftl',
   ],
   { query: '?raw', import: 'default', eager: true },
 );

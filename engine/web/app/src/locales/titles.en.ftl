@@ -35,3 +35,5 @@ support-ticket = Ticket
 mail-settings-title = Settings
 wm-title = Mail
 wm-manager = Administration
+contacts-title = Contacts
+calendar-title = Calendar

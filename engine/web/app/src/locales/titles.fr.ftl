@@ -35,3 +35,5 @@ support-ticket = Ticket
 mail-settings-title = Réglages
 wm-title = Courrier
 wm-manager = Administration
+contacts-title = Contacts
+calendar-title = Agenda

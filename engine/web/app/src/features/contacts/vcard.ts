@@ -119,6 +119,13 @@ export const readList = (card: Component, list: List) =>
     .map((line) => readEntry(card, line))
     .filter(({ parts }) => parts.some(Boolean));
 
+/** Whether a text is a day that exists, in a form that `Fields.birthday` allows. */
+export function isBirthday(text: string) {
+  const day = text.replace(/^-/, '2000');
+  const date = new Date(day);
+  return /^\d{4}-\d\d-\d\d$/.test(day) && Boolean(date.toJSON()?.startsWith(day));
+}
+
 function readBirthday(card: Component) {
   const match = /^(\d{4}|-)-?(\d\d)-?(\d\d)(T|$)/.exec(L.valueOf(card, 'BDAY'));
   return match ? `${match[1] === NO_YEAR ? '-' : match[1]}-${match[2]}-${match[3]}` : '';

@@ -141,7 +141,7 @@ export function Content({ body, sender, depth = 0 }: { body: Body; sender?: stri
   return (
     <>
       {hasRemote && !loadsRemote && <RemoteNotice sender={sender} onLoad={() => setAsked(true)} />}
-      {calendar && Invitation && <Calendar part={calendar} from={body.from?.[0]?.email ?? ''} />}
+      {calendar && <Calendar part={calendar} from={body.from?.[0]?.email ?? ''} />}
       <div className="wm-body">{inline.map(show)}</div>
       {Object.values(body.bodyValues).some(({ isTruncated }) => isTruncated) && <Alert>{t('wm-truncated')}</Alert>}
       {packed.map((part) => (

@@ -1,0 +1,138 @@
+// The calendar screen. Its view, day and search are in the URL.
+
+import { useSearchParams } from '@/app';
+import type { Collection } from '@/dav/client';
+import { Frame } from '@/dav/Frame';
+import { useT } from '@/i18n';
+import { recall, remember } from '@/store';
+import { Alert, attempt, Button, IconButton, Loaded, LoadError, Page, SearchBox, Skeleton } from '@/ui';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { ChevronLeft, ChevronRight, Plus, Upload } from 'lucide-react';
+import { useMemo, useState } from 'react';
+import { open, type Opened } from './actions';
+import { Agenda } from './Agenda';
+import './calendar.css';
+import { overlaps, readRange, searchEvents, useCalendars, useUser, type Occurrence } from './data';
+import { EventDialog, Import, ScopeDialog } from './dialogs';
+import { Editor } from './Editor';
+import { Grid } from './Grid';
+import { periodOf, spanOf, step, VIEWS } from './period';
+import { useReminders } from './reminders';
+import type { User } from './series';
+import { CalendarList, MiniMonth } from './Side';
+import * as T from './time';
+import { useWords } from './words';
+import { Zones } from './zones';
+
+const [VIEW_KEY, HIDDEN_KEY] = ['calendar-view', 'calendar-hidden'];
+
+type Shown = { kind: 'event'; opened: Opened } | { kind: 'edit'; subject: Opened | T.Span } | { kind: 'import' };
+
+function usePlace(zone: string) {
+  const [params, change] = useSearchParams();
+  const now = new Zones(zone).at(Date.now()).wall;
+  const named = params.view ?? recall(VIEW_KEY);
+  const view = VIEWS.find((each) => each === named) ?? (innerWidth < 600 ? 'day' : 'week');
+  const today = T.midnight(now);
+  const day = T.wallOf(params.date ?? '') || today;
+  const go = (to: number) => change({ date: to === today ? '' : T.isoDay(to), q: '' });
+  return { ...periodOf(view, day, useWords().firstDay), view, day, today, now, go, change, text: params.q ?? '' };
+}
+
+function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate: () => void }) {
+  const [t, words] = [useT(), useWords()];
+  const { view, day, from, to, go, change, text } = place;
+  const title =
+    view === 'month'
+      ? words.format({ month: 'long', year: 'numeric' }).format(day)
+      : words.format({ dateStyle: 'medium' }).formatRange(from, to - T.DAY);
+  return (
+    <>
+      <Button onPress={() => go(place.today)}>{t('calendar-today')}</Button>
+      <IconButton icon={ChevronLeft} label={t('page-previous')} onPress={() => go(step(view, day, -1))} />
+      <IconButton icon={ChevronRight} label={t('page-next')} onPress={() => go(step(view, day, 1))} />
+      <h2 className="cal-title" aria-live="polite">{text ? t('calendar-results') : title}</h2>
+      <SearchBox label={t('calendar-search')} value={text} onChange={(q) => change({ q }, Boolean(text))} />
+      <div className="cal-segments" role="group" aria-label={t('calendar-view')}>
+        {VIEWS.map((each) => (
+          <button key={each} type="button" aria-pressed={!text && each === view} onClick={() => (remember(VIEW_KEY, each), change({ view: each, q: '' }))}>
+            {t(`calendar-view-${each}`)}
+          </button>
+        ))}
+      </div>
+      <span className="pim-narrow">
+        <Button variant="primary" icon={Plus} label={t('calendar-new')} onPress={onCreate} />
+      </span>
+    </>
+  );
+}
+
+function useHidden() {
+  const [hidden, setHidden] = useState(() => recall(HIDDEN_KEY)?.split(' ') ?? []);
+  const toggle = (href: string) => {
+    const next = hidden.includes(href) ? hidden.filter((each) => each !== href) : [...hidden, href];
+    remember(HIDDEN_KEY, next.join(' '));
+    setHidden(next);
+  };
+  return [hidden, toggle] as const;
+}
+
+function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
+  const [t, place] = [useT(), usePlace(user.zone)];
+  const { view, day, from, to, text } = place;
+  const [hidden, toggle] = useHidden();
+  const [shown, show] = useState<Shown>();
+  const query = useQuery({
+    queryKey: ['dav', 'events', calendars, user.zone, text || [from, to]],
+    queryFn: () => (text ? searchEvents(calendars, text, user.zone) : readRange(calendars, from, to, user.zone)),
+    placeholderData: keepPreviousData,
+  });
+  useReminders(calendars, user, place.today);
+  const occurrences = useMemo(
+    () => (query.data?.occurrences ?? []).filter((each) => text || (!hidden.includes(each.calendar.href) && overlaps(each, from, to))),
+    [query.data, hidden, text, from, to],
+  );
+  const isHidden = ({ href }: Collection) => Number(hidden.includes(href));
+  const writable = calendars.filter((each) => each.writable).sort((a, b) => isHidden(a) - isHidden(b));
+  const onClose = () => show(undefined);
+  const onOpen = (each: Occurrence) => void attempt(async () => show({ kind: 'event', opened: await open(each, user) }));
+  const onCreate = (subject: T.Span) => show({ kind: 'edit', subject });
+  const start = day === place.today ? Math.ceil(place.now / T.HOUR) * T.HOUR : day + 9 * T.HOUR;
+  const create = () => onCreate(spanOf(start, start + T.HOUR, false, user.zone));
+  const side = (
+    <>
+      <Button variant="primary" icon={Plus} onPress={create}>{t('calendar-new')}</Button>
+      <MiniMonth day={day} today={place.today} onPick={place.go} />
+      <CalendarList calendars={calendars} hidden={hidden} onToggle={toggle} />
+      <Button variant="ghost" icon={Upload} onPress={() => show({ kind: 'import' })}>{t('calendar-import')}</Button>
+    </>
+  );
+  return (
+    <Frame title={t('calendar-title')} side={side} bar={<Bar place={place} onCreate={create} />}>
+      {query.error && <LoadError error={query.error} retry={() => query.refetch()} />}
+      {Boolean(query.data?.skipped) && <Alert tone="warning">{t('calendar-skipped')}</Alert>}
+      {!text && view !== 'agenda' ? (
+        <Grid {...{ view, day, user, occurrences, onOpen, onCreate }} />
+      ) : query.isPending || (query.isPlaceholderData && occurrences.length === 0) ? (
+        <Skeleton />
+      ) : (
+        <Agenda {...{ occurrences, user, onOpen }} from={text ? undefined : from} empty={t(text ? 'no-match' : 'calendar-empty')} />
+      )}
+      {shown?.kind === 'event' && <EventDialog opened={shown.opened} onClose={onClose} onEdit={() => show({ kind: 'edit', subject: shown.opened })} />}
+      {shown?.kind === 'edit' && <Editor subject={shown.subject} calendars={writable} {...{ user, onClose }} />}
+      {shown?.kind === 'import' && <Import calendars={calendars} zone={user.zone} onClose={onClose} />}
+      <ScopeDialog />
+    </Frame>
+  );
+}
+
+export default function Calendar() {
+  const [t, calendars, user] = [useT(), useCalendars(), useUser()];
+  if (calendars.data && user.data) return <Screen calendars={calendars.data} user={user.data} />;
+  if (!calendars.error && !user.error) return <Skeleton />;
+  return (
+    <Page title={t('calendar-title')}>
+      <Loaded<unknown> query={user.error ? user : calendars}>{() => null}</Loaded>
+    </Page>
+  );
+}

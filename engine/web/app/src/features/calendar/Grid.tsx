@@ -1,0 +1,113 @@
+// The day, week and month. FullCalendar runs in UTC and is given wall times, so it converts no zone
+// and expands no rule.
+
+import { useT } from '@/i18n';
+import { toastError } from '@/ui';
+import FullCalendar, { type CalendarRef, type DayHeaderInfo, type EventApi, type EventInput } from '@fullcalendar/react';
+import dayGrid from '@fullcalendar/react/daygrid';
+import interaction from '@fullcalendar/react/interaction';
+import french from '@fullcalendar/react/locales/fr';
+import '@fullcalendar/react/skeleton.css';
+import theme from '@fullcalendar/react/themes/classic';
+import '@fullcalendar/react/themes/classic/theme.css';
+import timeGrid from '@fullcalendar/react/timegrid';
+import { useEffect, useMemo, useRef } from 'react';
+import { reschedule } from './actions';
+import type { Occurrence } from './data';
+import { isForeign, selfIn } from './event';
+import { spanOf } from './period';
+import type { User } from './series';
+import * as T from './time';
+import { colorOf, useWords } from './words';
+import { Zones } from './zones';
+
+const PLUGINS = [theme, dayGrid, timeGrid, interaction];
+const LOCALES = [french];
+const NAMES = { day: 'timeGridDay', week: 'timeGridWeek', month: 'dayGridMonth' };
+
+interface Props {
+  view: keyof typeof NAMES;
+  day: number;
+  user: User;
+  occurrences: Occurrence[];
+  onOpen: (occurrence: Occurrence) => void;
+  onCreate: (span: T.Span) => void;
+}
+
+/** The class that shows an event as cancelled, declined or not yet accepted. */
+export function standingOf(each: Occurrence, { addresses }: User) {
+  const answer = isForeign(each, addresses) && selfIn(each, addresses)?.answer;
+  if (each.cancelled || answer === 'DECLINED') return 'cal-off';
+  return answer && answer !== 'ACCEPTED' ? 'cal-unsure' : '';
+}
+
+const toInput = (each: Occurrence, user: User, untitled: string): EventInput => ({
+  id: each.key,
+  title: each.title || untitled,
+  start: new Date(each.from),
+  end: new Date(each.to),
+  allDay: each.span.start.isDate,
+  color: colorOf(each.calendar),
+  className: standingOf(each, user),
+  editable: each.calendar.writable && !isForeign(each, user.addresses),
+});
+
+const header = ({ text, weekdayText, dayNumberText, inPopover, isToday }: DayHeaderInfo) =>
+  inPopover || !dayNumberText ? text : (
+    <span className="cal-head">
+      {weekdayText} <b className={isToday ? 'cal-today' : undefined}>{dayNumberText}</b>
+    </span>
+  );
+
+export function Grid({ view, day, user, occurrences, onOpen, onCreate }: Props) {
+  const [t, words] = [useT(), useWords()];
+  const calendar = useRef<CalendarRef>(null);
+  useEffect(() => calendar.current?.getApi().gotoDate(new Date(day)), [day]);
+  const events = useMemo(() => occurrences.map((each) => toInput(each, user, t('calendar-untitled'))), [occurrences, user, t]);
+  const now = useMemo(() => () => new Date(new Zones(user.zone).at(Date.now()).wall), [user.zone]);
+  const find = ({ id }: EventApi) => occurrences.filter(({ key }) => key === id).slice(0, 1);
+  const dragged = async ({ event, revert }: { event: EventApi; revert: () => void }) => {
+    const [occurrence] = find(event);
+    const from = Number(event.start);
+    const isInstant = occurrence?.from === occurrence?.to;
+    const to = event.end ? Number(event.end) : from + (event.allDay ? T.DAY : isInstant ? 0 : T.HOUR);
+    const saved = occurrence && (await reschedule(occurrence, from, to, event.allDay, user).catch(toastError));
+    if (!saved) revert();
+  };
+  return (
+    <div className="cal-grid">
+      <FullCalendar
+        key={view}
+        ref={calendar}
+        {...{ plugins: PLUGINS, locales: LOCALES, locale: words.locale, firstDay: words.firstDay }}
+        {...{ initialView: NAMES[view], initialDate: T.isoDay(day), timeZone: 'UTC', now, events }}
+        {...{ height: '100%', headerToolbar: false as const, borderless: true, fixedWeekCount: false }}
+        {...{ nowIndicator: true, dayMaxEvents: view === 'month' || 4, slotEventOverlap: false }}
+        {...{ selectable: true, selectMirror: true, editable: true, eventInteractive: true }}
+        {...{ scrollTime: '07:45', scrollTimeReset: false, snapDuration: '00:15', slotMinHeight: 26 }}
+        allDayText={t('calendar-all-day')}
+        dayHeaderFormat={view === 'month' ? { weekday: 'short' } : { weekday: 'short', day: 'numeric' }}
+        dayHeaderContent={header}
+        slotHeaderContent={({ date }) => words.clock(Number(date))}
+        eventTimeFormat={{ hour: 'numeric', minute: '2-digit' }}
+        eventClass="cal-event"
+        blockEventClass="cal-block"
+        eventTitleClass="cal-event-title"
+        eventTimeClass="cal-event-time"
+        slotHeaderInnerClass="cal-axis"
+        allDayHeaderInnerClass="cal-axis"
+        slotLaneClass={({ isMinor }) => (isMinor ? 'cal-minor' : '')}
+        slotHeaderClass={({ isMinor }) => (isMinor ? 'cal-minor' : '')}
+        dayCellTopInnerClass={({ isToday, isOther }) => `cal-number ${isToday ? 'cal-today' : isOther ? 'cal-other' : ''}`}
+        eventClick={({ event }) => find(event).forEach((each) => onOpen(each))}
+        eventDrop={dragged}
+        eventResize={dragged}
+        select={({ start, end, allDay }) => {
+          calendar.current?.getApi().unselect();
+          const isClick = !allDay && Number(end) - Number(start) <= 15 * T.MINUTE;
+          onCreate(spanOf(Number(start), isClick ? Number(start) + T.HOUR : Number(end), allDay, user.zone));
+        }}
+      />
+    </div>
+  );
+}
