@@ -6,6 +6,7 @@ export default [
     path: '/domains',
     title: 'domains-title',
     load: () => import('./Domains'),
+    light: true,
     allow: mayInDomain(),
     nav: { icon: Globe, order: 10 },
   },

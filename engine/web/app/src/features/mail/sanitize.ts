@@ -18,7 +18,8 @@ const FORBIDDEN_ATTRIBUTES = ['srcset', 'action', 'poster', 'autofocus', 'popove
 const LINK = /^(https?:\/\/|mailto:|tel:)/i;
 /** The frame grows with its content, so the height of the viewport is taken to be this. */
 const VIEWPORT_PX = 600;
-const BLANK = `data:image/svg+xml,${encodeURIComponent('<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>')}`;
+/** A narrower image has no room for its alternative text. */
+const ALT_MIN_PX = 64;
 /** A noncharacter, which mail does not contain. */
 const MARK = '\ufdd0';
 
@@ -46,6 +47,17 @@ function decoded(text: string) {
   } catch {
     return text;
   }
+}
+
+/** What stands in for an image that is not loaded, unless its alternative text is to be shown. */
+function blankFor(image: Element) {
+  const [width, height] = ['width', 'height'].map((name) => Number(image.getAttribute(name)) || 0);
+  const showsText = image.getAttribute('alt')?.trim() && (width === 0 || width >= ALT_MIN_PX);
+  if (image.localName !== 'img' || showsText) return undefined;
+  // Without a known height, a stretched blank stays flat and does not push the text down.
+  const size = `width="${width || 1}" height="${height || 0.01}"`;
+  const svg = `<svg xmlns="http://www.w3.org/2000/svg" ${size}/>`;
+  return `data:image/svg+xml,${encodeURIComponent(svg)}`;
 }
 
 function rewriteCss(css: string, resolve: (url: string) => string | undefined) {
@@ -122,9 +134,7 @@ export function sanitize(view: Window, html: string, options: SanitizeOptions = 
       if (changed) element.setAttribute(name, changed);
       else element.removeAttribute(name);
     };
-    // A spacer that is not loaded should not look like a broken picture.
-    const isSpacer = element.localName === 'img' && !element.getAttribute('alt')?.trim();
-    rewrite('src', (url) => resolve(url) ?? (isSpacer && !options.keepCid ? BLANK : undefined));
+    rewrite('src', (url) => resolve(url) ?? (options.keepCid ? undefined : blankFor(element)));
     rewrite('background', resolve);
     rewrite('style', (css) => rewriteCss(css, resolve));
     rewrite('href', (url) => (LINK.test(url.trim()) || url.startsWith('#') ? url : undefined));
