@@ -138,7 +138,10 @@ describe('one node', () => {
 
     await press(page, 'Load images');
     // For a URL in CSS, Chromium sends the origin as Referer, whatever the frame's referrer policy.
-    const background = expect.toBeOneOf(['GET /background.png', `GET /background.png ${site.url}/`]);
+    const background = expect.toBeOneOf([
+      'GET /background.png',
+      `GET /background.png ${site.url}/`,
+    ]);
     await expect.poll(() => asked.toSorted()).toEqual([background, 'GET /image.png']);
     await page.reload();
     await press(page, 'Always for this sender');
@@ -310,7 +313,11 @@ describe('three nodes', () => {
           1
       ];
     // The page offers nothing sooner than a minute, so the time is brought forward.
-    const { list } = await callJmap<{ list: { id: string; mailboxId: string }[] }>(page, 'Snooze/get', {});
+    const { list } = await callJmap<{ list: { id: string; mailboxId: string }[] }>(
+      page,
+      'Snooze/get',
+      {},
+    );
     expect(list).toHaveLength(1);
     await snooze('Later');
     const [{ id: emailId, mailboxId }] = list;
