@@ -1,4 +1,4 @@
-// The calendar screen and invitations. The effects are checked over CalDAV and IMAP.
+// The calendar screen and invitations. The effects are checked over CalDAV and IMAP; outside mail arrives over SMTP.
 
 import { expect, test } from 'vitest';
 import { closed, exported, field, file, inspect, press, start } from './dav';
@@ -8,12 +8,23 @@ import { newUser, openMail, openMessage } from './webmail';
 const site = useSite();
 // In Paris, the clocks change on the Sunday of this week.
 const WEEK = '/calendar?view=week&date=2041-03-25';
-const calendar = (...events: string[]) => `BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\n${events.join('')}END:VCALENDAR\r\n`;
+const calendar = (...events: string[]) =>
+  `BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\n${events.join('')}END:VCALENDAR\r\n`;
 const event = (title: string, from: string, length: string, ...more: string[]) =>
-  ['BEGIN:VEVENT', `UID:${title}`, 'DTSTAMP:20260101T000000Z', `SUMMARY:${title}`, `DTSTART;${from.includes('T') ? 'TZID=Europe/Paris' : 'VALUE=DATE'}:204103${from}`, `DURATION:${length}`, ...more, 'END:VEVENT', ''].join('\r\n');
+  [
+    'BEGIN:VEVENT',
+    `UID:${title}`,
+    'DTSTAMP:20260101T000000Z',
+    `SUMMARY:${title}`,
+    `DTSTART;${from.includes('T') ? 'TZID=Europe/Paris' : 'VALUE=DATE'}:204103${from}`,
+    `DURATION:${length}`,
+    ...more,
+    'END:VEVENT',
+    '',
+  ].join('\r\n');
 const shown = (page: Page, title: string) => page.locator('.cal-event', { hasText: title });
 
-/** Drags from a point on the line of a time by some pixels. */
+/** Drags down from a point, in pixels. */
 async function drag(page: Page, x: number, y: number, down: number) {
   await page.mouse.move(x, y);
   await page.mouse.down();
@@ -51,7 +62,9 @@ test('a file is imported, shown in each view, searched and exported', async () =
   await field(page, 'Calendar').selectOption({ label: 'Home' });
   await press(page, 'Save');
   await closed(page);
-  expect((await exported(page, 'Home', 'Export')).match(/^SUMMARY:.*/gm)).toEqual(['SUMMARY:Lunch']);
+  expect((await exported(page, 'Home', 'Export')).match(/^SUMMARY:.*/gm)).toEqual([
+    'SUMMARY:Lunch',
+  ]);
   await page.reload();
   await shown(page, 'Lunch').waitFor();
   await inspect(page, 'calendar-week');
@@ -59,15 +72,22 @@ test('a file is imported, shown in each view, searched and exported', async () =
   await inspect(page, 'calendar-month');
   await press(page, 'Agenda');
   await page.getByRole('searchbox').fill('room 2');
-  await expect.poll(() => page.locator('.cal-agenda button').allInnerTexts()).toEqual([expect.stringContaining('Design review')]);
+  await expect
+    .poll(() => page.locator('.cal-agenda button').allInnerTexts())
+    .toEqual([expect.stringContaining('Design review')]);
 });
 
 test('a series is split by dragging, and keeps its local time and unknown properties', async () => {
   const { page, put, stored } = await start(site, 'calendars', WEEK);
-  await put('a.ics', calendar(event('Swim', '29T100000', 'PT1H', 'RRULE:FREQ=DAILY;COUNT=3', 'X-LANE:4')));
+  await put(
+    'a.ics',
+    calendar(event('Swim', '29T100000', 'PT1H', 'RRULE:FREQ=DAILY;COUNT=3', 'X-LANE:4')),
+  );
   await page.reload();
   await expect.poll(() => shown(page, '10:00').count()).toBe(3);
-  const hour = (await boxOf(page, '[data-time="11:00:00"]')).y - (await boxOf(page, '[data-time="10:00:00"]')).y;
+  const hour =
+    (await boxOf(page, '[data-time="11:00:00"]')).y -
+    (await boxOf(page, '[data-time="10:00:00"]')).y;
   const { x, y } = await boxOf(page, '.cal-event');
   await drag(page, x + 30, y + 18, 2 * hour);
   await page.getByLabel('This and following events').check();
@@ -104,7 +124,8 @@ test('an invitation is sent, accepted in the message, and cancelled', async () =
   await inspect(page, 'calendar-edit');
   await press(page, 'Save');
   await closed(page);
-  for (const line of ['America/New_York:20410325T090000', 'FREQ=WEEKLY;BYDAY=MO', 'TRIGGER:-PT15M']) expect(await stored()).toContain(line);
+  for (const line of ['America/New_York:20410325T090000', 'FREQ=WEEKLY;BYDAY=MO', 'TRIGGER:-PT15M'])
+    expect(await stored()).toContain(line);
   await site.received(guest, 'Planning');
   const other = await openMail(site, guest);
   await openMessage(other, 'Planning');
@@ -117,5 +138,33 @@ test('an invitation is sent, accepted in the message, and cancelled', async () =
   await press(page, 'Delete');
   await page.getByLabel('All events').check();
   await press(page, 'Continue');
-  await expect.poll(async () => (await site.messages(guest)).some(({ source }) => /method="?CANCEL/i.test(source))).toBe(true);
+  await expect
+    .poll(async () =>
+      (await site.messages(guest)).some(({ source }) => /method="?CANCEL/i.test(source)),
+    )
+    .toBe(true);
+});
+
+test('an invitation from outside shows its conflict, and its cancellation removes it', async () => {
+  const { page, login, put, stored } = await start(site, 'calendars', '/webmail');
+  await put('a.ics', calendar(event('Dentist', '26T103000', 'PT1H')));
+  const arrive = async (method: string) => {
+    const people = ['ORGANIZER:mailto:sender@example.net', `ATTENDEE:mailto:${login.address}`];
+    const content = calendar(
+      `METHOD:${method}\r\n`,
+      event('Audit', '26T100000', 'PT1H', ...people),
+    );
+    await site.send({ to: login.address, subject: method, icalEvent: { method, content } });
+    await openMessage(page, method);
+  };
+  await arrive('REQUEST');
+  await page.getByText('Dentist, 10:30').waitFor();
+  expect(await stored()).not.toContain('Audit');
+  await press(page, 'Maybe');
+  await page.getByText('· maybe').waitFor();
+  expect(await stored()).toContain('PARTSTAT=TENTATIVE');
+  await arrive('CANCEL');
+  await press(page, 'Remove from the calendar');
+  await page.getByText('The event was deleted.').waitFor();
+  expect((await stored()).match(/^SUMMARY:.*/gm)).toEqual(['SUMMARY:Dentist']);
 });

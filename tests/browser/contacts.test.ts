@@ -6,7 +6,16 @@ import { useSite } from './harness';
 
 const site = useSite();
 const card = (uid: string, ...lines: string[]) =>
-  ['BEGIN:VCARD', 'VERSION:3.0', `UID:${uid}`, 'FN:Ann Lee', 'N:Lee;Ann;;;', ...lines, 'END:VCARD', ''].join('\r\n');
+  [
+    'BEGIN:VCARD',
+    'VERSION:3.0',
+    `UID:${uid}`,
+    'FN:Ann Lee',
+    'N:Lee;Ann;;;',
+    ...lines,
+    'END:VCARD',
+    '',
+  ].join('\r\n');
 
 test('an edit keeps unknown properties and reports a conflict; photos, groups and merging', async () => {
   const { page, put, stored } = await start(site, 'addressbooks', '/contacts');
@@ -16,7 +25,11 @@ test('an edit keeps unknown properties and reports a conflict; photos, groups an
   await page.locator('.contact-row', { hasText: 'ann@' }).click();
   await press(page, 'Edit');
   await field(page, 'Organization').fill('Atelier');
-  await field(page, 'Photo').setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer: await page.screenshot({ caret: 'initial' }) });
+  await field(page, 'Photo').setInputFiles({
+    name: 'a.png',
+    mimeType: 'image/png',
+    buffer: await page.screenshot({ caret: 'initial' }),
+  });
   await page.locator('.dialog canvas').waitFor();
   await put('a.vcf', card('a', 'EMAIL:ann@example.net', 'X-PET;KIND=cat:Tom', 'NOTE:Elsewhere'));
   await press(page, 'Save');
@@ -24,7 +37,8 @@ test('an edit keeps unknown properties and reports a conflict; photos, groups an
   await inspect(page, 'contacts-edit');
   await press(page, 'Save');
   await closed(page);
-  for (const line of ['ORG:Atelier', 'X-PET;KIND=cat:Tom', 'NOTE:Elsewhere', 'PHOTO;']) expect(await stored()).toContain(line);
+  for (const line of ['ORG:Atelier', 'X-PET;KIND=cat:Tom', 'NOTE:Elsewhere', 'PHOTO;'])
+    expect(await stored()).toContain(line);
   await press(page, 'New group');
   await field(page, 'Name').fill('Choir');
   await press(page, 'Save');
@@ -55,7 +69,10 @@ test('contacts are created, imported once, exported, deleted and restored', asyn
   await press(page, 'Import');
   await closed(page);
   expect(await exported(page, 'Contacts', 'Export as CSV')).toContain('zoe@example.net');
-  expect((await exported(page, 'Contacts', 'Export as vCard')).match(/^FN:.*/gm)).toEqual(['FN:Bo', 'FN:Zoé']);
+  expect((await exported(page, 'Contacts', 'Export as vCard')).match(/^FN:.*/gm)).toEqual([
+    'FN:Bo',
+    'FN:Zoé',
+  ]);
   await press(page, 'Actions for Bo');
   await choose(page, 'Delete');
   await expect.poll(stored).not.toContain('FN:Bo');

@@ -35,11 +35,17 @@ export async function start(site: Site, kind: 'addressbooks' | 'calendars', path
   return { login, page, put, stored };
 }
 
-export const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click();
-export const field = (page: Page, name: string) => page.getByRole('dialog').getByLabel(name, { exact: true });
+export const press = (page: Page, name: string) =>
+  page.getByRole('button', { name, exact: true }).last().click();
+export const field = (page: Page, name: string) =>
+  page.getByRole('dialog').getByLabel(name, { exact: true });
 export const choose = (page: Page, name: string) => page.getByRole('menuitem', { name }).click();
 export const closed = (page: Page) => expect.poll(() => page.locator('.backdrop').count()).toBe(0);
-export const file = (name: string, text: string) => ({ name, mimeType: 'text/plain', buffer: Buffer.from(text) });
+export const file = (name: string, text: string) => ({
+  name,
+  mimeType: 'text/plain',
+  buffer: Buffer.from(text),
+});
 
 export async function exported(page: Page, collection: string, item: string) {
   await press(page, `Actions for ${collection}`);

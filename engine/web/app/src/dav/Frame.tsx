@@ -1,7 +1,17 @@
 // What the screens of contacts and calendar share: the side column and the handling of collections.
 
 import { useT } from '@/i18n';
-import { ActionMenu, confirm, Dialog, Form, IconButton, TextField, toast, useForm, type MenuAction } from '@/ui';
+import {
+  ActionMenu,
+  confirm,
+  Dialog,
+  Form,
+  IconButton,
+  TextField,
+  toast,
+  useForm,
+  type MenuAction,
+} from '@/ui';
 import { Download, PanelLeft, Pencil, Trash2 } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import * as Dav from './client';
@@ -28,12 +38,21 @@ export function Frame({ title, side, bar, children }: FrameProps) {
     <div className={`pim${isOpen ? ' open' : ''}`}>
       <h1 className="sr-only">{title}</h1>
       <div className="pim-bar">
-        <button type="button" className="button ghost icon-only pim-toggle" aria-label={t('dav-side')} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        <button
+          type="button"
+          className="button ghost icon-only pim-toggle"
+          aria-label={t('dav-side')}
+          aria-expanded={isOpen}
+          onClick={() => setOpen(!isOpen)}
+        >
           <PanelLeft aria-hidden />
         </button>
         {bar}
       </div>
-      <div className="pim-side" onClick={({ target }) => (target as Element).closest('a') && setOpen(false)}>
+      <div
+        className="pim-side"
+        onClick={({ target }) => (target as Element).closest('a') && setOpen(false)}
+      >
         {side}
       </div>
       <div className="pim-body">{children}</div>
@@ -41,7 +60,11 @@ export function Frame({ title, side, bar, children }: FrameProps) {
   );
 }
 
-export function Section(props: { title: string; action: Parameters<typeof IconButton>[0]; children: ReactNode }) {
+export function Section(props: {
+  title: string;
+  action: Parameters<typeof IconButton>[0];
+  children: ReactNode;
+}) {
   return (
     <div className="pim-section">
       <div>
@@ -54,7 +77,13 @@ export function Section(props: { title: string; action: Parameters<typeof IconBu
 }
 
 /** Asks for the name of a book, a group or a calendar. */
-export function NameDialog(props: { title: string; name?: string; save: (name: string) => Promise<unknown>; onClose: () => void; children?: ReactNode }) {
+export function NameDialog(props: {
+  title: string;
+  name?: string;
+  save: (name: string) => Promise<unknown>;
+  onClose: () => void;
+  children?: ReactNode;
+}) {
   const t = useT();
   const form = useForm({
     initial: { name: props.name ?? '' },
@@ -72,7 +101,11 @@ export function NameDialog(props: { title: string; name?: string; save: (name: s
   );
 }
 
-export function CollectionMenu(props: { collection: Dav.Collection; onEdit: () => void; exports: Omit<MenuAction, 'icon'>[] }) {
+export function CollectionMenu(props: {
+  collection: Dav.Collection;
+  onEdit: () => void;
+  exports: Omit<MenuAction, 'icon'>[];
+}) {
   const t = useT();
   const { collection } = props;
   const name = nameOf(collection);
@@ -88,7 +121,13 @@ export function CollectionMenu(props: { collection: Dav.Collection; onEdit: () =
       items={[
         { label: t('edit'), icon: Pencil, hidden: !collection.writable, onAction: props.onEdit },
         ...props.exports.map((item) => ({ ...item, icon: Download })),
-        { label: t('delete'), icon: Trash2, danger: true, hidden: isBuiltIn(collection), onAction: remove },
+        {
+          label: t('delete'),
+          icon: Trash2,
+          danger: true,
+          hidden: isBuiltIn(collection),
+          onAction: remove,
+        },
       ]}
     />
   );

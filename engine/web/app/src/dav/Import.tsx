@@ -2,7 +2,20 @@
 // so an import that was interrupted can be run again.
 
 import { errorText, useT } from '@/i18n';
-import { Alert, attempt, Badge, Button, Dialog, FileField, Form, Meter, Select, textOf, toast, useForm } from '@/ui';
+import {
+  Alert,
+  attempt,
+  Badge,
+  Button,
+  Dialog,
+  FileField,
+  Form,
+  Meter,
+  Select,
+  textOf,
+  toast,
+  useForm,
+} from '@/ui';
 import { useEffect, useRef, useState } from 'react';
 import * as Dav from './client';
 import { nameOf } from './names';
@@ -84,7 +97,8 @@ export function ImportDialog({ title, help, accept, collections, read, onClose }
   const form = useForm({
     initial: { into: collections[0]?.href ?? '' },
     guard: false,
-    submit: ({ into }) => Dav.changing(() => store(fresh, into, (n) => (setDone(n), isOpen.current))),
+    submit: ({ into }) =>
+      Dav.changing(() => store(fresh, into, (n) => (setDone(n), isOpen.current))),
     onDone(result) {
       toast(t('dav-imported', { count: result.count }));
       if (result.failed.length > 0) setFailed(result.failed);
@@ -99,17 +113,38 @@ export function ImportDialog({ title, help, accept, collections, read, onClose }
     <Dialog title={title} onClose={onClose}>
       {failed.length > 0 ? (
         <>
-          <Alert tone="danger" title={t('bulk-failed', { failed: failed.length, total: fresh.length })}>
-            {failed.slice(0, SHOWN_MAX).map((text, index) => <div key={index}>{text}</div>)}
+          <Alert
+            tone="danger"
+            title={t('bulk-failed', { failed: failed.length, total: fresh.length })}
+          >
+            {failed.slice(0, SHOWN_MAX).map((text, index) => (
+              <div key={index}>{text}</div>
+            ))}
           </Alert>
           <Button onPress={onClose}>{t('close')}</Button>
         </>
       ) : (
         <Form form={form} submit={t('dav-import')} disabled={fresh.length === 0} onCancel={onClose}>
-          <FileField {...{ help, accept }} label={t('dav-file')} value={chosen?.file ?? null} onChange={(file) => void attempt(() => choose(file))} />
-          <Select {...form.field('into')} label={t('dav-import-into')} options={collections.map((each) => ({ value: each.href, label: nameOf(each) }))} />
+          <FileField
+            {...{ help, accept }}
+            label={t('dav-file')}
+            value={chosen?.file ?? null}
+            onChange={(file) => void attempt(() => choose(file))}
+          />
+          <Select
+            {...form.field('into')}
+            label={t('dav-import-into')}
+            options={collections.map((each) => ({ value: each.href, label: nameOf(each) }))}
+          />
           {chosen && <Preview items={chosen.items} />}
-          {form.busy && <Meter label={t('dav-import')} value={done} max={fresh.length} text={t('used-of', { used: done, total: fresh.length })} />}
+          {form.busy && (
+            <Meter
+              label={t('dav-import')}
+              value={done}
+              max={fresh.length}
+              text={t('used-of', { used: done, total: fresh.length })}
+            />
+          )}
         </Form>
       )}
     </Dialog>

@@ -183,7 +183,8 @@ export async function saveCollection(
     const statuses = elements(answer, 'status').map((status) => status.textContent ?? '');
     const message = statuses.find((status) => !status.includes(' 200'));
     if (message) throw new ApiError(403, { code: 'dav-refused', message });
-  } else if (kind === 'calendars') await request('MKCALENDAR', path, {}, xml('C:mkcalendar', set()));
+  } else if (kind === 'calendars')
+    await request('MKCALENDAR', path, {}, xml('C:mkcalendar', set()));
   else await request('MKCOL', path, {}, xml('D:mkcol', set(book)));
   return path;
 }

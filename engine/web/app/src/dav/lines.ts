@@ -51,7 +51,7 @@ function parseLine(text: string, raw: string): Line {
 
 function* unfold(text: string): Generator<Line> {
   const rows = text.replace(/^\ufeff/, '').split(/\r*\n|\r/);
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const first = at;
     const pieces = [rows[at++]];
     // vCard 2.1 continues a quoted-printable value after "=", without indentation.

@@ -27,23 +27,34 @@ export function Agenda({ occurrences, from = -Infinity, user, empty, onOpen }: P
       {[...new Set(occurrences.map(dayOf))].map((day) => (
         <div key={day}>
           <h3>{words.day(day)}</h3>
-          {occurrences.filter((each) => dayOf(each) === day).map((each) => {
-            const { isDate } = each.span.start;
-            const isLong = each.to - midnight(each.from) > DAY;
-            return (
-              <button key={each.key} type="button" className={standingOf(each, user)} onClick={() => onOpen(each)}>
-                <span className="muted">
-                  {isDate ? t('calendar-all-day') : words.clock(each.from)}
-                  {!isDate && !isLong && each.to > each.from && ` – ${words.clock(each.to)}`}
-                </span>
-                <span className="cal-dot" style={{ background: colorOf(each.calendar) }} />
-                <span>
-                  <span className="cal-event-title">{each.title || t('calendar-untitled')}</span>{' '}
-                  <span className="muted">{[isLong && words.span(each.from, each.to, isDate), each.location].filter(Boolean).join(' · ')}</span>
-                </span>
-              </button>
-            );
-          })}
+          {occurrences
+            .filter((each) => dayOf(each) === day)
+            .map((each) => {
+              const { isDate } = each.span.start;
+              const isLong = each.to - midnight(each.from) > DAY;
+              return (
+                <button
+                  key={each.key}
+                  type="button"
+                  className={standingOf(each, user)}
+                  onClick={() => onOpen(each)}
+                >
+                  <span className="muted">
+                    {isDate ? t('calendar-all-day') : words.clock(each.from)}
+                    {!isDate && !isLong && each.to > each.from && ` – ${words.clock(each.to)}`}
+                  </span>
+                  <span className="cal-dot" style={{ background: colorOf(each.calendar) }} />
+                  <span>
+                    <span className="cal-event-title">{each.title || t('calendar-untitled')}</span>{' '}
+                    <span className="muted">
+                      {[isLong && words.span(each.from, each.to, isDate), each.location]
+                        .filter(Boolean)
+                        .join(' · ')}
+                    </span>
+                  </span>
+                </button>
+              );
+            })}
         </div>
       ))}
     </div>

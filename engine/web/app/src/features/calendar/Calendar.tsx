@@ -5,7 +5,17 @@ import type { Collection } from '@/dav/client';
 import { Frame } from '@/dav/Frame';
 import { useT } from '@/i18n';
 import { recall, remember } from '@/store';
-import { Alert, attempt, Button, IconButton, Loaded, LoadError, Page, SearchBox, Skeleton } from '@/ui';
+import {
+  Alert,
+  attempt,
+  Button,
+  IconButton,
+  Loaded,
+  LoadError,
+  Page,
+  SearchBox,
+  Skeleton,
+} from '@/ui';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ChevronLeft, ChevronRight, Plus, Upload } from 'lucide-react';
 import { useMemo, useState } from 'react';
@@ -26,7 +36,10 @@ import { Zones } from './zones';
 
 const [VIEW_KEY, HIDDEN_KEY] = ['calendar-view', 'calendar-hidden'];
 
-type Shown = { kind: 'event'; opened: Opened } | { kind: 'edit'; subject: Opened | T.Span } | { kind: 'import' };
+type Shown =
+  | { kind: 'event'; opened: Opened }
+  | { kind: 'edit'; subject: Opened | T.Span }
+  | { kind: 'import' };
 
 function usePlace(zone: string) {
   const [params, change] = useSearchParams();
@@ -36,7 +49,16 @@ function usePlace(zone: string) {
   const today = T.midnight(now);
   const day = T.wallOf(params.date ?? '') || today;
   const go = (to: number) => change({ date: to === today ? '' : T.isoDay(to), q: '' });
-  return { ...periodOf(view, day, useWords().firstDay), view, day, today, now, go, change, text: params.q ?? '' };
+  return {
+    ...periodOf(view, day, useWords().firstDay),
+    view,
+    day,
+    today,
+    now,
+    go,
+    change,
+    text: params.q ?? '',
+  };
 }
 
 function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate: () => void }) {
@@ -49,13 +71,32 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
   return (
     <>
       <Button onPress={() => go(place.today)}>{t('calendar-today')}</Button>
-      <IconButton icon={ChevronLeft} label={t('page-previous')} onPress={() => go(step(view, day, -1))} />
-      <IconButton icon={ChevronRight} label={t('page-next')} onPress={() => go(step(view, day, 1))} />
-      <h2 className="cal-title" aria-live="polite">{text ? t('calendar-results') : title}</h2>
-      <SearchBox label={t('calendar-search')} value={text} onChange={(q) => change({ q }, Boolean(text))} />
+      <IconButton
+        icon={ChevronLeft}
+        label={t('page-previous')}
+        onPress={() => go(step(view, day, -1))}
+      />
+      <IconButton
+        icon={ChevronRight}
+        label={t('page-next')}
+        onPress={() => go(step(view, day, 1))}
+      />
+      <h2 className="cal-title" aria-live="polite">
+        {text ? t('calendar-results') : title}
+      </h2>
+      <SearchBox
+        label={t('calendar-search')}
+        value={text}
+        onChange={(q) => change({ q }, Boolean(text))}
+      />
       <div className="cal-segments" role="group" aria-label={t('calendar-view')}>
         {VIEWS.map((each) => (
-          <button key={each} type="button" aria-pressed={!text && each === view} onClick={() => (remember(VIEW_KEY, each), change({ view: each, q: '' }))}>
+          <button
+            key={each}
+            type="button"
+            aria-pressed={!text && each === view}
+            onClick={() => (remember(VIEW_KEY, each), change({ view: each, q: '' }))}
+          >
             {t(`calendar-view-${each}`)}
           </button>
         ))}
@@ -84,27 +125,38 @@ function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
   const [shown, show] = useState<Shown>();
   const query = useQuery({
     queryKey: ['dav', 'events', calendars, user.zone, text || [from, to]],
-    queryFn: () => (text ? searchEvents(calendars, text, user.zone) : readRange(calendars, from, to, user.zone)),
+    queryFn: () =>
+      text ? searchEvents(calendars, text, user.zone) : readRange(calendars, from, to, user.zone),
     placeholderData: keepPreviousData,
   });
   useReminders(calendars, user, place.today);
   const occurrences = useMemo(
-    () => (query.data?.occurrences ?? []).filter((each) => text || (!hidden.includes(each.calendar.href) && overlaps(each, from, to))),
+    () =>
+      (query.data?.occurrences ?? []).filter(
+        (each) => text || (!hidden.includes(each.calendar.href) && overlaps(each, from, to)),
+      ),
     [query.data, hidden, text, from, to],
   );
   const isHidden = ({ href }: Collection) => Number(hidden.includes(href));
-  const writable = calendars.filter((each) => each.writable).sort((a, b) => isHidden(a) - isHidden(b));
+  const writable = calendars
+    .filter((each) => each.writable)
+    .sort((a, b) => isHidden(a) - isHidden(b));
   const onClose = () => show(undefined);
-  const onOpen = (each: Occurrence) => void attempt(async () => show({ kind: 'event', opened: await open(each, user) }));
+  const onOpen = (each: Occurrence) =>
+    void attempt(async () => show({ kind: 'event', opened: await open(each, user) }));
   const onCreate = (subject: T.Span) => show({ kind: 'edit', subject });
   const start = day === place.today ? Math.ceil(place.now / T.HOUR) * T.HOUR : day + 9 * T.HOUR;
   const create = () => onCreate(spanOf(start, start + T.HOUR, false, user.zone));
   const side = (
     <>
-      <Button variant="primary" icon={Plus} onPress={create}>{t('calendar-new')}</Button>
+      <Button variant="primary" icon={Plus} onPress={create}>
+        {t('calendar-new')}
+      </Button>
       <MiniMonth day={day} today={place.today} onPick={place.go} />
       <CalendarList calendars={calendars} hidden={hidden} onToggle={toggle} />
-      <Button variant="ghost" icon={Upload} onPress={() => show({ kind: 'import' })}>{t('calendar-import')}</Button>
+      <Button variant="ghost" icon={Upload} onPress={() => show({ kind: 'import' })}>
+        {t('calendar-import')}
+      </Button>
     </>
   );
   return (
@@ -116,11 +168,25 @@ function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
       ) : query.isPending || (query.isPlaceholderData && occurrences.length === 0) ? (
         <Skeleton />
       ) : (
-        <Agenda {...{ occurrences, user, onOpen }} from={text ? undefined : from} empty={t(text ? 'no-match' : 'calendar-empty')} />
+        <Agenda
+          {...{ occurrences, user, onOpen }}
+          from={text ? undefined : from}
+          empty={t(text ? 'no-match' : 'calendar-empty')}
+        />
       )}
-      {shown?.kind === 'event' && <EventDialog opened={shown.opened} onClose={onClose} onEdit={() => show({ kind: 'edit', subject: shown.opened })} />}
-      {shown?.kind === 'edit' && <Editor subject={shown.subject} calendars={writable} {...{ user, onClose }} />}
-      {shown?.kind === 'import' && <Import calendars={calendars} zone={user.zone} onClose={onClose} />}
+      {shown?.kind === 'event' && (
+        <EventDialog
+          opened={shown.opened}
+          onClose={onClose}
+          onEdit={() => show({ kind: 'edit', subject: shown.opened })}
+        />
+      )}
+      {shown?.kind === 'edit' && (
+        <Editor subject={shown.subject} calendars={writable} {...{ user, onClose }} />
+      )}
+      {shown?.kind === 'import' && (
+        <Import calendars={calendars} zone={user.zone} onClose={onClose} />
+      )}
       <ScopeDialog />
     </Frame>
   );

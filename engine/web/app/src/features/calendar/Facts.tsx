@@ -57,7 +57,9 @@ const linked = (text: string) =>
 function Attendee({ person, organizes }: { person: Person; organizes: boolean }) {
   const t = useT();
   const [Icon, tone] = ANSWER_LOOKS[organizes ? 'ACCEPTED' : person.answer];
-  const state = organizes ? t('calendar-organizer') : t(`calendar-state-${person.answer.toLowerCase()}`);
+  const state = organizes
+    ? t('calendar-organizer')
+    : t(`calendar-state-${person.answer.toLowerCase()}`);
   return (
     <li className={`tone-${tone}`}>
       <Icon aria-hidden />
@@ -71,7 +73,12 @@ function Attendee({ person, organizes }: { person: Person; organizes: boolean })
   );
 }
 
-export function Facts(props: { event: Details; repeat: Repeat; zones: Zones; children?: ReactNode }) {
+export function Facts(props: {
+  event: Details;
+  repeat: Repeat;
+  zones: Zones;
+  children?: ReactNode;
+}) {
   const [t, words] = [useT(), useWords()];
   const { event, repeat, zones } = props;
   const { organizer, span } = event;

@@ -3,7 +3,12 @@
 
 import { useT } from '@/i18n';
 import { toastError } from '@/ui';
-import FullCalendar, { type CalendarRef, type DayHeaderInfo, type EventApi, type EventInput } from '@fullcalendar/react';
+import FullCalendar, {
+  type CalendarRef,
+  type DayHeaderInfo,
+  type EventApi,
+  type EventInput,
+} from '@fullcalendar/react';
 import dayGrid from '@fullcalendar/react/daygrid';
 import interaction from '@fullcalendar/react/interaction';
 import french from '@fullcalendar/react/locales/fr';
@@ -53,7 +58,9 @@ const toInput = (each: Occurrence, user: User, untitled: string): EventInput => 
 });
 
 const header = ({ text, weekdayText, dayNumberText, inPopover, isToday }: DayHeaderInfo) =>
-  inPopover || !dayNumberText ? text : (
+  inPopover || !dayNumberText ? (
+    text
+  ) : (
     <span className="cal-head">
       {weekdayText} <b className={isToday ? 'cal-today' : undefined}>{dayNumberText}</b>
     </span>
@@ -63,49 +70,79 @@ export function Grid({ view, day, user, occurrences, onOpen, onCreate }: Props) 
   const [t, words] = [useT(), useWords()];
   const calendar = useRef<CalendarRef>(null);
   useEffect(() => calendar.current?.getApi().gotoDate(new Date(day)), [day]);
-  const events = useMemo(() => occurrences.map((each) => toInput(each, user, t('calendar-untitled'))), [occurrences, user, t]);
+  const events = useMemo(
+    () => occurrences.map((each) => toInput(each, user, t('calendar-untitled'))),
+    [occurrences, user, t],
+  );
   const now = useMemo(() => () => new Date(new Zones(user.zone).at(Date.now()).wall), [user.zone]);
   const find = ({ id }: EventApi) => occurrences.filter(({ key }) => key === id).slice(0, 1);
   const dragged = async ({ event, revert }: { event: EventApi; revert: () => void }) => {
     const [occurrence] = find(event);
     const from = Number(event.start);
     const isInstant = occurrence?.from === occurrence?.to;
-    const to = event.end ? Number(event.end) : from + (event.allDay ? T.DAY : isInstant ? 0 : T.HOUR);
-    const saved = occurrence && (await reschedule(occurrence, from, to, event.allDay, user).catch(toastError));
+    const to = event.end
+      ? Number(event.end)
+      : from + (event.allDay ? T.DAY : isInstant ? 0 : T.HOUR);
+    const saved =
+      occurrence && (await reschedule(occurrence, from, to, event.allDay, user).catch(toastError));
     if (!saved) revert();
   };
   return (
-    <div className="cal-grid">
+    <div className={`cal-grid ${view}`}>
       <FullCalendar
         key={view}
         ref={calendar}
         {...{ plugins: PLUGINS, locales: LOCALES, locale: words.locale, firstDay: words.firstDay }}
         {...{ initialView: NAMES[view], initialDate: T.isoDay(day), timeZone: 'UTC', now, events }}
-        {...{ height: '100%', headerToolbar: false as const, borderless: true, fixedWeekCount: false }}
+        {...{
+          height: '100%',
+          headerToolbar: false as const,
+          borderless: true,
+          fixedWeekCount: false,
+        }}
         {...{ nowIndicator: true, dayMaxEvents: view === 'month' || 4, slotEventOverlap: false }}
         {...{ selectable: true, selectMirror: true, editable: true, eventInteractive: true }}
-        {...{ scrollTime: '07:45', scrollTimeReset: false, snapDuration: '00:15', slotMinHeight: 26 }}
+        {...{
+          scrollTime: '07:45',
+          scrollTimeReset: false,
+          snapDuration: '00:15',
+          slotMinHeight: 26,
+        }}
         allDayText={t('calendar-all-day')}
-        dayHeaderFormat={view === 'month' ? { weekday: 'short' } : { weekday: 'short', day: 'numeric' }}
+        dayHeaderFormat={
+          view === 'month' ? { weekday: 'short' } : { weekday: 'short', day: 'numeric' }
+        }
         dayHeaderContent={header}
         slotHeaderContent={({ date }) => words.clock(Number(date))}
         eventTimeFormat={{ hour: 'numeric', minute: '2-digit' }}
         eventClass="cal-event"
         blockEventClass="cal-block"
+        rowEventClass="cal-row"
+        listItemEventClass="cal-row"
+        rowMoreLinkClass="cal-row"
         eventTitleClass="cal-event-title"
         eventTimeClass="cal-event-time"
         slotHeaderInnerClass="cal-axis"
         allDayHeaderInnerClass="cal-axis"
         slotLaneClass={({ isMinor }) => (isMinor ? 'cal-minor' : '')}
         slotHeaderClass={({ isMinor }) => (isMinor ? 'cal-minor' : '')}
-        dayCellTopInnerClass={({ isToday, isOther }) => `cal-number ${isToday ? 'cal-today' : isOther ? 'cal-other' : ''}`}
+        dayCellTopInnerClass={({ isToday, isOther }) =>
+          `cal-number ${isToday ? 'cal-today' : isOther ? 'cal-other' : ''}`
+        }
         eventClick={({ event }) => find(event).forEach((each) => onOpen(each))}
         eventDrop={dragged}
         eventResize={dragged}
         select={({ start, end, allDay }) => {
           calendar.current?.getApi().unselect();
           const isClick = !allDay && Number(end) - Number(start) <= 15 * T.MINUTE;
-          onCreate(spanOf(Number(start), isClick ? Number(start) + T.HOUR : Number(end), allDay, user.zone));
+          onCreate(
+            spanOf(
+              Number(start),
+              isClick ? Number(start) + T.HOUR : Number(end),
+              allDay,
+              user.zone,
+            ),
+          );
         }}
       />
     </div>

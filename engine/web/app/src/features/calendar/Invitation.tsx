@@ -73,12 +73,19 @@ function useActions({ message, user, from }: Props, stored: Stored | null, calen
       Dav.changing(async () => {
         const object = isCurrent && old ? old : I.incorporate(message, old, user);
         // The server replies when the stored answer changes, so an update is stored unanswered first.
-        const before = stored && !isCurrent ? (await Dav.write(store(object), true)).before : stored;
+        const before =
+          stored && !isCurrent ? (await Dav.write(store(object), true)).before : stored;
         const text = serialize(answered(object, user.addresses, answer));
         await Dav.write(before ? Dav.update(before, text) : Dav.creation(calendar, text));
         toast(t('calendar-answer-sent'));
       }),
   };
+}
+
+/** The user as an attendee of the stored event, which has the answer that they gave. */
+function storedSelf(message: Component, stored: Stored | null | undefined, user: S.User) {
+  const known = stored && S.occurrenceOf(I.targetOf(message, E.parseCalendar(stored.text), user));
+  return known ? E.selfIn(E.readEvent(known, new Zones(user.zone)), user.addresses) : undefined;
 }
 
 function Conflicts({ conflicts }: Pick<Known, 'conflicts'>) {
@@ -103,8 +110,7 @@ function Standing(props: Props & Known & { event: E.Details; day: string }) {
   const actions = useActions(props, stored, calendar);
   const [method, old] = [I.methodOf(message), stored ? E.parseCalendar(stored.text) : undefined];
   const state = I.assess(message, old, user, from);
-  const known = old && S.occurrenceOf(I.targetOf(message, old, user));
-  const self = known && E.selfIn(E.readEvent(known, new Zones(user.zone)), user.addresses);
+  const self = storedSelf(message, stored, user);
   const isOpen = ['new', 'update', 'current'].includes(state);
   const asks = isOpen && method === 'REQUEST' && event.organizer && E.selfIn(event, user.addresses);
   const author = method === 'REPLY' ? I.replier(message, from)?.email : event.organizer?.email;
@@ -167,7 +173,9 @@ function Card(props: Props & { text: string }) {
     method === 'REPLY' && guest
       ? t(`calendar-replied-${guest.answer.toLowerCase()}`, { name: guest.name || guest.email })
       : t('calendar-message', { method });
-  const shown = method === 'REPLY' ? { ...event, attendees: [] } : event;
+  const self = storedSelf(message, query.data?.stored, user);
+  const attendees = event.attendees.map((each) => (each.email === self?.email ? self : each));
+  const shown = { ...event, attendees: method === 'REPLY' ? [] : attendees };
   return (
     <div className="invitation" role="group" aria-label={kind}>
       <div className="invitation-head">
@@ -198,5 +206,7 @@ export default function Invitation({ text, from }: { text: string; from: string 
   const user = useUser();
   const subject = I.subjectOf(message);
   if (!subject || !E.readEvent(subject, new Zones('UTC')).uid) return null;
-  return <Loaded query={user}>{(data) => <Card {...{ message, text, from }} user={data} />}</Loaded>;
+  return (
+    <Loaded query={user}>{(data) => <Card {...{ message, text, from }} user={data} />}</Loaded>
+  );
 }

@@ -13,10 +13,23 @@ import { periodOf, step } from './period';
 import * as T from './time';
 import { colorOf, useWords } from './words';
 
-const ARROWS: Partial<Record<string, number>> = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -7, ArrowDown: 7 };
+const ARROWS: Partial<Record<string, number>> = {
+  ArrowLeft: -1,
+  ArrowRight: 1,
+  ArrowUp: -7,
+  ArrowDown: 7,
+};
 
 /** A small month. It is one tab stop, within which the arrow keys move. */
-export function MiniMonth({ day, today, onPick }: { day: number; today: number; onPick: (day: number) => void }) {
+export function MiniMonth({
+  day,
+  today,
+  onPick,
+}: {
+  day: number;
+  today: number;
+  onPick: (day: number) => void;
+}) {
   const [t, words] = [useT(), useWords()];
   const [leafed, setLeafed] = useState({ day, shown: day });
   const shown = leafed.day === day ? leafed.shown : day;
@@ -33,14 +46,35 @@ export function MiniMonth({ day, today, onPick }: { day: number; today: number; 
     <div className="cal-mini">
       <div>
         <strong>{words.format({ month: 'long', year: 'numeric' }).format(shown)}</strong>
-        <IconButton icon={ChevronLeft} label={t('calendar-month-before')} onPress={() => leaf(-1)} />
+        <IconButton
+          icon={ChevronLeft}
+          label={t('calendar-month-before')}
+          onPress={() => leaf(-1)}
+        />
         <IconButton icon={ChevronRight} label={t('calendar-month-after')} onPress={() => leaf(1)} />
       </div>
       <div onKeyDown={move}>
-        {words.week.map((index) => <span key={index} aria-hidden>{words.weekday(index)[0].toUpperCase()}</span>)}
+        {words.week.map((index) => (
+          <span key={index} aria-hidden>
+            {words.weekday(index)[0].toUpperCase()}
+          </span>
+        ))}
         {Array.from({ length: 42 }, (_, index) => from + index * T.DAY).map((each) => (
-          <button key={each} type="button" tabIndex={each === shown ? 0 : -1} aria-label={words.day(each)} aria-pressed={each === day} onClick={() => onPick(each)}
-            className={each === today ? 'cal-today' : T.monthOf(each) === T.monthOf(shown) ? undefined : 'cal-other'}>
+          <button
+            key={each}
+            type="button"
+            tabIndex={each === shown ? 0 : -1}
+            aria-label={words.day(each)}
+            aria-pressed={each === day}
+            onClick={() => onPick(each)}
+            className={
+              each === today
+                ? 'cal-today'
+                : T.monthOf(each) === T.monthOf(shown)
+                  ? undefined
+                  : 'cal-other'
+            }
+          >
             {T.dayOfMonth(each)}
           </button>
         ))}
@@ -54,23 +88,44 @@ async function exportCalendar(calendar: Collection) {
   download(`${nameOf(calendar)}.ics`, joinFile(nameOf(calendar), objects), 'text/calendar');
 }
 
-export function CalendarList({ calendars, hidden, onToggle }: { calendars: Collection[]; hidden: string[]; onToggle: (href: string) => void }) {
+export function CalendarList({
+  calendars,
+  hidden,
+  onToggle,
+}: {
+  calendars: Collection[];
+  hidden: string[];
+  onToggle: (href: string) => void;
+}) {
   const t = useT();
   const [edited, setEdited] = useState<{ calendar?: Collection }>();
   return (
     <>
-      <Section title={t('calendar-calendars')} action={{ icon: Plus, label: t('calendar-new-calendar'), onPress: () => setEdited({}) }}>
+      <Section
+        title={t('calendar-calendars')}
+        action={{ icon: Plus, label: t('calendar-new-calendar'), onPress: () => setEdited({}) }}
+      >
         {calendars.map((calendar) => (
           <li key={calendar.href}>
             <label style={{ '--accent': colorOf(calendar) } as CSSProperties}>
-              <input type="checkbox" checked={!hidden.includes(calendar.href)} onChange={() => onToggle(calendar.href)} />
+              <input
+                type="checkbox"
+                checked={!hidden.includes(calendar.href)}
+                onChange={() => onToggle(calendar.href)}
+              />
               <span>{nameOf(calendar)}</span>
             </label>
-            <CollectionMenu collection={calendar} onEdit={() => setEdited({ calendar })} exports={[{ label: t('calendar-export'), onAction: () => exportCalendar(calendar) }]} />
+            <CollectionMenu
+              collection={calendar}
+              onEdit={() => setEdited({ calendar })}
+              exports={[{ label: t('calendar-export'), onAction: () => exportCalendar(calendar) }]}
+            />
           </li>
         ))}
       </Section>
-      {edited && <CalendarDialog {...edited} others={calendars} onClose={() => setEdited(undefined)} />}
+      {edited && (
+        <CalendarDialog {...edited} others={calendars} onClose={() => setEdited(undefined)} />
+      )}
     </>
   );
 }

@@ -24,19 +24,31 @@ export interface Opened {
   zones: Zones;
 }
 
-export const scopeQuestion = createStore<{ title: string; scopes: S.Scope[]; mails: boolean; answer: (scope?: S.Scope) => void } | null>(null);
+export const scopeQuestion = createStore<{
+  title: string;
+  scopes: S.Scope[];
+  mails: boolean;
+  answer: (scope?: S.Scope) => void;
+} | null>(null);
 
 function askScope(title: string, scopes: S.Scope[], mails: boolean) {
   if (scopes.length === 1) return Promise.resolve(scopes[0]);
   return new Promise<S.Scope | undefined>((resolve) =>
-    scopeQuestion.set({ title, scopes, mails, answer: (scope) => (scopeQuestion.set(null), resolve(scope)) }),
+    scopeQuestion.set({
+      title,
+      scopes,
+      mails,
+      answer: (scope) => (scopeQuestion.set(null), resolve(scope)),
+    }),
   );
 }
 
 /** Asks for the scope, or for consent to the mail. Returns nothing if the user declines. */
 async function agree(title: string, action: string, scopes: S.Scope[], mails: boolean) {
   if (scopes.length > 1 || !mails) return askScope(title, scopes, mails);
-  return (await confirm({ title, body: translate('calendar-mails'), action })) ? scopes[0] : undefined;
+  return (await confirm({ title, body: translate('calendar-mails'), action }))
+    ? scopes[0]
+    : undefined;
 }
 
 export async function open(occurrence: Occurrence, user: S.User): Promise<Opened> {
@@ -51,10 +63,14 @@ export async function open(occurrence: Occurrence, user: S.User): Promise<Opened
 }
 
 const invites = (object: Component, user: S.User) =>
-  E.eventsOf(object).some((event) => E.sendsMail(E.readEvent(event, new Zones(user.zone)), user.addresses));
+  E.eventsOf(object).some((event) =>
+    E.sendsMail(E.readEvent(event, new Zones(user.zone)), user.addresses),
+  );
 
 export async function create(fields: E.Fields, repeat: Repeat, calendar: string, user: S.User) {
-  const undo = await Dav.commit([Dav.creation(calendar, serialize(S.create(fields, repeat, user)))]);
+  const undo = await Dav.commit([
+    Dav.creation(calendar, serialize(S.create(fields, repeat, user))),
+  ]);
   toast(translate('calendar-saved'), fields.guests.length > 0 ? {} : { undo });
 }
 
@@ -89,13 +105,23 @@ export async function save(opened: Opened, changes: S.Changes, into: string) {
     if (into !== Dav.collectionOf(stored.href)) await Dav.changing(() => Dav.move(stored, into));
     return true;
   }
-  const scope = await askScope(translate('calendar-change-title'), S.scopesFor(target, changes), false);
+  const scope = await askScope(
+    translate('calendar-change-title'),
+    S.scopesFor(target, changes),
+    false,
+  );
   if (scope) await apply(opened, changes, scope, into);
   return Boolean(scope);
 }
 
 /** Gives an occurrence the local times that it was dragged to. It keeps its own zone. */
-export async function reschedule(occurrence: Occurrence, from: number, to: number, isDate: boolean, user: S.User) {
+export async function reschedule(
+  occurrence: Occurrence,
+  from: number,
+  to: number,
+  isDate: boolean,
+  user: S.User,
+) {
   const opened = await open(occurrence, user);
   const { event, zones, target } = opened;
   if (opened.stored.etag !== occurrence.etag) {
@@ -103,7 +129,10 @@ export async function reschedule(occurrence: Occurrence, from: number, to: numbe
   }
   const local = spanOf(from, to, isDate, user.zone);
   const own = event.span.start;
-  const span = isDate || own.isDate ? local : { start: zones.like(local.start, own), end: zones.like(local.end, own) };
+  const span =
+    isDate || own.isDate
+      ? local
+      : { start: zones.like(local.start, own), end: zones.like(local.end, own) };
   const [title, scopes] = [translate('calendar-change-title'), S.scopesFor(target, { span })];
   const scope = await agree(title, translate('save'), scopes, E.sendsMail(event, user.addresses));
   if (scope) await apply(opened, { span }, scope);
@@ -112,7 +141,12 @@ export async function reschedule(occurrence: Occurrence, from: number, to: numbe
 
 export async function remove({ stored, target, event }: Opened) {
   const mails = E.sendsMail(event, target.user.addresses);
-  const scope = await agree(translate('calendar-delete-title'), translate('delete'), S.scopesFor(target), mails);
+  const scope = await agree(
+    translate('calendar-delete-title'),
+    translate('delete'),
+    S.scopesFor(target),
+    mails,
+  );
   if (!scope) return false;
   const rest = S.remove(target, scope);
   const undo = await Dav.commit([Dav.update(stored, rest && serialize(rest))]);
@@ -123,7 +157,9 @@ export async function remove({ stored, target, event }: Opened) {
 export async function answer({ stored, target }: Opened, given: E.Answer) {
   const scope = await askScope(translate('calendar-your-answer'), S.scopesFor(target), false);
   if (!scope) return false;
-  await Dav.commit([Dav.update(stored, serialize(S.answer(target, target.user.addresses, given, scope)))]);
+  await Dav.commit([
+    Dav.update(stored, serialize(S.answer(target, target.user.addresses, given, scope))),
+  ]);
   toast(translate('calendar-answer-sent'));
   return true;
 }

@@ -35,7 +35,11 @@ export const useCalendars = () =>
   });
 
 export function useUser() {
-  const query = useQuery({ queryKey: ['principal'], queryFn: Dav.readPrincipal, staleTime: 60_000 });
+  const query = useQuery({
+    queryKey: ['principal'],
+    queryFn: Dav.readPrincipal,
+    staleTime: 60_000,
+  });
   const zone = useFormat().timeZone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone;
   const { data: principal, error, refetch } = query;
   const data = useMemo<User | undefined>(
@@ -51,7 +55,8 @@ const properties = (expand = '') =>
   `<D:prop><D:getetag/><C:calendar-data>${expand}</C:calendar-data></D:prop>`;
 
 function query(href: string, filter?: string, expand?: string) {
-  const inner = filter === undefined ? '' : `<C:comp-filter name="VEVENT">${filter}</C:comp-filter>`;
+  const inner =
+    filter === undefined ? '' : `<C:comp-filter name="VEVENT">${filter}</C:comp-filter>`;
   const filters = `<C:filter><C:comp-filter name="VCALENDAR">${inner}</C:comp-filter></C:filter>`;
   return Dav.report(href, Dav.xml('C:calendar-query', properties(expand) + filters));
 }
@@ -80,7 +85,9 @@ const inOrder = (a: Occurrence, b: Occurrence) => a.from - b.from || b.to - a.to
 /** The occurrences between two local times. `skipped` counts series that repeat too often. */
 export async function readRange(calendars: Collection[], from: number, to: number, zone: string) {
   // A day more on each side covers every zone in which the server may place a date.
-  const [filter, expand] = ['time-range', 'expand'].map((name) => range(name, from - DAY, to + DAY));
+  const [filter, expand] = ['time-range', 'expand'].map((name) =>
+    range(name, from - DAY, to + DAY),
+  );
   const answers = await Promise.all(calendars.map(({ href }) => query(href, filter, expand)));
   const found = answers.flatMap(({ objects }, index) =>
     objects.flatMap((object) => occurrences(object, calendars[index], zone)),
@@ -92,7 +99,13 @@ export async function readRange(calendars: Collection[], from: number, to: numbe
 }
 
 /** The occurrences of some objects of a calendar between two instants. */
-export async function expand(calendar: Collection, hrefs: string[], from: number, to: number, zone: string) {
+export async function expand(
+  calendar: Collection,
+  hrefs: string[],
+  from: number,
+  to: number,
+  zone: string,
+) {
   if (hrefs.length === 0) return [];
   const wanted = hrefs.map((href) => `<D:href>${Dav.escapeXml(href)}</D:href>`).join('');
   const body = Dav.xml('C:calendar-multiget', properties(range('expand', from, to)) + wanted);

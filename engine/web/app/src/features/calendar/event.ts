@@ -74,7 +74,8 @@ export function emailOf(line?: Line) {
 const readPerson = (line: Line): Person => ({
   name: L.unescapeText(L.param(line, 'CN')),
   email: emailOf(line),
-  answer: ANSWERS.find((each) => each === L.param(line, 'PARTSTAT').toUpperCase()) ?? 'NEEDS-ACTION',
+  answer:
+    ANSWERS.find((each) => each === L.param(line, 'PARTSTAT').toUpperCase()) ?? 'NEEDS-ACTION',
   unreached: /^[35]/.test(L.param(line, 'SCHEDULE-STATUS')),
 });
 
@@ -184,14 +185,20 @@ function writeGuests(event: Component, guests: Address[], user: Address) {
 }
 
 /** `user` becomes the organizer of an event that gets its first guests. */
-export function writeFields(event: Component, changes: Partial<Fields>, zones: Zones, user: Address) {
+export function writeFields(
+  event: Component,
+  changes: Partial<Fields>,
+  zones: Zones,
+  user: Address,
+) {
   for (const [key, name] of TEXTS) {
     if (changes[key] !== undefined) L.setText(event, name, changes[key]);
   }
   // These repeat the notes as HTML and the place as coordinates.
   if (changes.notes !== undefined) L.replace(event, 'X-ALT-DESC');
   if (changes.location !== undefined) L.replace(event, 'X-APPLE-STRUCTURED-LOCATION');
-  if (changes.busy !== undefined) L.setValue(event, 'TRANSP', changes.busy ? 'OPAQUE' : 'TRANSPARENT');
+  if (changes.busy !== undefined)
+    L.setValue(event, 'TRANSP', changes.busy ? 'OPAQUE' : 'TRANSPARENT');
   if (changes.span && !L.same(changes.span, readSpan(event, zones))) writeSpan(event, changes.span);
   if (changes.reminders) writeReminders(event, changes.reminders);
   if (changes.guests) writeGuests(event, changes.guests, user);

@@ -64,7 +64,12 @@ export function replier(message: Component, from: string) {
   return attendees.find(({ email }) => email === from.toLowerCase()) ?? attendees.at(0);
 }
 
-export function assess(message: Component, stored: Component | undefined, user: S.User, from: string): State {
+export function assess(
+  message: Component,
+  stored: Component | undefined,
+  user: S.User,
+  from: string,
+): State {
   const [method, event] = [methodOf(message), subjectOf(message) as Component];
   const zones = new Zones(user.zone);
   const organizer = E.emailOf(L.first(event, 'ORGANIZER'));

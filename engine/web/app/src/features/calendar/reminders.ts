@@ -35,7 +35,11 @@ export function useReminders(calendars: Collection[], user: User, today: number)
         const title = each.title || t('calendar-untitled');
         const when = words.span(each.from, each.to, each.span.start.isDate);
         toast(t('calendar-reminder', { title, when }), { tone: 'info' });
-        if ('Notification' in window && Notification.permission === 'granted' && !document.hasFocus()) {
+        if (
+          'Notification' in window &&
+          Notification.permission === 'granted' &&
+          !document.hasFocus()
+        ) {
           new Notification(title, { body: when, tag: each.key });
         }
       }

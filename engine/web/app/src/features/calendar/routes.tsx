@@ -1,5 +1,11 @@
 import { hasMailbox, type Screen } from '@/app';
 
 export default [
-  { path: '/calendar', title: 'calendar-title', load: () => import('./Calendar'), allow: hasMailbox, webmail: true },
+  {
+    path: '/calendar',
+    title: 'calendar-title',
+    load: () => import('./Calendar'),
+    allow: hasMailbox,
+    webmail: true,
+  },
 ] satisfies Screen[];

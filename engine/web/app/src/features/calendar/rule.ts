@@ -64,7 +64,8 @@ function pattern(rule: Rule, start: number): Partial<Repeat> | undefined {
     const weekdays = WEEKDAYS.flatMap((name, index) => (text.slice(6).includes(name) ? index : []));
     return { frequency: 'WEEKLY', weekdays };
   }
-  if (FREQ === 'YEARLY' && [month, `${month};BYMONTHDAY=${day}`].includes(text)) return { frequency };
+  if (FREQ === 'YEARLY' && [month, `${month};BYMONTHDAY=${day}`].includes(text))
+    return { frequency };
   if (FREQ !== 'MONTHLY') return undefined;
   const isNth = (nth: number) =>
     [`BYDAY=${nth}${weekday}`, `BYDAY=${weekday};BYSETPOS=${nth}`].includes(text);
@@ -107,7 +108,11 @@ export function writeRepeat(repeat: Repeat, start: Time, zones: Zones, old: Rule
     WEEKLY: weekdays.map((index) => WEEKDAYS[index]).join(',') || weekday,
     MONTHLY: { day: '', nth: T.weekOfMonth(start.wall) + weekday, last: `-1${weekday}` }[monthly],
   };
-  const own = { FREQ: frequency, INTERVAL: interval > 1 ? `${interval}` : '', BYDAY: days[frequency] };
+  const own = {
+    FREQ: frequency,
+    INTERVAL: interval > 1 ? `${interval}` : '',
+    BYDAY: days[frequency],
+  };
   return formatRule({
     ...(frequency === 'OTHER' ? old : { ...own, WKST: old.WKST }),
     COUNT: count ? `${count}` : '',
@@ -128,7 +133,8 @@ export function firstFit({ frequency, weekdays, monthly }: Repeat, model: number
     if (monthly === 'last') return sameWeekday(each) && T.isInLastWeek(each);
     return sameWeekday(each) && T.weekOfMonth(each) === T.weekOfMonth(model);
   };
-  for (let ahead = 0; ahead < SEARCH_DAYS; ahead++) if (fits(day + ahead * DAY)) return day + ahead * DAY;
+  for (let ahead = 0; ahead < SEARCH_DAYS; ahead++)
+    if (fits(day + ahead * DAY)) return day + ahead * DAY;
   return day;
 }
 

@@ -288,7 +288,9 @@ export function remove(original: Target, scope: Scope): Component | undefined {
   const { calendar } = target;
   const [zones, master, override] = [zonesOf(target), E.masterOf(calendar), overrideOf(target)];
   calendar.children = calendar.children.filter((child) => child !== override);
-  master?.lines.push(T.timeLine('EXDATE', zones.like(original.recurrenceId, firstStart(master, zones))));
+  master?.lines.push(
+    T.timeLine('EXDATE', zones.like(original.recurrenceId, firstStart(master, zones))),
+  );
   return E.eventsOf(calendar)[0] && finish(target, original.calendar, { raise: true });
 }
 

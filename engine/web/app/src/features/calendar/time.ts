@@ -33,7 +33,8 @@ export const yearOf = (wall: number) => new Date(wall).getUTCFullYear();
 export const dayOfMonth = (wall: number) => new Date(wall).getUTCDate();
 /** Counts the months since the year 0. */
 export const monthOf = (wall: number) => yearOf(wall) * 12 + new Date(wall).getUTCMonth();
-export const dayIn = (month: number, day: number) => Date.UTC(Math.floor(month / 12), month % 12, day);
+export const dayIn = (month: number, day: number) =>
+  Date.UTC(Math.floor(month / 12), month % 12, day);
 
 /** `2026-03-01` */
 export const isoDay = (wall: number) => new Date(wall).toISOString().slice(0, 10);
@@ -73,10 +74,14 @@ export const timeLine = (name: string, time: Time) =>
 
 /** In milliseconds. `days` are days of the calendar, which a clock change makes longer or shorter. */
 export function parseDuration(value: string) {
-  const form = /^([+-]?)P(?:(\d{1,4})W)?(?:(\d{1,5})D)?(?:T(?:(\d{1,6})H)?(?:(\d{1,8})M)?(?:(\d{1,9})S)?)?$/i;
+  const form =
+    /^([+-]?)P(?:(\d{1,4})W)?(?:(\d{1,5})D)?(?:T(?:(\d{1,6})H)?(?:(\d{1,8})M)?(?:(\d{1,9})S)?)?$/i;
   const match = form.exec(value.trim());
   if (!match) return undefined;
   const sign = match[1] === '-' ? -1 : 1;
   const [weeks, days, hours, minutes, seconds] = match.slice(2).map((n) => sign * Number(n ?? 0));
-  return { days: (weeks * 7 + days) * DAY, exact: hours * HOUR + minutes * MINUTE + seconds * 1000 };
+  return {
+    days: (weeks * 7 + days) * DAY,
+    exact: hours * HOUR + minutes * MINUTE + seconds * 1000,
+  };
 }

@@ -34,7 +34,11 @@ function createWords(t: Translate, f: Format) {
   const format = (options: Intl.DateTimeFormatOptions) =>
     new Intl.DateTimeFormat(f.locale, { ...options, timeZone: 'UTC' });
   const date = { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' } as const;
-  const [day, clock, names] = [format(date), format({ timeStyle: 'short' }), format({ weekday: 'long' })];
+  const [day, clock, names] = [
+    format(date),
+    format({ timeStyle: 'short' }),
+    format({ weekday: 'long' }),
+  ];
   const moment = format({ dateStyle: 'medium', timeStyle: 'short' });
   const firstDay = firstWeekday(f.locale);
   const weekday = (index: number) => names.format(SUNDAY + index * T.DAY);
@@ -70,9 +74,18 @@ function createWords(t: Translate, f: Format) {
     reminder(minutes: number) {
       if (minutes === 0) return t('calendar-reminder-start');
       const size = Math.abs(minutes);
-      const units = [['week', 10080], ['day', 1440], ['hour', 60], ['minute', 1]] as const;
+      const units = [
+        ['week', 10080],
+        ['day', 1440],
+        ['hour', 60],
+        ['minute', 1],
+      ] as const;
       const [unit, length] = units.find(([, each]) => size % each === 0) ?? units[3];
-      const time = (size / length).toLocaleString(f.locale, { style: 'unit', unit, unitDisplay: 'long' });
+      const time = (size / length).toLocaleString(f.locale, {
+        style: 'unit',
+        unit,
+        unitDisplay: 'long',
+      });
       return t(minutes > 0 ? 'calendar-reminder-before' : 'calendar-reminder-after', { time });
     },
   };

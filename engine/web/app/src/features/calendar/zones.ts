@@ -34,7 +34,8 @@ function parseOffset(value: string) {
   return (sign === '-' ? -1 : 1) * (Number(hours) * T.HOUR + Number(minutes) * T.MINUTE);
 }
 
-const formatOffset = (ms: number) => (ms < 0 ? '-' : '+') + T.isoClock(Math.abs(ms)).replace(':', '');
+const formatOffset = (ms: number) =>
+  (ms < 0 ? '-' : '+') + T.isoClock(Math.abs(ms)).replace(':', '');
 
 /** The instants at which a STANDARD or DAYLIGHT observance begins, as far as they matter in a year. */
 function onsets(observance: Component, year: number) {
@@ -47,7 +48,8 @@ function onsets(observance: Component, year: number) {
   const [, nth, weekday] = /^([+-]?\d)?(\w\w)$/.exec(rule.BYDAY ?? '') ?? [];
   const last = until === Infinity ? year : Math.min(year, T.yearOf(until));
   for (const each of rule.FREQ === 'YEARLY' ? [last - 1, last] : []) {
-    const month = each * 12 + (Number(rule.BYMONTH) ? Number(rule.BYMONTH) - 1 : T.monthOf(start) % 12);
+    const month =
+      each * 12 + (Number(rule.BYMONTH) ? Number(rule.BYMONTH) - 1 : T.monthOf(start) % 12);
     const earliest = T.dayIn(month, parseInt(rule.BYMONTHDAY ?? '') || T.dayOfMonth(start));
     const index = T.WEEKDAYS.indexOf(weekday);
     const ahead = weekday ? (index - T.weekdayOf(earliest) + 7) % 7 : 0;
@@ -60,7 +62,9 @@ function onsets(observance: Component, year: number) {
 
 function offsetByDefinition({ children }: Component, instant: number) {
   const changes = children
-    .flatMap((observance) => onsets(observance, T.yearOf(instant)).map((at) => ({ at, observance })))
+    .flatMap((observance) =>
+      onsets(observance, T.yearOf(instant)).map((at) => ({ at, observance })),
+    )
     .sort((a, b) => a.at - b.at);
   const current = changes.findLast(({ at }) => at <= instant);
   if (current) return parseOffset(L.valueOf(current.observance, 'TZOFFSETTO'));
@@ -86,7 +90,8 @@ export class Zones {
     if (!offset) {
       const name = ianaName(zone);
       const defined = !name && this.calendar && definitionOf(this.calendar, zone);
-      offset = (at) => (defined ? offsetByDefinition(defined, at) : offsetIn(name ?? this.local, at));
+      offset = (at) =>
+        defined ? offsetByDefinition(defined, at) : offsetIn(name ?? this.local, at);
       this.offsets.set(zone, offset);
     }
     return offset(instant);
@@ -157,7 +162,9 @@ const observance = ({ wall, from, to }: Transition, rule?: string): Component =>
 export function defineZone(zone: string, year: number): Component {
   const lastYear = Math.max(year, T.yearOf(Date.now())) + YEARS_AHEAD;
   const runs = transitionRuns(zone, year - 1, lastYear);
-  const final = runs.filter(({ changes }) => T.yearOf(changes[changes.length - 1].wall) === lastYear);
+  const final = runs.filter(
+    ({ changes }) => T.yearOf(changes[changes.length - 1].wall) === lastYear,
+  );
   const isRegular = final.every(({ changes }) => changes.length >= YEARS_AHEAD - 1);
   const children = runs.map((run) => {
     const { wall, from } = run.changes[run.changes.length - 1];

@@ -40,7 +40,11 @@ export function Avatar({ name, photo, large }: { name: string; photo: string; la
   const size = large ? 160 : 72;
   return (
     <span className={`contact-avatar tone-${tone}${large ? ' large' : ''}`} aria-hidden>
-      {photo && photo !== broken ? <canvas key={photo} ref={canvas} width={size} height={size} /> : [letters[0], letters.slice(1).at(-1)].join('').toUpperCase()}
+      {photo && photo !== broken ? (
+        <canvas key={photo} ref={canvas} width={size} height={size} />
+      ) : (
+        [letters[0], letters.slice(1).at(-1)].join('').toUpperCase()
+      )}
     </span>
   );
 }

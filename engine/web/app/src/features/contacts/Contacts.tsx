@@ -27,10 +27,19 @@ const PAGE = 200;
 async function readFile(text: string): Promise<Item[]> {
   const { contacts, groups } = await currentBooks();
   const own = [...contacts.filter(isPersonal), ...groups.flatMap(({ card }) => card ?? [])];
-  const reach = (card: Contact['card']) => [...V.readList(card, 'emails'), ...V.readList(card, 'phones')].map(({ parts }) => parts[0]);
-  const keysOf = (card: Contact['card']) => [V.uidOf(card), [V.displayName(card), ...reach(card).sort()].join('\n').toLowerCase()];
+  const reach = (card: Contact['card']) =>
+    [...V.readList(card, 'emails'), ...V.readList(card, 'phones')].map(({ parts }) => parts[0]);
+  const keysOf = (card: Contact['card']) => [
+    V.uidOf(card),
+    [V.displayName(card), ...reach(card).sort()].join('\n').toLowerCase(),
+  ];
   const keys = new Set(own.flatMap(({ card }) => keysOf(card)));
-  return readCards(text).map((card) => ({ name: V.displayName(card), detail: reach(card).join(', '), text: serialize(card), known: keysOf(card).some((key) => keys.has(key)) }));
+  return readCards(text).map((card) => ({
+    name: V.displayName(card),
+    detail: reach(card).join(', '),
+    text: serialize(card),
+    known: keysOf(card).some((key) => keys.has(key)),
+  }));
 }
 
 function within({ contacts, groups }: Books, place: string, text: string) {
@@ -55,15 +64,27 @@ function List({ sets, current, onOpen, onMerge }: ListProps) {
       {sets.slice(0, limit).map((set) => (
         <li key={set[0].href} className={onMerge && 'contact-set'}>
           {set.map((contact) => (
-            <button key={contact.href} type="button" className="contact-row" aria-current={contact === current || undefined} onClick={() => onOpen(contact)}>
+            <button
+              key={contact.href}
+              type="button"
+              className="contact-row"
+              aria-current={contact === current || undefined}
+              onClick={() => onOpen(contact)}
+            >
               <Avatar name={contact.name} photo={V.readPhoto(contact.card)} />
               <span>
                 <strong className="pim-line">{contact.name || t('contacts-unnamed')}</strong>
-                <span className="pim-line muted">{contact.emails.find((email) => email !== contact.name)}</span>
+                <span className="pim-line muted">
+                  {contact.emails.find((email) => email !== contact.name)}
+                </span>
               </span>
             </button>
           ))}
-          {onMerge && <Button small icon={Merge} onPress={() => onMerge(set)}>{t('contacts-merge')}</Button>}
+          {onMerge && (
+            <Button small icon={Merge} onPress={() => onMerge(set)}>
+              {t('contacts-merge')}
+            </Button>
+          )}
         </li>
       ))}
       {sets.length > limit && (
@@ -92,15 +113,23 @@ function Screen({ data, problem }: { data: Books; problem: ReactNode }) {
   const onClose = () => show(undefined);
   const side = (
     <>
-      <Button variant="primary" icon={Plus} onPress={() => show({})}>{t('contacts-new')}</Button>
+      <Button variant="primary" icon={Plus} onPress={() => show({})}>
+        {t('contacts-new')}
+      </Button>
       <Side data={data} current={place} home={books[0].href} />
-      <Button variant="ghost" icon={Upload} onPress={() => show('import')}>{t('contacts-import')}</Button>
+      <Button variant="ghost" icon={Upload} onPress={() => show('import')}>
+        {t('contacts-import')}
+      </Button>
     </>
   );
   const bar = (
     <>
       <div className="contact-search">
-        <SearchBox label={t('contacts-search')} value={text} onChange={(q) => change({ q, card: '' }, Boolean(text))} />
+        <SearchBox
+          label={t('contacts-search')}
+          value={text}
+          onChange={(q) => change({ q, card: '' }, Boolean(text))}
+        />
       </div>
       <span className="pim-narrow">
         <Button variant="primary" icon={Plus} label={t('contacts-new')} onPress={() => show({})} />
@@ -112,20 +141,52 @@ function Screen({ data, problem }: { data: Books; problem: ReactNode }) {
       {problem}
       <div className={`contact-panes${current ? ' reading' : ''}`}>
         <div className="contact-list">
-          {sets.length === 0 && <Empty icon={UsersRound} title={t(text ? 'no-match' : merges ? 'contacts-no-duplicates' : 'contacts-empty')} />}
-          <List key={place} {...{ sets, current }} onOpen={({ href }) => change({ card: idOf(href) })} onMerge={merges ? (set) => merge(set, data.groups) : undefined} />
+          {sets.length === 0 && (
+            <Empty
+              icon={UsersRound}
+              title={t(text ? 'no-match' : merges ? 'contacts-no-duplicates' : 'contacts-empty')}
+            />
+          )}
+          <List
+            key={place}
+            {...{ sets, current }}
+            onOpen={({ href }) => change({ card: idOf(href) })}
+            onMerge={merges ? (set) => merge(set, data.groups) : undefined}
+          />
         </div>
         <div className="contact-details">
           <span className="contact-back">
-            <Button small variant="ghost" icon={ArrowLeft} onPress={() => change({ card: '' })}>{t('back')}</Button>
+            <Button small variant="ghost" icon={ArrowLeft} onPress={() => change({ card: '' })}>
+              {t('back')}
+            </Button>
           </span>
-          {current ? <Details contact={current} data={data} onEdit={() => show({ contact: current })} /> : <p className="muted contact-idle">{t('contacts-count', { count: sets.flat().length })}</p>}
+          {current ? (
+            <Details contact={current} data={data} onEdit={() => show({ contact: current })} />
+          ) : (
+            <p className="muted contact-idle">
+              {t('contacts-count', { count: sets.flat().length })}
+            </p>
+          )}
         </div>
       </div>
       {shown === 'import' ? (
-        <ImportDialog title={t('contacts-import')} help={t('contacts-import-help')} accept=".vcf,.vcard,.csv,.tsv,.txt" collections={books} read={readFile} onClose={onClose} />
+        <ImportDialog
+          title={t('contacts-import')}
+          help={t('contacts-import-help')}
+          accept=".vcf,.vcard,.csv,.tsv,.txt"
+          collections={books}
+          read={readFile}
+          onClose={onClose}
+        />
       ) : (
-        shown && <Editor {...shown} books={books} onClose={onClose} onSaved={(href) => (onClose(), change({ card: idOf(href) }))} />
+        shown && (
+          <Editor
+            {...shown}
+            books={books}
+            onClose={onClose}
+            onSaved={(href) => (onClose(), change({ card: idOf(href) }))}
+          />
+        )
       )}
     </Frame>
   );

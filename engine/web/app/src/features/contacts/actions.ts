@@ -9,13 +9,21 @@ import type { Contact, Group } from './model';
 import * as V from './vcard';
 
 const rewrite = (contact: Contact, card: Component) => Dav.update(contact, serialize(card));
-const run = async (changes: Dav.Change[], text: string) => toast(text, { undo: await Dav.commit(changes) });
+const run = async (changes: Dav.Change[], text: string) =>
+  toast(text, { undo: await Dav.commit(changes) });
 
 /** Takes contacts out of the groups that list them, and puts `heir` in their place. */
 const leaving = (groups: Group[], gone: Contact[], heir?: Contact) =>
   groups.flatMap(({ card, members }) =>
     card && members.some((member) => gone.includes(member))
-      ? rewrite(card, V.withMembers(card.card, heir ? [heir.uid] : [], gone.map(({ uid }) => uid)))
+      ? rewrite(
+          card,
+          V.withMembers(
+            card.card,
+            heir ? [heir.uid] : [],
+            gone.map(({ uid }) => uid),
+          ),
+        )
       : [],
   );
 
@@ -25,11 +33,15 @@ export const remove = (contact: Contact, groups: Group[]) =>
 export function merge([kept, ...others]: Contact[], groups: Group[]) {
   const merged = rewrite(kept, V.merge([kept, ...others].map(({ card }) => card)));
   const deletions = others.map((other) => Dav.update(other));
-  return run([merged, ...leaving(groups, others, kept), ...deletions], translate('contacts-merged'));
+  return run(
+    [merged, ...leaving(groups, others, kept), ...deletions],
+    translate('contacts-merged'),
+  );
 }
 
 export function setMember({ card, name }: Group, contact: Contact, isMember: boolean) {
-  const lists = (...keys: string[]): [string[], string[]] => (isMember ? [[keys[0]], []] : [[], keys]);
+  const lists = (...keys: string[]): [string[], string[]] =>
+    isMember ? [[keys[0]], []] : [[], keys];
   const addresses = contact.emails.map((email) => `mailto:${email}`);
   const change = card
     ? rewrite(card, V.withMembers(card.card, ...lists(contact.uid, ...addresses)))
@@ -39,7 +51,9 @@ export function setMember({ card, name }: Group, contact: Contact, isMember: boo
 
 export function renameGroup({ card, name, members }: Group, to: string) {
   const recategorize = (each: Contact) => rewrite(each, V.withCategories(each.card, [to], [name]));
-  return Dav.commit(card ? [rewrite(card, V.renamedGroup(card.card, to))] : members.map(recategorize));
+  return Dav.commit(
+    card ? [rewrite(card, V.renamedGroup(card.card, to))] : members.map(recategorize),
+  );
 }
 
 export function removeGroup({ card, name, members }: Group) {
@@ -48,5 +62,10 @@ export function removeGroup({ card, name, members }: Group) {
 }
 
 export const exportVcards = (name: string, contacts: Contact[]) =>
-  download(`${name}.vcf`, contacts.map(({ text }) => `${text.trimEnd()}\r\n`).join(''), 'text/vcard');
-export const exportCsv = (name: string, contacts: Contact[]) => downloadCsv(name, toRows(contacts.map(({ card }) => card)));
+  download(
+    `${name}.vcf`,
+    contacts.map(({ text }) => `${text.trimEnd()}\r\n`).join(''),
+    'text/vcard',
+  );
+export const exportCsv = (name: string, contacts: Contact[]) =>
+  downloadCsv(name, toRows(contacts.map(({ card }) => card)));

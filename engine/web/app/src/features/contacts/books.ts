@@ -19,14 +19,19 @@ const copies = new Map<string, Copy>();
 let last: { state: string; books: Books } | undefined;
 
 function changesSince({ href, id }: Collection, token: string) {
-  if (id === 'directory') return report(href, xml('A:addressbook-query', `${PROPERTIES}<A:filter/>`));
+  if (id === 'directory')
+    return report(href, xml('A:addressbook-query', `${PROPERTIES}<A:filter/>`));
   const since = `<D:sync-token>${escapeXml(token)}</D:sync-token><D:sync-level>1</D:sync-level>`;
   return report(href, xml('D:sync-collection', since + PROPERTIES), '0');
 }
 
 async function synchronize(book: Collection, old?: Copy): Promise<Copy> {
   if (old?.tag && old.tag === book.tag) return old;
-  const copy = { tag: book.tag, token: old?.token ?? '', cards: new Map(old?.token ? old.cards : []) };
+  const copy = {
+    tag: book.tag,
+    token: old?.token ?? '',
+    cards: new Map(old?.token ? old.cards : []),
+  };
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const { objects, failed, token } = await changesSince(book, copy.token);
     for (const { href, status } of failed) if (status === 404) copy.cards.delete(href);

@@ -36,15 +36,27 @@ const TEXTS = {
   note: /^notes?$/,
 };
 const FULL_NAME = /^(name|display name|full name)$/;
-const ADDRESS_PARTS = [/street|^rue|^(home|work) address( 2)?$/, /city|^ville/, /state|region/, /postal code|zip|code postal/, /country|^pays/];
+const ADDRESS_PARTS = [
+  /street|^rue|^(home|work) address( 2)?$/,
+  /city|^ville/,
+  /state|region/,
+  /postal code|zip|code postal/,
+  /country|^pays/,
+];
 const LISTS: [V.List, RegExp][] = [
   ['emails', /e-?mail|messagerie/],
   ['phones', /phone|fax|mobile|telecopie/],
   ['links', /web ?(page|site)|page web/],
 ];
-const KINDS = { fax: /fax|telecopie/, cell: /mobile|cell/, home: /home|domicile/, work: /work|business|bureau/ };
+const KINDS = {
+  fax: /fax|telecopie/,
+  cell: /mobile|cell/,
+  home: /home|domicile/,
+  work: /work|business|bureau/,
+};
 /** Columns that describe another, repeat others, or hold Outlook's defaults. */
-const IGNORED = /( type| label|formatted|display name)$|^(gender|priority|private|sensitivity|photo)$/;
+const IGNORED =
+  /( type| label|formatted|display name)$|^(gender|priority|private|sensitivity|photo)$/;
 const kindIn = (text: string) => V.entries(KINDS).find(([, form]) => form.test(text))?.[0] ?? '';
 
 function toCard(headings: string[], row: string[]): Component {
@@ -58,7 +70,9 @@ function toCard(headings: string[], row: string[]): Component {
     const value = (row[column] ?? '').trim().replace(/^'(?=[=+\-@])/, '');
     if (!value || value === '0/0/00') return;
     const group = /^(.* \d+) - /.exec(key)?.[1];
-    const label = keys.findIndex((each) => each === `${group} - label` || each === `${group} - type`);
+    const label = keys.findIndex(
+      (each) => each === `${group} - label` || each === `${group} - type`,
+    );
     const kind = kindIn(simplify(row[label] ?? key));
     const text = V.entries(TEXTS).find(([, form]) => form.test(key))?.[0];
     const list = LISTS.find(([, form]) => form.test(key))?.[0];
@@ -67,7 +81,8 @@ function toCard(headings: string[], row: string[]): Component {
     else if (FULL_NAME.test(key)) name = value;
     else if (IGNORED.test(key)) return;
     else if (/^(birthday|anniversaire)$/.test(key) && V.isBirthday(value)) fields.birthday = value;
-    else if (list) fields[list].push(...value.split(' ::: ').map((one) => ({ kind, parts: [one] })));
+    else if (list)
+      fields[list].push(...value.split(' ::: ').map((one) => ({ kind, parts: [one] })));
     else if (part >= 0) {
       const entry = addresses.get(group ?? kind) ?? { kind, parts: ['', '', '', '', ''] };
       addresses.set(group ?? kind, entry);
@@ -86,7 +101,15 @@ export function readCards(text: string): Component[] {
   return rows.map((row) => toCard(headings, row)).filter(V.displayName);
 }
 
-const HEADINGS = { given: 'First Name', family: 'Last Name', nickname: 'Nickname', organization: 'Organization Name', title: 'Organization Title', birthday: 'Birthday', note: 'Notes' };
+const HEADINGS = {
+  given: 'First Name',
+  family: 'Last Name',
+  nickname: 'Nickname',
+  organization: 'Organization Name',
+  title: 'Organization Title',
+  birthday: 'Birthday',
+  note: 'Notes',
+};
 const GROUPS: [V.List, string, string[]][] = [
   ['emails', 'E-mail', ['Value']],
   ['phones', 'Phone', ['Value']],
@@ -97,12 +120,19 @@ const GROUPS: [V.List, string, string[]][] = [
 /** A table with the columns of Google's export. */
 export function toRows(cards: Component[]): string[][] {
   const all = cards.map(V.readFields);
-  const columns = V.entries(HEADINGS).map(([key, heading]) => [heading, ...all.map((each) => each[key])]);
+  const columns = V.entries(HEADINGS).map(([key, heading]) => [
+    heading,
+    ...all.map((each) => each[key]),
+  ]);
   for (const [list, name, parts] of GROUPS) {
     const most = all.reduce((count, each) => Math.max(count, each[list].length), 0);
     for (let n = 0; n < most; n++) {
-      const cells = all.map((each) => (each[list][n] ? [each[list][n].kind, ...each[list][n].parts] : []));
-      ['Label', ...parts].forEach((part, index) => columns.push([`${name} ${n + 1} - ${part}`, ...cells.map((each) => each[index] ?? '')]));
+      const cells = all.map((each) =>
+        each[list][n] ? [each[list][n].kind, ...each[list][n].parts] : [],
+      );
+      ['Label', ...parts].forEach((part, index) =>
+        columns.push([`${name} ${n + 1} - ${part}`, ...cells.map((each) => each[index] ?? '')]),
+      );
     }
   }
   return columns[0].map((_, row) => columns.map((column) => column[row]));

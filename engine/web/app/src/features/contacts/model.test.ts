@@ -20,12 +20,19 @@ test('version 2.1 is decoded', () => {
 });
 
 test('CSV may have semicolons, quotes and line breaks', () => {
-  expect(parseCsv('a;b\r\n"x;""y""";"1\n2"\r\n')).toEqual([['a', 'b'], ['x;"y"', '1\n2']]);
+  expect(parseCsv('a;b\r\n"x;""y""";"1\n2"\r\n')).toEqual([
+    ['a', 'b'],
+    ['x;"y"', '1\n2'],
+  ]);
 });
 
 test('the columns of Outlook are read, and survive an export', () => {
   const cards = readCards('First Name,Mobile Phone,Home City,Spouse\nAnn,+33 1,Lyon,Bo');
-  const again = readCards(toRows(cards).map((row) => row.join(',')).join('\n'));
+  const again = readCards(
+    toRows(cards)
+      .map((row) => row.join(','))
+      .join('\n'),
+  );
   for (const [each] of [cards, again]) {
     expect(V.readFields(each)).toMatchObject({
       ...{ given: 'Ann', note: 'Spouse: Bo' },
@@ -36,5 +43,10 @@ test('the columns of Outlook are read, and survive an export', () => {
 });
 
 test('a birthday must exist', () => {
-  expect(['--02-29', '1985-04-12', '1985-02-30', '4/12'].map(V.isBirthday)).toEqual([true, true, false, false]);
+  expect(['--02-29', '1985-04-12', '1985-02-30', '4/12'].map(V.isBirthday)).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
 });

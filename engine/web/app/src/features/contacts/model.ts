@@ -37,7 +37,8 @@ const collator = new Intl.Collator(undefined, { sensitivity: 'base', numeric: tr
 const byName = (a: { name: string }, b: { name: string }) => collator.compare(a.name, b.name);
 
 /** Lower case without accents. */
-export const simplify = (text: string) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
+export const simplify = (text: string) =>
+  text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 
 export function toContact(stored: Stored, book: string): Contact | undefined {
   const [card] = V.parseCards(stored.text);
@@ -126,7 +127,12 @@ export function suggest({ contacts, groups }: Books, text: string, limit: number
   };
   const found: Suggestion[] = groups
     .filter(({ name }) => matches(name))
-    .map(({ key, name, members }) => ({ key, name, kind: 'group', addresses: addressesOf(members) }));
+    .map(({ key, name, members }) => ({
+      key,
+      name,
+      kind: 'group',
+      addresses: addressesOf(members),
+    }));
   for (const contact of search(contacts, text)) {
     const { name, book, card } = contact;
     const kind = book === 'collected' || book === 'directory' ? book : 'contact';

@@ -68,7 +68,8 @@ function upgradeLine(old: Line): Line {
     return L.changed(line, { ENCODING: 'b' }, line.value.replace(/\s/g, ''));
   }
   let { value } = line;
-  if (encoding === 'QUOTED-PRINTABLE') value = decodeQuotedPrintable(value, L.param(line, 'CHARSET'));
+  if (encoding === 'QUOTED-PRINTABLE')
+    value = decodeQuotedPrintable(value, L.param(line, 'CHARSET'));
   // Version 2.1 escapes nothing but the semicolon.
   if (['N', 'ADR', 'ORG', 'FN', 'NOTE', 'TITLE', 'LABEL'].includes(line.name)) {
     const parts = ['N', 'ADR', 'ORG'].includes(line.name) ? value.split(/(?<!\\);/) : [value];
@@ -259,7 +260,8 @@ export function edit(original: Component, before: Fields, after: Fields) {
     L.replace(card, 'PHOTO', ...(after.photo ? [photoLine(card, after.photo)] : []));
   }
   const renamed = 'given' in changes || 'family' in changes;
-  if (renamed) setParts(card, 'N', [changes.family, personalName(card) ? changes.given : after.given]);
+  if (renamed)
+    setParts(card, 'N', [changes.family, personalName(card) ? changes.given : after.given]);
   if (renamed || !hadOwnName) L.setText(card, 'FN', personalName(card) || fallbackName(card));
   L.setValue(card, 'REV', L.stamp());
   return complete(card);
@@ -350,7 +352,8 @@ export function merge([base, ...others]: Component[]) {
     if (!own.photo && theirs.photo && isVersion4(card) !== isVersion4(other)) {
       L.replace(card, 'PHOTO', photoLine(card, theirs.photo));
     }
-    if (!own.birthday && theirs.birthday) L.replace(card, 'BDAY', birthdayLine(card, theirs.birthday));
+    if (!own.birthday && theirs.birthday)
+      L.replace(card, 'BDAY', birthdayLine(card, theirs.birthday));
     const known = new Set(card.lines.map(meaning));
     const isNew = (line: Line) =>
       line !== L.first(other, 'NOTE') &&
