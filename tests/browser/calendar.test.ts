@@ -115,7 +115,7 @@ test('a series is split by dragging, and keeps its local time and unknown proper
 test('an invitation is sent, accepted in the message, and cancelled', async () => {
   const { page, login, stored } = await start(site, 'calendars', WEEK);
   const guest = await newUser(site);
-  await press(page, 'New event');
+  await page.locator('.cal-grid [data-date="2041-03-25"][tabindex="0"]').press('Enter');
   await field(page, 'Title').fill('Planning');
   await field(page, 'Time zone').selectOption('America/New_York');
   await field(page, 'Repeat').selectOption('WEEKLY');

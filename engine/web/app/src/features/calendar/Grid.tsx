@@ -66,6 +66,17 @@ const header = ({ text, weekdayText, dayNumberText, inPopover, isToday }: DayHea
     </span>
   );
 
+/** Makes a day a tab stop, which also lets the keyboard scroll a grid that has no events. */
+function onEnter(lane: HTMLElement, action: () => void) {
+  lane.tabIndex = 0;
+  lane.style.outlineOffset = '-2px';
+  lane.addEventListener('keydown', (event) => {
+    if (event.key !== 'Enter' || event.target !== lane) return;
+    event.preventDefault();
+    action();
+  });
+}
+
 export function Grid({ view, day, user, occurrences, onOpen, onCreate }: Props) {
   const [t, words] = [useT(), useWords()];
   const calendar = useRef<CalendarRef>(null);
@@ -130,6 +141,12 @@ export function Grid({ view, day, user, occurrences, onOpen, onCreate }: Props) 
           `cal-number ${isToday ? 'cal-today' : isOther ? 'cal-other' : ''}`
         }
         eventClick={({ event }) => find(event).forEach((each) => onOpen(each))}
+        dayLaneDidMount={({ el, date }) =>
+          onEnter(el, () => {
+            const start = Number(date) + 9 * T.HOUR;
+            onCreate(spanOf(start, start + T.HOUR, false, user.zone));
+          })
+        }
         eventDrop={dragged}
         eventResize={dragged}
         select={({ start, end, allDay }) => {
