@@ -396,6 +396,15 @@ def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
     assert ann.destroy("EmailSubmission", sent) is None
 
 
+def test_an_alias_of_one_account_is_an_identity(server, tenant, ann):
+    own, bob, before = tenant.ann["address"], tenant.bob["address"], ann("Identity/get")["state"]
+    for name, destinations in {"sales": [own], "shared": [own, bob], "help": [tenant.ann["username"]], "his": [bob]}.items():
+        server.command("alias", "create", f"{name}@{tenant.name}", *destinations)
+    identities = ann("Identity/get")
+    assert [one["email"] for one in identities["list"]] == [own, f"sales@{tenant.name}", f"help@{tenant.name}"]
+    assert identities["state"] != before
+
+
 def test_a_submission_with_a_key_is_made_once(server, tenant, ann):
     own, bob = tenant.ann["address"], tenant.bob["address"]
     draft = ann.draft(own, bob, "once")

@@ -3,10 +3,11 @@
 //! Invariant: a grant is bound to the owner that its domain had when it was made, which is a hosted
 //! domain's ID or nobody here. If the name is later given to another customer, the grant lapses.
 
-use crate::tables::Directory;
+use crate::model::Destination;
+use crate::tables::{Directory, Mention};
 use estafette_types::{AccountId, Address, AddressError, Domain, DomainId, LocalPart};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// The most grants of one account.
@@ -87,6 +88,36 @@ impl Directory {
     /// [`Directory::owners`]) or has a grant for it. No grant covers a suspended domain.
     pub fn may_send_as(&self, account: AccountId, address: &Address) -> bool {
         self.is_granted(account, address) || self.owns(account, address)
+    }
+
+    /// The aliases that name an account as a destination and that it owns, oldest first. An alias
+    /// that reaches the account only through another one is not listed.
+    pub fn own_aliases(&self, account: AccountId) -> impl Iterator<Item = Address> {
+        let owner = self.account(account);
+        let home = owner.and_then(|owner| self.domain(owner.domain?));
+        let by_address = home.and_then(|domain| self.domain_mentions.get(&domain.name));
+        // This only spares most aliases of the domain the expansion in `owns`.
+        let may_be_owner = |destination: &Destination| match destination {
+            Destination::Account(id) => *id == account,
+            Destination::Address(to) => {
+                let mut addresses = owner.into_iter().flat_map(|owner| owner.addresses.iter());
+                addresses.any(|own| own.local.as_str().eq_ignore_ascii_case(to.local.as_str()))
+            }
+        };
+        let mut candidates = BTreeSet::new();
+        for mention in self.mentions.get(&account).into_iter().chain(by_address).flatten() {
+            if let Mention::Alias(id) = mention
+                && self.alias(*id).is_some_and(|alias| alias.destinations.iter().any(may_be_owner))
+            {
+                candidates.insert(*id);
+            }
+        }
+        candidates.into_iter().filter_map(move |id| {
+            let alias = self.alias(id)?;
+            let domain = self.domain(alias.domain)?.name.clone();
+            let address = Address { local: alias.local.clone(), domain };
+            self.owns(account, &address).then_some(address)
+        })
     }
 
     /// The grants of an account, sorted, each with whether it is in force. A grant has lapsed if

@@ -1,8 +1,8 @@
 //! Identities (RFC 8621 §6).
 //!
-//! Each address of the account, and each address that it was granted, is an identity without being
-//! stored. An edit stores its properties under the same ID. The state therefore has two parts: that of
-//! the change log, and a digest of what the directory contributes.
+//! Each address and alias of the account, and each address that it was granted, is an identity without
+//! being stored. An edit stores its properties under the same ID. The state therefore has two parts: that
+//! of the change log, and a digest of what the directory contributes.
 
 use crate::context::{Context, decode_record, encode_record};
 use crate::error::OrFail;
@@ -23,6 +23,8 @@ const PROPERTIES: [&str; 8] =
     ["id", "name", "email", "replyTo", "bcc", "textSignature", "htmlSignature", "mayDelete"];
 /// The bit that marks the ID of an identity that comes from the directory.
 const DERIVED: u64 = 1 << 63;
+/// The most aliases that are identities, so that all identities fit into one `Identity/get`.
+const ALIASES_MAX: usize = 500;
 
 /// The stored properties.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -76,7 +78,8 @@ fn derived(mail: &MailStore, account: AccountId) -> Vec<(u64, Identity)> {
         seen.insert(id)
             .then(|| (id, Identity { name: owner.real_name.to_string(), email, ..Identity::default() }))
     };
-    own.chain(granted).filter_map(identity).collect()
+    let aliases = directory.own_aliases(account).take(ALIASES_MAX);
+    own.chain(granted).chain(aliases).filter_map(identity).collect()
 }
 
 fn state_of(logged: u64, derived: &[(u64, Identity)]) -> String {
