@@ -1,12 +1,15 @@
 // Writing and sending in the webmail. The effects are checked over IMAP, and at a relay host.
 
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
+import { pipeline } from 'node:stream';
 import { afterAll, describe, expect, test } from 'vitest';
+import { violations } from './checks';
 import { axe, changeView, overflow, screenshot, useSite, waitFor } from './harness';
 import type { Login, Page, Site } from './harness';
-import { append, message, newUser, openMail, openMessage, row } from './webmail';
+import { append, callJmap, changeSettings, imap, message, newUser } from './webmail';
+import { openMail, openMessage, row } from './webmail';
 
 const PNG = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==',
@@ -55,14 +58,7 @@ async function start(site: Site, undoSeconds = 0) {
   const [ann, bob] = [await newUser(site), await newUser(site)];
   const page = await openMail(site, ann);
   page.on('dialog', (dialog) => void dialog.accept());
-  await page.evaluate(async (undoSeconds) => {
-    const headers = { 'X-Requested-With': 'estafette', 'Content-Type': 'application/json' };
-    const session = await (await fetch('/.well-known/jmap', { headers })).json();
-    const [accountId] = Object.keys(session.accounts);
-    const call = ['MailSettings/set', { accountId, update: { singleton: { undoSeconds } } }, '0'];
-    const body = JSON.stringify({ using: Object.keys(session.capabilities), methodCalls: [call] });
-    await fetch('/jmap/api', { method: 'POST', headers, body });
-  }, undoSeconds);
+  await changeSettings(page, { undoSeconds });
   await page.reload();
   return { ann, bob, page };
 }
@@ -79,6 +75,16 @@ async function write(page: Page, to: string, subject: string, text = 'Hello') {
 
 const attach = (page: Page, name: string, buffer: Buffer) =>
   page.locator('.composer-attach input').setInputFiles({ name, mimeType: 'text/plain', buffer });
+
+/** Checks a screen on a phone and on a desktop, one of them dark. */
+async function inspect(page: Page, name: string) {
+  const views = { 'phone-dark': { phone: true, dark: true }, 'desktop-light': {} };
+  for (const [look, view] of Object.entries(views)) {
+    await changeView(page, view);
+    await screenshot(page, `${name}-${look}`);
+    expect.soft([await violations(page), await overflow(page)], look).toEqual([[], 0]);
+  }
+}
 
 describe('one node', () => {
   const site = useSite({ settings });
@@ -97,26 +103,17 @@ describe('one node', () => {
     await press(page, 'Bcc');
     await page.keyboard.type(`${bob.address},`);
     await saved(page);
-    expect(
-      await editor(page)
-        .locator('img')
-        .evaluate((img: HTMLImageElement) => img.naturalWidth),
-    ).toBe(1);
-    for (const [name, view] of Object.entries({
-      phone: { phone: true, dark: true },
-      desktop: {},
-    })) {
-      await changeView(page, view);
-      await screenshot(page, `compose-${name}`);
-      await axe(page);
-      expect(await overflow(page)).toBe(0);
-    }
+    const shown = editor(page).locator('img');
+    await expect.poll(() => shown.evaluate((img: HTMLImageElement) => img.naturalWidth)).toBe(1);
+    await inspect(page, 'compose');
     await page.keyboard.press('Control+Enter');
     await sent(page);
     const source = unfolded((await site.received(bob, 'Plans for Zoé')).source);
     expect(source).toMatch(/<b>the plans<\/b>.*<img [^>]*src="cid:(\w+@image)".*Content-ID: <\1>/s);
-    expect(source).toContain(Buffer.from('Some notes').toString('base64'));
+    expect(source).toContain('U29tZSBub3Rlcw');
+    expect(source).not.toMatch(/^Bcc/im);
     expect(await waitFor('the relay', () => relayed.at(-1))).not.toContain(bob.address);
+    expect((await site.messages(ann, 'Sent'))[0].source).toContain(`Bcc: ${bob.address}`);
     expect(await subjects(site, ann, 'Drafts')).toEqual([]);
     await folder(page, 'Sent');
     await openMessage(page, 'Plans for Zoé');
@@ -135,16 +132,21 @@ describe('one node', () => {
     await page.goto('/webmail/settings');
     await press(page, 'Add an identity');
     await page.locator('[name=email]').fill(bob.address);
+    await press(page, 'Save');
+    await page.getByText('You may not send as this address.').waitFor();
+    await page.locator('[name=email]').fill(ann.address.replace('@', '+lists@'));
+    await press(page, 'Save');
+    await press(page, `Edit ${other}`);
     await page.locator('[name=name]').fill('Sales');
     await page.getByRole('textbox', { name: 'Signature' }).click();
     await page.keyboard.type('The sales team');
-    await press(page, 'Save');
-    await page.getByText('You may not send as this address.').waitFor();
     await axe(page);
-    await page.locator('[name=email]').fill(other);
+    await screenshot(page, 'mail-settings-identity');
     await press(page, 'Save');
     await page.locator('.setting-rows').getByText('The sales team').waitFor();
-    const html = `<style>.big{font-size:20px}</style><p class="big" style="position:fixed">An offer</p>
+    const html = `<style>.big{font-size:20px}</style><p class="big" style="position:fixed;margin-top:-90px">An offer</p>
+      <link rel="stylesheet" href="https://tracker.example/a.css"><iframe src="https://tracker.example/"></iframe>
+      <form action="https://tracker.example/"><input name="a"><button>Go</button></form>
       <font color="red">Red</font><img src="https://tracker.example/a.gif" alt="Logo"><img src="cid:dot">
       <div style="background:url(https://tracker.example/b.gif)">End</div><script>window.ran=1</script>`;
     const attachments = [{ filename: 'dot.png', content: PNG, cid: 'dot' }];
@@ -175,30 +177,35 @@ describe('one node', () => {
         return [fontSize, position];
       });
     expect(style).toEqual(['20px', 'static']);
+    expect(await editor(page).locator('form, input, iframe, link, style, script').count()).toBe(0);
+    expect(await page.evaluate(() => 'ran' in window)).toBe(false);
     await changeView(page, { dark: true });
     await screenshot(page, 'compose-reply');
+    await changeView(page, { phone: true });
+    await screenshot(page, 'compose-reply-phone');
     await press(page, 'Send');
     const source = unfolded((await site.received(bob, 'Re: Offer')).source);
     for (const text of [
-      other,
-      'Cc: cy@example.net',
+      `From: Sales <${other}>`,
+      'Cc: <cy@example.net>',
       'In-Reply-To: <offer@example.net>',
       '> An offer',
     ])
       expect(source).toContain(text);
     for (const text of ['The sales team', 'color: red', 'Content-ID: <dot>'])
       expect(source).toContain(text);
-    expect(source).not.toMatch(/again|script|X-Draft|data-s/);
+    expect(source).not.toMatch(/again|script|X-Draft|data-s|-90px/);
     expect(outside).toEqual([]);
     await waitFor('the mark', async () =>
       (await site.messages(ann))[0].flags.includes('\\Answered'),
     );
   });
 
-  test('a forward keeps the attachments, also in plain text or as an attached message', async () => {
+  test('a forward keeps the attachments, in plain text or attached, and never the Bcc', async () => {
     const { ann, bob, page } = await start(site);
     const attachments = [{ filename: 'report.bin', content: Buffer.from('The report') }];
-    await append(site, ann, [message({ subject: 'Report', text: 'See this', attachments })]);
+    const raw = await message({ subject: 'Report', text: 'See this', attachments });
+    await append(site, ann, [`Bcc: first@example.net,\r\n secret@example.net\r\n${raw}`]);
     for (const isAttached of [false, true]) {
       const opened = await openMessage(page, 'Report');
       if (isAttached) {
@@ -219,6 +226,7 @@ describe('one node', () => {
     expect(inline).toMatch(/Forwarded message.*See this.*report\.bin.*VGhlIHJlcG9ydA/s);
     expect(inline).not.toContain('text/html');
     expect(attached).toMatch(/message\/rfc822.*VGhlIHJlcG9ydA/s);
+    expect(inline + attached).not.toContain('secret@');
   });
 
   test('warnings and errors name their cause, and keep the draft', async () => {
@@ -258,6 +266,7 @@ describe('one node', () => {
     const { ann, bob, page } = await start(site);
     await write(page, bob.address, 'Survivor', 'One');
     await attach(page, 'notes.txt', Buffer.from('Some notes'));
+    await page.getByRole('link', { name: 'notes.txt' }).waitFor();
     await saved(page);
     await page.route('**/jmap/api', async (route) => {
       if (!route.request().postData()?.includes('"Email/set"')) return route.continue();
@@ -284,15 +293,7 @@ describe('one node', () => {
     expect(unfolded(drafts[0].source)).toMatch(/One two three.*notes\.txt/s);
     await folder(page, 'Drafts');
     await row(page, 'Survivor again').click();
-    if (
-      !(await editor(page)
-        .waitFor({ timeout: 3000 })
-        .then(
-          () => true,
-          () => false,
-        ))
-    )
-      await page.getByRole('button', { name: /^Edit/ }).first().click();
+    await editor(page).getByText('One two three').waitFor();
     await press(page, 'Discard the draft');
     await press(page, 'Discard');
     await sent(page);
@@ -313,13 +314,8 @@ describe('one node', () => {
     await page.keyboard.press('Control+Enter');
     await waitFor('two attempts', () => lost >= 2);
     await page.reload();
-    await waitFor(
-      'an attempt after the reload',
-      (
-        (before) => () =>
-          lost > before
-      )(lost),
-    );
+    const before = lost;
+    await waitFor('an attempt after the reload', () => lost > before);
     await page.unrouteAll({ behavior: 'wait' });
     await page.getByText('The message was sent.').waitFor();
     const all = [subjects(site, bob), subjects(site, ann, 'Sent'), subjects(site, ann, 'Drafts')];
@@ -327,26 +323,87 @@ describe('one node', () => {
   });
 
   test('a sending is undone, scheduled, cancelled, and leaves although the page is closed', async () => {
-    const { ann, bob, page } = await start(site, 5);
+    const { ann, bob, page } = await start(site, 60);
     await write(page, bob.address, 'Too hasty');
     await press(page, 'Send');
-    await press(page, 'Undo sending');
+    await page.locator('.undo-send').waitFor();
+    await screenshot(page, 'compose-undo', { wait: false });
+    await page.keyboard.press('Control+z');
     await page.locator('[name=subject]').fill('For tomorrow');
+    await changeSettings(page, { undoSeconds: 5 });
     await press(page, 'Send later');
+    await screenshot(page, 'compose-later', { wait: false });
     await choose(page, /Tomorrow morning/);
     await sent(page);
     await folder(page, 'Sent');
     await openMessage(page, 'For tomorrow');
     await page.getByText(/This message will be sent on .*8:00/).waitFor();
+    await page.locator('.scheduled').getByText('For tomorrow').waitFor();
+    await axe(page);
+    await screenshot(page, 'compose-scheduled');
     await press(page, 'Cancel and edit');
-    await page.locator('[name=subject]').fill('Well considered');
+    await page.locator('[name=subject]').fill('Deleted');
+    await press(page, 'Send later');
+    await choose(page, /Monday morning/);
+    await sent(page);
+    // A deletion does not stop the message, which must therefore stay in view.
+    await imap(site, ann, async (client) => {
+      await client.mailboxOpen('Sent');
+      await client.messageDelete('1:*');
+    });
+    await press(page, `Cancel the sending of ${bob.address}`);
+    await page.locator('.scheduled').waitFor({ state: 'detached' });
+    await write(page, bob.address, 'Well considered');
     await press(page, 'Send');
     await sent(page);
-    await screenshot(page, 'compose-undo', { wait: false });
+    const { list } = await callJmap<{ list: { undoStatus: string }[] }>(page, 'EmailSubmission/get', {});
+    expect(list.filter(({ undoStatus }) => undoStatus === 'canceled')).toHaveLength(3);
     await page.close();
     await site.received(bob, 'Well considered');
     const all = [subjects(site, bob), subjects(site, ann, 'Sent'), subjects(site, ann, 'Drafts')];
     expect(await Promise.all(all)).toEqual([['Well considered'], ['Well considered'], []]);
+  });
+
+  test('in French, a link, completion, a drop and a paste make a message without the mouse', async () => {
+    const [ann, bob] = [await newUser(site), await newUser(site)];
+    const url = encodeURIComponent('mailto:?subject=R%C3%A9union&body=Bonjour');
+    const page = await openMail(site, ann, `/webmail?compose=${url}`, { language: 'fr' });
+    await changeSettings(page, { undoSeconds: 0 });
+    await page.locator('[name=to]:focus').waitFor();
+    await page.keyboard.type(bob.address.replace(/@.*/, '@'));
+    await page.locator('.suggestions').getByText(bob.address).first().waitFor();
+    await axe(page);
+    await screenshot(page, 'compose-completion');
+    await page.keyboard.press('Enter');
+    await editor(page).evaluate((element, png) => {
+      const holding = (file: File) => {
+        const data = new DataTransfer();
+        data.items.add(file);
+        return data;
+      };
+      const options = { bubbles: true, cancelable: true };
+      const dataTransfer = holding(new File(['Ordre du jour'], 'réunion.txt'));
+      element.dispatchEvent(new DragEvent('drop', { ...options, dataTransfer }));
+      const clipboardData = holding(new File([new Uint8Array(png)], 'a.png', { type: 'image/png' }));
+      element.dispatchEvent(new ClipboardEvent('paste', { ...options, clipboardData }));
+    }, [...PNG]);
+    await page.keyboard.press('Control+Enter');
+    const source = unfolded((await site.received(bob, 'Réunion')).source);
+    expect(source).toMatch(/Bonjour.*Content-ID: <\w+@image>.*iVBORw0KGgo.*T3JkcmUgZHUgam91cg/s);
+  });
+
+  test('a full mailbox is named, and the draft stays until there is room', async () => {
+    const { ann, bob, page } = await start(site);
+    await append(site, ann, [message({ text: 'Ballast. '.repeat(1000) })]);
+    await site.api('PATCH', `/accounts/${ann.username}`, { quota: 1000 });
+    await write(page, bob.address, 'No room');
+    await press(page, 'Send');
+    await composer(page).getByText('Your mailbox is full.').waitFor();
+    await page.reload();
+    await editor(page).getByText('Hello').waitFor();
+    await site.api('PATCH', `/accounts/${ann.username}`, { quota: 1_000_000 });
+    await press(page, 'Send');
+    await site.received(bob, 'No room');
   });
 
   test('settings apply in another browser, and signing out saves drafts and empties the Trash', async () => {
@@ -360,8 +417,7 @@ describe('one node', () => {
     await page.getByLabel('Teal').check();
     await press(page, 'Save');
     await page.locator('.modal').waitFor({ state: 'detached' });
-    await screenshot(page, 'mail-settings');
-    await axe(page);
+    await inspect(page, 'mail-settings');
     const other = await openMail(site, ann, '/webmail/settings', {
       language: 'fr',
       phone: true,
@@ -369,7 +425,8 @@ describe('one node', () => {
     });
     await other.getByText('Été', { exact: true }).waitFor();
     expect(await other.getByLabel('Volet de lecture').inputValue()).toBe('below');
-    await screenshot(other, 'mail-settings-phone');
+    await other.getByRole('link', { name: 'Règles' }).click();
+    await other.getByRole('button', { name: 'Nouvelle règle' }).waitFor();
     await page.goto('/webmail');
     await write(page, bob.address, 'Unfinished');
     await page.locator('.button.user').click();
@@ -385,36 +442,42 @@ describe('one node', () => {
 
 describe('three nodes', () => {
   const site = useSite({ nodes: 3 });
+  /** A load balancer, which passes each connection to the first node that runs. */
+  const balancer = createServer((socket) => {
+    pipeline(socket, connect(site.node.port('https'), '127.0.0.1'), socket, () => undefined);
+  }).listen(0, '127.0.0.1');
+  afterAll(() => void balancer.close());
 
-  test('a draft and an unconfirmed send survive the death of their node', async () => {
-    const { ann, bob, page } = await start(site);
-    const [first, second] = site.nodes;
+  test('a draft and an unconfirmed, held message survive the death of their node', async () => {
+    const { ann, bob, page } = await start(site, 10);
+    const [first] = site.nodes;
+    await page.goto(`https://localhost:${(balancer.address() as AddressInfo).port}/webmail`);
     await write(page, bob.address, 'Draft of a dead node', 'Before');
+    await attach(page, 'notes.txt', Buffer.from('Some notes'));
+    await page.getByRole('link', { name: 'notes.txt' }).waitFor();
     await saved(page);
     await press(page, 'Minimize');
-    // As a load balancer would, this passes the requests to a node that runs.
     await page.route('**/jmap/api', async (route) => {
-      const isLast = first.runs && isSubmission(route.request().postData());
-      const url = `${(first.runs ? first : second).url}/jmap/api`;
-      const response = await route.fetch({ url, timeout: 0 }).catch(() => undefined);
-      if (isLast) await first.kill();
-      await (response && !isLast ? route.fulfill({ response }) : route.abort());
+      if (!first.runs || !isSubmission(route.request().postData())) return route.continue();
+      await route.fetch();
+      await first.kill();
+      await route.abort();
     });
     await write(page, bob.address, 'Only once');
     await press(page, 'Send');
     await sent(page);
     expect(first.runs).toBe(false);
-    await press(page, 'Draft of a dead node');
-    await editor(page).press('End');
+    await page.reload();
+    await editor(page).getByText('Before').click();
+    await page.keyboard.press('End');
     await page.keyboard.type(' and after');
     await press(page, 'Save and close');
     await sent(page);
-    await page.unrouteAll({ behavior: 'ignoreErrors' });
-    expect([await subjects(site, bob), await subjects(site, ann, 'Sent')]).toEqual([
-      ['Only once'],
-      ['Only once'],
-    ]);
+    await expect.poll(() => subjects(site, bob), { timeout: 60_000 }).toEqual(['Only once']);
+    const { list } = await callJmap<{ list: object[] }>(page, 'EmailSubmission/get', {});
+    expect([list.length, await subjects(site, ann, 'Sent')]).toEqual([1, ['Only once']]);
     const drafts = await site.messages(ann, 'Drafts');
-    expect(drafts.map(({ source }) => source.includes('Before and after'))).toEqual([true]);
+    expect(drafts).toHaveLength(1);
+    expect(drafts[0].source).toMatch(/Before and after.*U29tZSBub3Rlcw/s);
   });
 });

@@ -126,7 +126,11 @@ compose-unconfirmed-body = The message may have been sent. Trying again is safe:
 
 delivery-title = Delivery
 delivery-summary = Delivered to { $done } of { $count } recipients
-delivery-held = This message will be sent on { $time }.
+delivery-held = This message will be sent on { $time }, even if you delete it.
+delivery-scheduled = Scheduled messages
+delivery-scheduled-for = Will be sent on { $time }
+delivery-cancel-named = Cancel the sending of { $name }
+delivery-cancelled = The message will not be sent.
 delivery-cancel = Cancel and edit
 delivery-waiting = Waiting
 delivery-delivered = Delivered

@@ -125,8 +125,16 @@ compose-unconfirmed-body = Le message est peut-être parti. Vous pouvez réessay
 ## Delivery
 
 delivery-title = Distribution
-delivery-summary = Distribué à { $done } destinataires sur { $count }
-delivery-held = Ce message sera envoyé le { $time }.
+delivery-summary =
+    { $done ->
+        [one] Distribué à { $done } destinataire sur { $count }
+       *[other] Distribué à { $done } destinataires sur { $count }
+    }
+delivery-held = Ce message sera envoyé le { $time }, même si vous le supprimez.
+delivery-scheduled = Messages programmés
+delivery-scheduled-for = Sera envoyé le { $time }
+delivery-cancel-named = Annuler l’envoi de { $name }
+delivery-cancelled = Le message ne sera pas envoyé.
 delivery-cancel = Annuler et modifier
 delivery-waiting = En attente
 delivery-delivered = Distribué

@@ -28,6 +28,8 @@ const ATTRIBUTES = words(
 /** Nothing here takes content out of its place, or loads anything. */
 const PROPERTY =
   /^(color|background-color|font-.*|text-(align|decoration.*|indent|transform|wrap-mode)|line-height|(letter|word)-spacing|white-space.*|word-break|overflow-(wrap|x|y)|direction|vertical-align|display|float|clear|(min-|max-)?(width|height)|(margin|padding)-.*|border-(?!image).*|list-style-(type|position)|table-layout)$/;
+/** A negative length would lay a quote over the user's own words. */
+const REFUSED_VALUE = /(url|var|calc|min|max|clamp)\(|(^|\s)-[\d.]/i;
 const FONT_SIZES = [10, 10, 13, 16, 18, 24, 32, 48];
 /** The most rules of a message's style sheets that are copied onto its elements. */
 const RULES_MAX = 500;
@@ -65,7 +67,7 @@ function copyStyle(from: HTMLElement, to: HTMLElement) {
   }
   for (const name of from.style) {
     const value = from.style.getPropertyValue(name);
-    if (PROPERTY.test(name) && value && !/(url|var)\(/i.test(value)) {
+    if (PROPERTY.test(name) && value && !REFUSED_VALUE.test(value)) {
       to.style.setProperty(name, value);
     }
   }

@@ -3,4 +3,5 @@
 export { DeliveryStatus } from './DeliveryStatus';
 export { ComposeHost } from './Host';
 export { compose, type ComposeRequest } from './requests';
+export { Scheduled } from './Scheduled';
 export * from './settings';

@@ -1,10 +1,12 @@
 // Makes the first state of a draft from a request: its sender, recipients, quote and attachments.
 
 import { translate, type Format } from '@/i18n';
-import { jmap, JmapError, type Address, type Email, type GetResponse } from '@/jmap';
+import { fetchBlob, jmap, JmapError, uploadBlob } from '@/jmap';
+import type { Address, Email, GetResponse } from '@/jmap';
 import { decoded, distinct, formatAddress, isSame, parseMailto } from './addresses';
 import { cidUrl, signature, SOURCE_HEADER } from './draft';
 import type { Attachment, Draft, Identity } from './draft';
+import { receivedFor, withoutBcc } from './headers';
 import { cleanHtml, EMPTY_LINE, htmlToText, OPEN_QUOTE, quoteLine, textToHtml } from './html';
 import { randomId } from './local';
 import type { ComposeRequest, Source } from './requests';
@@ -12,10 +14,12 @@ import type { ComposeRequest, Source } from './requests';
 const LIST_POST = 'header:List-Post:asURLs';
 const ORIGINAL_TO = 'header:X-Original-To:asAddresses';
 const DELIVERED_TO = 'header:Delivered-To:asAddresses';
+const RECEIVED = 'header:Received:all';
+const PRIVATE = ['header:Bcc', 'header:Resent-Bcc', SOURCE_HEADER] as const;
 const PROPERTIES = [
   ...['blobId', 'keywords', 'size', 'receivedAt', 'messageId', 'inReplyTo', 'references', 'from'],
   ...['to', 'cc', 'bcc', 'replyTo', 'subject', 'sentAt', 'bodyValues', 'textBody', 'htmlBody'],
-  ...['attachments', LIST_POST, ORIGINAL_TO, DELIVERED_TO, SOURCE_HEADER],
+  ...['attachments', LIST_POST, ORIGINAL_TO, DELIVERED_TO, RECEIVED, SOURCE_HEADER],
 ];
 /** `References` keeps its first ID and this many of the last (RFC 5537 §3.4.4). */
 const REFERENCES_MAX = 20;
@@ -25,8 +29,8 @@ type Original = Email & {
   [LIST_POST]: string[] | null;
   [ORIGINAL_TO]: Address[] | null;
   [DELIVERED_TO]: Address[] | null;
-  [SOURCE_HEADER]: string | null;
-};
+  [RECEIVED]: string[];
+} & Record<(typeof PRIVATE)[number], string | null>;
 
 export interface Surroundings {
   view: Window;
@@ -135,7 +139,8 @@ const sourceOf = (email: Email, keyword: Source['keyword']) =>
 
 /** Starts a draft from the address that an email came to, with an introduction and its content. */
 function quoting(around: Surroundings, email: Original, introduction: string, isReply: boolean) {
-  const places = [email.from, email[ORIGINAL_TO], email.to, email.cc, email[DELIVERED_TO]];
+  const envelope = [receivedFor(email[RECEIVED]), email[DELIVERED_TO]];
+  const places = [email.from, email[ORIGINAL_TO], email.to, email.cc, ...envelope];
   const draft = blank(around, identityFor(around.identities, places));
   const { body, attachments } = contentOf(around.view, email, draft.isHtml);
   const lines = body.trimEnd().split('\n');
@@ -207,12 +212,20 @@ function copy(around: Surroundings, email: Original, isSaved: boolean): Draft {
   };
 }
 
+/** Attaches an email. The copy in Sent names its Bcc recipients, so it is attached without them. */
+async function asAttachment(email: Original): Promise<Attachment> {
+  const { blobId, size } = PRIVATE.some((field) => email[field] !== null)
+    ? await uploadBlob(withoutBcc(await (await fetchBlob(email)).arrayBuffer()))
+    : email;
+  const title = (email.subject || translate('compose-unnamed')).replace(/[/\\]/g, '-');
+  return { key: randomId(), blobId, size, name: nameOf(`${title}.eml`), type: 'message/rfc822' };
+}
+
 async function forwardAttached(around: Surroundings, ids: string[]): Promise<Draft> {
-  const emails = await read(ids, { properties: ['blobId', 'size', 'subject', 'keywords'] });
-  const attachments = emails.map(({ blobId, size, subject }) => {
-    const name = nameOf(`${(subject || translate('compose-unnamed')).replace(/[/\\]/g, '-')}.eml`);
-    return { key: randomId(), blobId, size, name, type: 'message/rfc822' };
-  });
+  const properties = ['blobId', 'size', 'subject', 'keywords', ...PRIVATE];
+  const emails = await read(ids, { properties });
+  const attachments: Attachment[] = [];
+  for (const email of emails) attachments.push(await asAttachment(email));
   if (emails.length !== 1) return { ...blank(around), attachments };
   const [subject, source] = [prefixed('Fwd', emails[0].subject), sourceOf(emails[0], '$forwarded')];
   return { ...blank(around), attachments, subject, source };

@@ -24,6 +24,7 @@ export function usualTimes(now: number, timeZone?: string) {
   return {
     morning: at(1, '08:00'),
     afternoon: at(1, '13:00'),
-    monday: at((8 - new Date(today).getUTCDay()) % 7 || 7, '08:00'),
+    // On a Sunday, the next Monday is already offered as tomorrow.
+    monday: at(8 - new Date(today).getUTCDay(), '08:00'),
   };
 }

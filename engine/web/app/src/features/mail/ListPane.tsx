@@ -1,5 +1,6 @@
 // The list of a folder or of a search, with the bars above it.
 
+import { Scheduled } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Empty, IconButton, LoadError, Menu, MenuItem, MenuSection } from '@/ui';
 import { Skeleton } from '@/ui';
@@ -202,6 +203,7 @@ export function ListPane({ isWide }: { isWide: boolean }) {
     <>
       <Bar isWide={isWide} />
       {folder?.role === 'inbox' && <Returned />}
+      {(folder?.role === 'sent' || folder?.role === 'trash') && <Scheduled />}
       {Boolean(list.error) && <LoadError error={list.error} retry={() => list.update()} />}
       {!list.isLoaded && !list.error && <Skeleton />}
       {list.isLoaded && list.count === 0 && <Nothing />}
