@@ -113,7 +113,7 @@ describe('one node', () => {
     expect(source).toContain('U29tZSBub3Rlcw');
     expect(source).not.toMatch(/^Bcc/im);
     expect(await waitFor('the relay', () => relayed.at(-1))).not.toContain(bob.address);
-    expect((await site.messages(ann, 'Sent'))[0].source).toContain(`Bcc: ${bob.address}`);
+    expect((await site.messages(ann, 'Sent'))[0].source).toContain(`Bcc: <${bob.address}>`);
     expect(await subjects(site, ann, 'Drafts')).toEqual([]);
     await folder(page, 'Sent');
     await openMessage(page, 'Plans for Zoé');
@@ -186,7 +186,7 @@ describe('one node', () => {
     await press(page, 'Send');
     const source = unfolded((await site.received(bob, 'Re: Offer')).source);
     for (const text of [
-      `From: Sales <${other}>`,
+      `From: "Sales" <${other}>`,
       'Cc: <cy@example.net>',
       'In-Reply-To: <offer@example.net>',
       '> An offer',
@@ -356,7 +356,11 @@ describe('one node', () => {
     await write(page, bob.address, 'Well considered');
     await press(page, 'Send');
     await sent(page);
-    const { list } = await callJmap<{ list: { undoStatus: string }[] }>(page, 'EmailSubmission/get', {});
+    const { list } = await callJmap<{ list: { undoStatus: string }[] }>(
+      page,
+      'EmailSubmission/get',
+      {},
+    );
     expect(list.filter(({ undoStatus }) => undoStatus === 'canceled')).toHaveLength(3);
     await page.close();
     await site.received(bob, 'Well considered');
@@ -375,18 +379,23 @@ describe('one node', () => {
     await axe(page);
     await screenshot(page, 'compose-completion');
     await page.keyboard.press('Enter');
-    await editor(page).evaluate((element, png) => {
-      const holding = (file: File) => {
-        const data = new DataTransfer();
-        data.items.add(file);
-        return data;
-      };
-      const options = { bubbles: true, cancelable: true };
-      const dataTransfer = holding(new File(['Ordre du jour'], 'réunion.txt'));
-      element.dispatchEvent(new DragEvent('drop', { ...options, dataTransfer }));
-      const clipboardData = holding(new File([new Uint8Array(png)], 'a.png', { type: 'image/png' }));
-      element.dispatchEvent(new ClipboardEvent('paste', { ...options, clipboardData }));
-    }, [...PNG]);
+    await editor(page).evaluate(
+      (element, png) => {
+        const holding = (file: File) => {
+          const data = new DataTransfer();
+          data.items.add(file);
+          return data;
+        };
+        const options = { bubbles: true, cancelable: true };
+        const dataTransfer = holding(new File(['Ordre du jour'], 'réunion.txt'));
+        element.dispatchEvent(new DragEvent('drop', { ...options, dataTransfer }));
+        const clipboardData = holding(
+          new File([new Uint8Array(png)], 'a.png', { type: 'image/png' }),
+        );
+        element.dispatchEvent(new ClipboardEvent('paste', { ...options, clipboardData }));
+      },
+      [...PNG],
+    );
     await page.keyboard.press('Control+Enter');
     const source = unfolded((await site.received(bob, 'Réunion')).source);
     expect(source).toMatch(/Bonjour.*Content-ID: <\w+@image>.*iVBORw0KGgo.*T3JkcmUgZHUgam91cg/s);

@@ -33,7 +33,9 @@ async function readHeld() {
   const emails = results.get<GetResponse<{ id: string; subject: string | null }>>(2).list;
   return results
     .get<GetResponse<Held>>(1)
-    .list.filter(({ envelope }) => !(Number(envelope.mailFrom.parameters?.HOLDFOR) <= UNDO_MAX_SECONDS))
+    .list.filter(
+      ({ envelope }) => !(Number(envelope.mailFrom.parameters?.HOLDFOR) <= UNDO_MAX_SECONDS),
+    )
     .map((held) => ({ ...held, email: emails.find(({ id }) => id === held.emailId) }))
     .sort((a, b) => Date.parse(a.sendAt) - Date.parse(b.sendAt));
 }
@@ -64,7 +66,8 @@ export function Scheduled() {
   return (
     <ul className="scheduled" aria-label={t('delivery-scheduled')}>
       {entries.map((entry) => {
-        const name = entry.email?.subject || f.list(entry.envelope.rcptTo.map(({ email }) => email));
+        const name =
+          entry.email?.subject || f.list(entry.envelope.rcptTo.map(({ email }) => email));
         return (
           <li key={entry.id}>
             <CalendarClock aria-hidden />
@@ -72,7 +75,11 @@ export function Scheduled() {
               <strong>{name}</strong>
               <span>{t('delivery-scheduled-for', { time: f.dateTime(entry.sendAt) })}</span>
             </div>
-            <Button small label={t('delivery-cancel-named', { name })} onPress={() => cancel(entry)}>
+            <Button
+              small
+              label={t('delivery-cancel-named', { name })}
+              onPress={() => cancel(entry)}
+            >
               {t('cancel')}
             </Button>
           </li>
