@@ -14,7 +14,7 @@ from clustered import equal, group_of, leader
 from dav import Dav, calendar, card, component, event, unfolded
 from jmap import CONFIG
 from nodes import Cluster, Server
-from tenants import Tenant, call
+from tenants import Tenant, call, console
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 from test_jmap_access import ELSEWHERE, PAGE, app_password, cookie, token
 
@@ -244,6 +244,7 @@ def test_nothing_is_sent_for_imports_past_events_or_a_client_that_sends(server, 
         ("past", event("past", organizer, attendee, start="DTSTART:20200101T100000Z"), {}),
         ("attendee", event("attendee", organizer, by_client(attendee)), {}),
         ("organizer", event("organizer", by_client(organizer), attendee), {}),
+        ("detail", event("detail", organizer.replace("@", "+forged@"), attendee), {}),
         ("foreign", event("foreign", "ORGANIZER:mailto:boss@elsewhere.test", attendee), {}),
     ]:
         ann.put(ann.calendar + name, text, **headers)
@@ -288,6 +289,82 @@ def test_a_reply_from_outside_counts_only_if_its_domain_is_authenticated(new_ser
     accepted = lambda: re.findall(r"ACCEPTED.*mailto:(\S+)", unfolded(ann("GET", ann.calendar + "a").text))
     mail.wait_for(lambda: people[2] in accepted(), "the genuine reply")
     assert accepted() == people[2:] and len(received(node, account)) == 3
+
+
+def test_a_meeting_that_moves_to_another_calendar_is_not_cancelled(server, tenant, ann):
+    bob = Dav(server, tenant.bob)
+    lines = "SUMMARY:Tea", f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{tenant.bob['address']}"
+    for client in ann, bob:
+        client.put(client.calendar + "a", event("a", *lines), schedule_reply="F")
+        assert client("MKCALENDAR", client.calendars + "work/").status == 201
+        client.put(client.calendars + "work/a", event("a", *lines))
+        assert client("DELETE", client.calendar + "a").status == 204
+    assert received(server, tenant.ann) == received(server, tenant.bob) == []
+    ann.put(ann.calendar + "a", event("a", "SUMMARY:a private note with the same UID"))
+    assert received(server, tenant.bob) == []
+    ann("DELETE", ann.calendars + "work/a")
+    assert [subject for subject, _ in received(server, tenant.bob)] == ["Cancelled: Tea"]
+
+
+def reply_text(author, organizer, *components):
+    lines = [line for answer, *more in components for line in component(
+        "a", f"ORGANIZER:mailto:{organizer['address']}", f"ATTENDEE;PARTSTAT={answer}:mailto:{author}", *more)]
+    return f"From: {author}\r\nContent-Type: text/calendar; method=REPLY\r\n\r\n" + calendar("METHOD:REPLY", *lines)
+
+
+def test_no_reply_of_a_burst_is_lost(server, tenant, ann):
+    people = [tenant.bob["address"].replace("@", f"+{number}@") for number in range(40)]
+    lines = f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE:mailto:{one}" for one in people), *["X-NOTE:x"] * 2000
+    ann.put(ann.calendar + "a", event("a", *lines), schedule_reply="F")
+    clients = [mail.submission(server, tenant.bob) for _ in range(8)]
+
+    def send(number):
+        with clients[number] as client:
+            for one in people[number::8]:
+                client.sendmail(one, [tenant.ann["address"]], reply_text(one, tenant.ann, ["ACCEPTED"]))
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(send, range(8)))
+    mail.wait_for(lambda: unfolded(ann("GET", ann.calendar + "a").text).count("ACCEPTED") == len(people), "all replies", 30)
+
+
+def test_an_answer_for_the_series_reaches_an_instance_that_another_attendee_has_declined(server, tenant, ann):
+    eve = tenant.create("eve")
+    people = f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{one['address']}" for one in (tenant.bob, eve))
+    ann.put(ann.calendar + "a", event("a", "RRULE:FREQ=DAILY;COUNT=2", *people), schedule_reply="F")
+    answers = lambda: " ".join(re.findall(r"PARTSTAT=(\w)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a"])))
+    for author, answer, expected in [
+        (eve, ["DECLINED", "RECURRENCE-ID:20900302T100000Z"], "N N N D"),
+        (tenant.bob, ["ACCEPTED"], "A N A D"),
+        (eve, ["TENTATIVE"], "A T A D"),
+    ]:
+        with mail.submission(server, author) as client:
+            client.sendmail(author["address"], [tenant.ann["address"]], reply_text(author["address"], tenant.ann, answer))
+        mail.wait_for(lambda: answers() == expected, expected, 10)
+
+
+def test_invitations_count_in_the_sending_limits(new_server):
+    node = new_server(accounts=2, config='[relay]\nhost = "127.0.0.1:1"\n[limits]\naccount_messages_per_hour = 1\n')
+    account, guest = node.accounts[1], {"address": "guest@elsewhere.test"}
+    ann = Dav(node, account)
+    for name in "ab":
+        ann.put(ann.calendar + name, event(name, f"ORGANIZER:mailto:{account['address']}", f"ATTENDEE:mailto:{guest['address']}"))
+    assert [party(ann, ann.calendar + name, guest) for name in "ab"] == [";SCHEDULE-STATUS=1.1", ";SCHEDULE-STATUS=5.1"]
+
+
+def test_the_memory_of_an_expansion_is_bounded(ann):
+    ann.put(ann.calendar + "a", event("a", "RRULE:FREQ=DAILY;COUNT=400", *["X-A:"] * 2000))
+    assert "507" in ann.expand("20900101T000000Z", "20920101T000000Z")["a"][:20]
+    assert ann.expand("20900301T000000Z", "20900304T000000Z")["a"].count("BEGIN:VEVENT") == 3
+
+
+def test_a_disabled_account_and_a_suspended_domain_have_no_access(server, tenant):
+    for account, path, change in (tenant.ann, f"/accounts/{tenant.ann['address']}", "disabled"), (tenant.bob, f"/domains/{tenant.name}", "suspended"):
+        logins = None, app_password(server, account, "dav"), token(server, account, areas=["dav"]), cookie(server, account) | PAGE
+        statuses = lambda: {Dav(server, account, headers)("PROPFIND", "/dav/").status for headers in logins}
+        assert statuses() == {207}
+        console(server, "PATCH", path, {change: True})
+        assert statuses() <= {401, 403}
 
 
 def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_path):

@@ -47,6 +47,8 @@ pub(crate) struct Collection {
     pub(crate) row: Option<mailbox::Collection>,
     /// A `DAV:prop` with the properties that clients have set.
     pub(crate) properties: Element,
+    /// The ID of the account.
+    owner: u64,
     /// The vCards of the directory, by name.
     cards: BTreeMap<String, String>,
 }
@@ -121,7 +123,8 @@ impl Context {
                 .children
                 .push(Element::dav("displayname").with_text(built_in.map_or(name, |one| one.2)));
         }
-        Ok(Some(Collection { home, name: name.to_owned(), role, key, row, properties, cards }))
+        let owner = self.user.account.0;
+        Ok(Some(Collection { home, name: name.to_owned(), role, key, row, properties, owner, cards }))
     }
 
     pub(crate) fn collection(&self, home: Home, name: &str) -> Result<Collection, Error> {
@@ -173,9 +176,10 @@ impl Collection {
             let hash = digest(self.cards.values().map(String::as_str).collect::<String>().as_bytes());
             return (u64::from_be_bytes(hash.first_chunk().copied().unwrap_or_default()), 0);
         }
-        // A default collection is never deleted, so its tokens from before its first change stay valid.
-        let identity = |row: &mailbox::Collection| if self.role == Role::Own { row.created_ms } else { 0 };
-        self.row.as_ref().map_or((0, 0), |row| (identity(row), row.change))
+        // A default collection lives as long as its account, whose name a later one can have.
+        let identity =
+            |row: &mailbox::Collection| if self.role == Role::Own { row.created_ms } else { self.owner };
+        self.row.as_ref().map_or((self.owner, 0), |row| (identity(row), row.change))
     }
 
     pub(crate) fn token(&self, change: u64) -> String {

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 /// The time after which a job starts no further work.
 const JOB_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a change is tried when others come between its reading and its writing.
-const ATTEMPTS_MAX: usize = 8;
+const ATTEMPTS_MAX: usize = 64;
 
 pub(crate) struct Context {
     pub(crate) dav: Arc<Dav>,

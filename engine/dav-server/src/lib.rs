@@ -39,6 +39,8 @@ pub const ROOT: &str = "/dav/";
 
 /// The most requests that run at once on a node. Each occupies a blocking thread.
 const WORKERS_MAX: usize = 16;
+/// The most workers that apply replies, which anyone can send, and which often compete for one event.
+const REPLY_WORKERS_MAX: usize = 2;
 /// The memory for all large responses that are being sent, in bytes.
 const RESPONSES_MAX_BYTES: usize = 512 << 20;
 /// The most delivered messages that wait to be searched for a reply.
@@ -50,6 +52,7 @@ pub struct Dav {
     inbound: Current<Inbound>,
     runtime: tokio::runtime::Handle,
     workers: Arc<Semaphore>,
+    reply_workers: Semaphore,
     responses: Arc<Semaphore>,
     replies: Arc<Semaphore>,
     /// The turns of the accounts that have requests in progress.
@@ -76,6 +79,7 @@ impl Dav {
             inbound: inbound.clone(),
             runtime: tokio::runtime::Handle::current(),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
+            reply_workers: Semaphore::new(REPLY_WORKERS_MAX),
             responses: Arc::new(Semaphore::new(RESPONSES_MAX_BYTES)),
             replies: Arc::new(Semaphore::new(REPLIES_MAX)),
             turns: Mutex::default(),

@@ -3,9 +3,9 @@
 use crate::collection::{Collection, describe, etag};
 use crate::context::{Context, OrFail, not_found};
 use crate::http::{Answer, Call};
-use crate::imip;
 use crate::target::{Home, Target};
-use estafette_dav::itip::{self, Actor, Message};
+use crate::{digest, imip};
+use estafette_dav::itip::{self, Actor, Message, Purpose};
 use estafette_dav::xml::CALDAV;
 use estafette_dav::{Calendar, Condition, Error, card};
 use estafette_mailbox::{DOCUMENT_MAX_BYTES, Document};
@@ -97,6 +97,24 @@ fn received(call: &Call, home: Home) -> Result<&str, Error> {
     std::str::from_utf8(body).map_err(|_| invalid.failed("the object is not in UTF-8"))
 }
 
+/// The same meeting in another calendar of the account.
+fn other_copy(context: &Context, own: &Collection, meeting: &Calendar) -> Result<Option<Calendar>, Error> {
+    if !itip::has_organizer(meeting) {
+        return Ok(None);
+    }
+    let key = digest(meeting.uid().as_bytes());
+    for other in context.collections(Home::Calendars)?.iter().filter(|other| other.key != own.key) {
+        if let Some(name) = context.view.document_with_key(&other.key, &key).or_fail()?
+            && let Some(document) = other.document(context, &name)?
+            && let Ok(copy) = Calendar::parse(&other.text(context, &name, &document)?)
+            && itip::has_organizer(&copy)
+        {
+            return Ok(Some(copy));
+        }
+    }
+    Ok(None)
+}
+
 /// The mail that a change implies. `Schedule-Reply: F` (RFC 6638 §8.1) suppresses all of it.
 fn schedule(
     context: &Context,
@@ -110,8 +128,21 @@ fn schedule(
         return Ok(Vec::new());
     }
     let old = old.map(|old| collection.text(context, name, old)).transpose()?;
-    let old = old.and_then(|text| Calendar::parse(&text).ok());
-    itip::schedule(old.as_ref(), new, Actor { is_own: &|address| context.is_own(address), now: crate::now() })
+    // Many clients move an event to another calendar with PUT and DELETE, which must not cancel it.
+    let old = match (old.and_then(|text| Calendar::parse(&text).ok()), new.as_deref()) {
+        (None, Some(new)) => other_copy(context, collection, new)?,
+        (Some(old), None) if other_copy(context, collection, &old)?.is_some() => None,
+        (old, _) => old,
+    };
+    let actor = Actor { is_own: &|address| context.is_own(address), now: crate::now() };
+    let (mut messages, known) = (itip::schedule(old.as_ref(), new, actor)?, context.addresses());
+    // A client takes an organizer outside `calendar-user-address-set` for someone else. Accepting a forged
+    // invitation from `user+detail@` must not invite its attendees in the user's name.
+    messages.retain(|message| {
+        matches!(message.purpose, Purpose::Reply(_))
+            || known.iter().any(|own| own.to_lowercase() == message.from)
+    });
+    Ok(messages)
 }
 
 pub(crate) fn put(context: &mut Context, call: &Call, target: &Target) -> Result<Answer, Error> {

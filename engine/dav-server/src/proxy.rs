@@ -93,6 +93,12 @@ impl Dav {
             Location::Remote(_) => return Err(Error::http(503, "the account is moving; try again")),
             Location::Deleted => return Err(Error::http(403, "the account is being deleted")),
         };
+        let _reply_worker = match job {
+            Job::Reply { .. } => {
+                Some(timeout(WORKER_TIMEOUT, self.reply_workers.acquire()).await.map_err(|_| busy())?)
+            }
+            Job::Call(_) => None,
+        };
         let worker = timeout(WORKER_TIMEOUT, Arc::clone(&self.workers).acquire_owned()).await;
         let (worker, dav) = (worker.ok().and_then(Result::ok).ok_or_else(busy)?, Arc::clone(self));
         let run = move || {

@@ -1,6 +1,6 @@
 //! Calendar object resources (RFC 4791 §4.1): validation, expansion and busy time.
 
-use crate::multistatus::RESPONSE_MAX_BYTES;
+use crate::content::COPIES_MAX_BYTES;
 use crate::recurrence::{Instance, Moment, Timeline};
 use crate::rule::Rule;
 use crate::time::{DAY, Duration, Form, Time, TimeRange};
@@ -159,11 +159,13 @@ impl Calendar {
     /// §9.6.5). Dates and floating times keep their form, and are compared in the zone `floating`.
     ///
     /// # Errors
-    /// [`Condition::LIMITS`] beyond [`INSTANCES_MAX`], or if the rules take too long.
+    /// [`Condition::LIMITS`] beyond [`INSTANCES_MAX`], if the instances are too large, or if the
+    /// rules take too long.
     pub fn expand(&self, range: TimeRange, floating: Option<&Zone>) -> Result<Component, Error> {
         let timeline = Timeline::new(self, floating);
         let found = instances(&timeline, range)?;
-        if found.iter().map(|one| one.item.size()).sum::<usize>() > RESPONSE_MAX_BYTES / 4 {
+        if found.iter().try_fold(COPIES_MAX_BYTES, |left, one| left.checked_sub(one.item.memory())).is_none()
+        {
             return Err(too_complex());
         }
         let undated = self.items().filter(|item| timeline.own(0, item).is_none()).cloned();

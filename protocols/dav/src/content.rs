@@ -9,6 +9,8 @@ use std::fmt;
 const DEPTH_MAX: usize = 8;
 /// The maximum number of content lines, plus that of their parameters.
 const ITEMS_MAX: usize = 100_000;
+/// The most memory for the copies that one request makes of an object's components, in bytes.
+pub(crate) const COPIES_MAX_BYTES: usize = 64 << 20;
 /// The length at which new lines are folded.
 const LINE_BYTES: usize = 75;
 
@@ -223,6 +225,18 @@ impl Component {
     pub(crate) fn size(&self) -> usize {
         let own: usize = self.properties.iter().map(|property| property.text.len()).sum();
         own + 2 * self.name.len() + self.children.iter().map(Component::size).sum::<usize>()
+    }
+
+    /// The approximate memory of a copy in bytes, which for short lines is many times their text.
+    pub(crate) fn memory(&self) -> usize {
+        let parameter = size_of::<(String, String)>() + size_of::<usize>();
+        let property =
+            |one: &Property| size_of::<Property>() + 2 * one.text.len() + parameter * one.parameters.len();
+        let own: usize = self.properties.iter().map(property).sum();
+        size_of::<Component>()
+            + self.name.len()
+            + own
+            + self.children.iter().map(Component::memory).sum::<usize>()
     }
 }
 

@@ -6,7 +6,8 @@
 //! - An attendee is told only of the instances to which it is invited, and never of alarms.
 //! - A reply changes only the participation of its author, who must already be an attendee.
 
-use crate::calendar::{RECURRENCE, envelope, is_item, sequence, single, time_property};
+use crate::calendar::{RECURRENCE, envelope, sequence, single, time_property};
+use crate::content::COPIES_MAX_BYTES;
 use crate::recurrence::{Instance, Moment, Timeline};
 use crate::time::{DAY, Form, Time, TimeRange};
 use crate::{Calendar, Component, Condition, Error, Property};
@@ -117,6 +118,11 @@ fn answer(party: &Property) -> &'static str {
 
 fn organizer(calendar: &Calendar) -> Option<&Property> {
     calendar.items().find_map(|item| item.get("ORGANIZER"))
+}
+
+/// Whether an object is a meeting, as opposed to an event of the user alone.
+pub fn has_organizer(calendar: &Calendar) -> bool {
+    organizer(calendar).is_some()
 }
 
 fn series_start<'a>(timeline: &Timeline<'a>, calendar: &'a Calendar) -> Option<Moment<'a>> {
@@ -393,12 +399,12 @@ fn as_attendee(
     let answer_in = |item: &Component| attendee(item, &own).map(answer);
     let is_forced = old.and_then(self::organizer).is_some_and(is_unsent)
         || new.and_then(self::organizer).is_some_and(|party| party.parameter(FORCE).is_some());
-    let mut answers = Vec::new();
+    let (mut answers, for_series) = (Vec::new(), before.get(&None).and_then(|item| answer_in(item)));
     for (key, item) in if new.is_some() { &after } else { &before } {
         let Some(given) = answer_in(item).map(|given| if new.is_some() { given } else { "DECLINED" }) else {
             continue;
         };
-        let earlier = before.get(key).or(before.get(&None)).and_then(|item| answer_in(item));
+        let earlier = before.get(key).map_or(for_series, |item| answer_in(item));
         if given != UNANSWERED && !item.has("STATUS", "CANCELLED") && (is_forced || earlier != Some(given)) {
             answers.push(((*item).clone(), given));
         }
@@ -411,7 +417,8 @@ fn as_attendee(
         let dates = was.all("EXDATE").flat_map(|one| earlier.moments(one));
         let known: BTreeSet<i64> = dates.map(|(date, _)| earlier.utc(date)).collect();
         let dates = master.all("EXDATE").flat_map(|one| timeline.moments(one)).map(|(date, _)| date);
-        for date in dates.filter(|date| !known.contains(&timeline.utc(*date))).take(REPLY_ITEMS_MAX) {
+        let most = REPLY_ITEMS_MAX.min(COPIES_MAX_BYTES / master.memory());
+        for date in dates.filter(|date| !known.contains(&timeline.utc(*date))).take(most) {
             let instance = timeline.own(0, master).map(|one| Instance { id: Some(date), start: date, ..one });
             answers.extend(
                 instance.map(|one| (reply_item(single(&timeline, one), &own, "DECLINED"), "DECLINED")),
@@ -483,13 +490,17 @@ impl Reply {
         {
             return false;
         }
-        let mut is_changed = false;
-        for (key, reply) in keys(&self.0, stored).into_iter().zip(self.0.items()) {
+        // A stranger who knows the UID must not cause any expansion.
+        if stored.items().all(|item| attendee(item, author).is_none()) {
+            return false;
+        }
+        let (answered, mut is_changed) = (keys(&self.0, stored), false);
+        for (key, reply) in answered.iter().zip(self.0.items()) {
             let Some(given) = attendee(reply, author).map(answer) else { continue };
             let stamp = reply.value("DTSTAMP").and_then(Time::parse).map_or(actor.now, |time| time.wall);
-            let stamp = Time::utc(stamp.min(actor.now)).format();
+            let (stamp, revision) = (Time::utc(stamp.min(actor.now)).format(), sequence(reply));
             let update = |item: &mut Component| {
-                let is_current = sequence(reply) >= sequence(item);
+                let is_current = revision >= sequence(item);
                 let is_author =
                     |one: &&mut Property| one.name == "ATTENDEE" && address(one).is_some_and(|a| a == author);
                 let party = item.properties.iter_mut().find(is_author).filter(|_| is_current);
@@ -503,28 +514,35 @@ impl Reply {
                 party.set_parameter(STATUS, Some("2.0"));
                 true
             };
-            match keys(stored, stored).iter().position(|known| *known == key) {
-                Some(index) => {
-                    is_changed |= stored
-                        .root
-                        .children
-                        .iter_mut()
-                        .filter(|one| is_item(one))
-                        .nth(index)
-                        .is_some_and(update)
+            let known = keys(stored, stored);
+            if known.contains(key) {
+                let heirs = if key.is_none() { heirs(stored, author, &answered) } else { BTreeSet::new() };
+                for (own, item) in known.iter().zip(stored.items_mut()) {
+                    is_changed |= (own == key || heirs.contains(own)) && update(item);
                 }
-                None => {
-                    if let Some(mut item) = key.and_then(|key| new_override(stored, key))
-                        && update(&mut item)
-                    {
-                        stored.root.children.push(item);
-                        is_changed = true;
-                    }
-                }
+            } else if let Some(mut item) = key.and_then(|key| new_override(stored, key))
+                && update(&mut item)
+            {
+                stored.root.children.push(item);
+                is_changed = true;
             }
         }
         is_changed
     }
+}
+
+/// The overrides that follow an attendee's answer for the series: they are at their usual time, and have
+/// no answer of their own. Those that record the answer of someone else are unknown to the attendee.
+fn heirs(stored: &Calendar, author: &str, answered: &[Option<i64>]) -> BTreeSet<Option<i64>> {
+    let (items, spans) = (items(Some(stored)), spans(Some(stored)));
+    let state = |key| {
+        let party = attendee(items.get(&key)?, author)?;
+        Some((answer(party), party.parameter(REPLIED)))
+    };
+    let inherited = state(None);
+    let is_unmoved = |key: &Option<i64>| spans.get(key).copied().flatten().map(|(start, _)| start) == *key;
+    let unanswered = items.keys().copied().filter(|key| !answered.contains(key));
+    unanswered.filter(|key| is_unmoved(key) && state(*key) == inherited).collect()
 }
 
 /// Makes an override for an instance, if the series has it and the object stays small.

@@ -153,6 +153,8 @@ impl<'a> Timeline<'a> {
     /// Visits the instances that overlap `range`, in no particular order. Some are missing if the budget
     /// is spent afterwards.
     pub(crate) fn each(&self, range: TimeRange, visit: Visit<'a, '_>) -> ControlFlow<()> {
+        // Measuring the object is work too, which a filter would repeat for each alarm.
+        self.budget.spend(1)?;
         self.budget.spend(self.calendar.items().map(|item| item.size() / 16 + 1).sum())?;
         let mut all: Vec<_> =
             self.calendar.items().enumerate().filter_map(|(i, item)| self.own(i, item)).collect();

@@ -14,6 +14,10 @@ use std::ops::ControlFlow;
 
 /// How far back the latest onset of a yearly rule can lie.
 const ONSET_WINDOW: i64 = 400 * DAY;
+/// The most onsets of a rule in two such windows. A denser rule is ignored.
+const ONSETS_MAX: usize = 8;
+/// The most windows that an observance remembers. The zone of a query outlives each object's budget.
+const WINDOWS_MAX: usize = 16;
 
 /// A time zone.
 #[derive(Clone, Debug)]
@@ -58,12 +62,15 @@ impl Observance {
         if let Some(rule) = &self.rule {
             let last = rule.until.map_or(limit, |until| limit.min(until.wall + DAY));
             let (window, mut known) = (last.div_euclid(ONSET_WINDOW), self.onsets.borrow_mut());
+            if known.len() == WINDOWS_MAX && !known.contains_key(&window) {
+                known.clear();
+            }
             if let Entry::Vacant(entry) = known.entry(window) {
                 let (mut onsets, range) =
                     (Vec::new(), (window - 1) * ONSET_WINDOW..=(window + 1) * ONSET_WINDOW);
                 let mut collect = |onset| {
                     onsets.push(onset);
-                    ControlFlow::Continue(())
+                    if onsets.len() > ONSETS_MAX { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
                 };
                 rule.each(self.start, range, budget, &mut collect).continue_value()?;
                 entry.insert(onsets);
