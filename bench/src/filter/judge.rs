@@ -102,7 +102,8 @@ fn pipeline(letters: &[Letter]) -> Duration {
     let Ok(rules) = Rules::shipped() else { return Duration::MAX };
     let Ok(phishing) = Phishing::shipped() else { return Duration::MAX };
     let people = std::sync::Arc::new(person_key("Ann Lee").into_iter().collect());
-    let organizations = [Organization { id: 1, domains: vec!["example.org".to_owned()], people }];
+    let organizations =
+        [Organization { id: 1, domains: vec!["example.org".to_owned()], people, ..Organization::default() }];
     let model = trained(letters.iter().take(2000));
     let small: Vec<&Letter> =
         letters.iter().filter(|letter| ABOUT_4_KIB.contains(&letter.bytes.len())).collect();

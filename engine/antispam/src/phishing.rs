@@ -1,7 +1,7 @@
 //! Supplies the phishing checks with their data file and with the recipients' organizations, and
 //! applies their findings to each recipient.
 //!
-//! Invariant: a finding about one hosted domain affects no recipient in another.
+//! Invariant: a finding about one hosted domain affects the score of no recipient in another.
 
 use crate::policy::PolicyOwner;
 use crate::scan::ScanResult;
@@ -11,6 +11,7 @@ use estafette_filter::phishing::{Finding, Organization, Phishing, person_key, wa
 use estafette_filter::stages::{PHISHING, phishing_result};
 use estafette_filter::verdict::StageResult;
 use estafette_types::{Address, DomainId};
+use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -64,11 +65,19 @@ impl Antispam {
     fn collect(&self, domain: DomainId, revision: u64) -> CachedOrganization {
         let (began, directory) = (Instant::now(), self.directory.read());
         let names = directory.hosted_names().filter(|(_, id)| *id == domain);
-        let people = directory.accounts_of(domain).filter(|account| account.group.is_none());
+        let (mut people, mut private_addresses) = (HashSet::new(), HashSet::new());
+        for account in directory.accounts_of(domain).filter(|account| account.group.is_none()) {
+            let Some(key) = person_key(&account.real_name) else { continue };
+            let private = directory.credentials(account.id).and_then(|all| all.recovery_address.as_ref());
+            private_addresses
+                .extend(private.map(|address| (key.clone(), address.to_string().to_lowercase())));
+            people.insert(key);
+        }
         let organization = Organization {
             id: domain.0,
             domains: names.map(|(name, _)| name.to_ascii()).collect(),
-            people: Arc::new(people.filter_map(|account| person_key(&account.real_name)).collect()),
+            people: Arc::new(people),
+            private_addresses: Arc::new(private_addresses),
         };
         let usable_until = began + (began.elapsed() * STALE_FACTOR).min(STALE_MAX);
         let cached = CachedOrganization { organization, revision, usable_until };

@@ -38,7 +38,17 @@ const SCRIPTS: &str = "js bat cmd ps1 jar reg url";
 const DISK_IMAGES: &str = "iso img vhd vhdx udf dmg";
 const PAGES: &str = "html htm shtml xhtml xht hta svg";
 const DOCUMENTS: &str = "pdf doc docx xls xlsx ppt pptx rtf txt csv jpg jpeg png gif mp3 mp4 wav";
-const SCRIPT_MARKS: [&str; 6] = ["<script", ":script", "javascript:", "onload=", "onerror=", "onbegin="];
+const SCRIPT_MARKS: [&str; 9] = [
+    "<script",
+    ":script",
+    "javascript:",
+    "onload=",
+    "onerror=",
+    "onbegin=",
+    "onend=",
+    "onrepeat=",
+    "onfocus=",
+];
 const SMUGGLING_MARKS: [&str; 7] = [
     "atob(",
     "unescape(",
@@ -108,7 +118,7 @@ pub(super) fn examine(message: &Message<'_>, report: &mut Report<'_>) -> Content
                 Check::PasswordForm,
                 "",
             );
-        } else if text.source.starts_with("BEGIN:VCALENDAR") {
+        } else if is_calendar(text.source.as_bytes()) {
             examiner.calendar(text.source.as_bytes());
         }
     }
@@ -193,7 +203,12 @@ impl Examiner<'_, '_> {
         self.report.add_if(is_double || is_renamed || name.contains('\u{202e}'), Check::FileDisguised, name);
         let start = data.get(..SNIFF_BYTES).unwrap_or(data);
         let kind = infer::get(data).map(|kind| kind.matcher_type());
-        if data.starts_with(b"PK\x03\x04") {
+        // A browser opens a page by its name, whatever the first bytes suggest.
+        if has(PAGES, &last) {
+            if is_prominent {
+                self.markup(name, &last, data);
+            }
+        } else if data.starts_with(b"PK\x03\x04") || last == "zip" {
             if depth <= DEPTH_MAX {
                 self.archive(name, data, depth);
             }
@@ -201,11 +216,11 @@ impl Examiner<'_, '_> {
             for text in qr::in_file(data, &mut self.budget) {
                 self.contents.add_links(Carrier::QrCode, text, false);
             }
-        } else if contains(start, "%PDF-") && !has(PAGES, &last) {
+        } else if contains(start, "%PDF-") {
             self.pdf(name, data);
-        } else if contains(start, "BEGIN:VCALENDAR") && !has(PAGES, &last) {
+        } else if is_calendar(start) {
             self.calendar(data);
-        } else if is_prominent && (has(PAGES, &last) || is_markup(start)) {
+        } else if is_prominent && is_markup(start) {
             self.markup(name, &last, data);
         }
     }
@@ -251,10 +266,12 @@ impl Examiner<'_, '_> {
         let left = self.budget.zip_bytes.min(ZIP_PASSES_MAX * data.len().max(SNIFF_BYTES));
         self.budget.zip_bytes -= left;
         let reader = Metered { data: Cursor::new(data), left };
-        let Ok(mut archive) = zip::ZipArchive::new(reader) else { return };
+        let is_named_zip = extensions(name).0 == "zip";
+        let Ok(mut archive) = zip::ZipArchive::new(reader) else {
+            return self.truncated_archive(if is_named_zip { data } else { &[] }, depth);
+        };
         // Office documents are zip files of many harmless parts.
-        let is_package =
-            archive.index_for_name("[Content_Types].xml").is_some() && extensions(name).0 != "zip";
+        let is_package = archive.index_for_name("[Content_Types].xml").is_some() && !is_named_zip;
         let is_wrapper =
             archive.file_names().filter(|name| !name.ends_with('/')).count() <= WRAPPER_FILES_MAX;
         for index in 0..if is_package { 0 } else { archive.len().min(self.budget.entries) } {
@@ -262,16 +279,37 @@ impl Examiner<'_, '_> {
             let inner_name = archive.name_for_index(index).unwrap_or_default().to_owned();
             let is_encrypted = archive.by_index_raw(index).is_ok_and(|entry| entry.encrypted());
             self.report.add_if(is_encrypted, Check::FileEncrypted, name);
-            let mut inner = Vec::new();
-            if let Ok(entry) = archive.by_index(index) {
-                // A truncated or damaged entry is judged by the part that could be read.
-                let _ =
-                    entry.take(self.budget.inflated_bytes.min(FILE_MAX_BYTES) as u64).read_to_end(&mut inner);
-                self.budget.inflated_bytes -= inner.len();
-            }
+            let inner = archive.by_index(index).map(|entry| self.inflate(entry)).unwrap_or_default();
             self.file(&inner_name, &inner, depth + 1, is_wrapper);
         }
     }
+
+    /// Reads the entries in file order. The directory of a large archive lies beyond what is scanned.
+    fn truncated_archive(&mut self, mut data: &[u8], depth: usize) {
+        while self.budget.entries > 0
+            && let Ok(Some(entry)) = zip::read::read_zipfile_from_stream(&mut data)
+        {
+            self.budget.entries -= 1;
+            let name = entry.name().to_owned();
+            let inner = self.inflate(entry);
+            self.file(&name, &inner, depth + 1, false);
+        }
+    }
+
+    /// A truncated or damaged entry is judged by the part that could be read.
+    fn inflate(&mut self, entry: impl Read) -> Vec<u8> {
+        let (limit, mut inner) = (self.budget.inflated_bytes.min(FILE_MAX_BYTES), Vec::new());
+        self.budget.inflated_bytes -= limit;
+        let _ = entry.take(limit as u64).read_to_end(&mut inner);
+        self.budget.inflated_bytes += limit - inner.len();
+        inner
+    }
+}
+
+fn is_calendar(data: &[u8]) -> bool {
+    const BEGIN: &[u8] = b"BEGIN:VCALENDAR";
+    let data = data.strip_prefix("\u{feff}".as_bytes()).unwrap_or(data).trim_ascii_start();
+    data.get(..BEGIN.len()).is_some_and(|start| start.eq_ignore_ascii_case(BEGIN))
 }
 
 fn is_markup(start: &[u8]) -> bool {

@@ -5,8 +5,8 @@ use super::files::{Carried, Carrier};
 use super::hosts::HostKind;
 use super::names::HostName;
 use super::wording::Topic;
-use super::{Case, Report, Terms};
-use estafette_message::{Link, LinkKind, TextPart, registrable_domain};
+use super::{Case, Phishing, Report, Terms};
+use estafette_message::{Link, LinkKind, Message, TextPart, registrable_domain};
 use percent_encoding::percent_decode_str;
 
 /// A message with less visible text than this says nearly nothing itself.
@@ -16,6 +16,8 @@ const SIGN_IN_MARKS: [&str; 7] = ["login", "logon", "signin", "sign-in", "verif"
 /// Folders of a website that hold no pages, unless an intruder has put them there.
 const SYSTEM_FOLDERS: [&str; 5] =
     ["/wp-includes/", "/wp-content/themes/", "/wp-content/plugins/", "/wp-admin/css/", "/.well-known/"];
+/// The subject prefixes of forwarded mail.
+const FORWARDED: [&str; 6] = ["fwd", "fw", "tr", "wg", "rv", "enc"];
 
 /// Counts of the links that a reader can follow.
 #[derive(Default)]
@@ -29,9 +31,26 @@ struct Tally {
     anonymous: usize,
 }
 
+fn is_followed(link: &&Link) -> bool {
+    link.kind != LinkKind::Image && !link.host().is_empty()
+}
+
+/// Returns whether the message is a forward, has links, and all of them lead straight to known brands.
+pub(super) fn is_forwarded_brand_mail(message: &Message<'_>, carried: &[Carried], data: &Phishing) -> bool {
+    let prefix = message.subject().split_once(':').unwrap_or_default().0.trim();
+    let is_known = |link: &Link| {
+        data.brands.owners(link.site()).next().is_some()
+            && data.hosts.kind_of(link.host(), path_of(link)).is_none()
+    };
+    let links = message.links().iter().chain(carried.iter().map(|carried| &carried.link));
+    let mut links = links.filter(is_followed).peekable();
+    FORWARDED.iter().any(|known| known.eq_ignore_ascii_case(prefix))
+        && links.peek().is_some()
+        && links.all(is_known)
+}
+
 pub(super) fn examine(case: &Case<'_>, carried: &[Carried], report: &mut Report<'_>) {
     let Case { message, sender, wording, .. } = *case;
-    let is_followed = |link: &&Link| link.kind != LinkKind::Image && !link.host().is_empty();
     let mut tally = Tally::default();
     let mut last_host = "";
     for link in message.links().iter().filter(is_followed) {
@@ -66,7 +85,7 @@ pub(super) fn examine(case: &Case<'_>, carried: &[Carried], report: &mut Report<
         report.add_with(Check::BrandForeignLinks, &sender.site, Terms::waived_if(true));
     }
     if all > 0 && own == 0 {
-        let terms = || Terms::waived_if(tracked > 0 && anonymous == 0);
+        let terms = || Terms::waived_if(case.is_quotation || (tracked > 0 && anonymous == 0));
         if wording.has_lure() {
             report.add_with(Check::LureForeignLinks, "", terms());
         }

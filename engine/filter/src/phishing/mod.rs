@@ -46,6 +46,8 @@ pub struct Organization {
     pub domains: Vec<String>,
     /// The [`person_key`] of each account's full name.
     pub people: Arc<HashSet<String>>,
+    /// Pairs of a [`person_key`] and that person's confirmed outside address, in lower case.
+    pub private_addresses: Arc<HashSet<(String, String)>>,
 }
 
 /// A check that matched a message.
@@ -76,10 +78,14 @@ impl Phishing {
     /// disabled.
     pub fn examine(&self, message: &Message<'_>, organizations: &[Organization]) -> Vec<Finding> {
         let mut report = Report { data: self, findings: Vec::new() };
-        let sender = sender::Sender::of(message, self);
+        let sender = sender::Sender::of(message, organizations, self);
         let contents = files::examine(message, &mut report);
         let wording = wording::Wording::of(message, &contents.text, self);
-        let case = Case { data: self, message, organizations, sender: &sender, wording: &wording };
+        let is_quotation = wording.has_lure()
+            && links::is_forwarded_brand_mail(message, &contents.links, self)
+            && !wording.is_callback();
+        let case =
+            Case { data: self, message, organizations, sender: &sender, wording: &wording, is_quotation };
         sender::examine(&case, &mut report);
         links::examine(&case, &contents.links, &mut report);
         wording::examine(&case, &mut report);
@@ -94,6 +100,8 @@ struct Case<'a> {
     organizations: &'a [Organization],
     sender: &'a sender::Sender,
     wording: &'a wording::Wording,
+    /// Whether the lures are those of a brand's genuine mail, which the sender forwards.
+    is_quotation: bool,
 }
 
 /// Collects findings, at most one per check and organization.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 /// The bytes of a name, a subject or a host that are read.
-const TEXT_MAX_BYTES: usize = 1024;
+pub(super) const TEXT_MAX_BYTES: usize = 1024;
 /// The longest name of a brand, without spaces.
 const KEY_MAX_BYTES: usize = 32;
 /// Shorter labels have too many innocent look-alikes.
@@ -147,6 +147,15 @@ fn is_national_suffix(suffix: &str) -> bool {
     }
 }
 
+/// Returns whether a registrable domain is a brand's `main` domain under another suffix at which
+/// brands usually hold their names. Short labels are shared by many owners.
+pub(super) fn is_sibling(site: &str, main: &str) -> bool {
+    let (label, suffix) = site.split_once('.').unwrap_or_default();
+    label.len() >= LABEL_MIN_BYTES
+        && label == label_of(main)
+        && (is_national_suffix(suffix) || matches!(suffix, "net" | "org" | "blog" | "dev" | "jobs"))
+}
+
 /// The brands, indexed by name and by domain.
 #[derive(Debug, Default)]
 pub(super) struct Brands {
@@ -233,7 +242,8 @@ impl Brands {
                 name.host.strip_suffix(name.site)?.split('.').filter(|label| label.len() >= LABEL_MIN_BYTES);
             below.filter_map(|label| main(&skeleton(label))).find(|main| name.imitates(main))
         };
-        main(&name.skeleton).or_else(|| name.label.contains('-').then(by_word)?).or_else(by_prefix)
+        let by_spelling = main(&name.skeleton).filter(|main| !is_sibling(name.site, main));
+        by_spelling.or_else(|| name.label.contains('-').then(by_word)?).or_else(by_prefix)
     }
 
     /// Like [`Brands::imitated_by`], but also finds typing errors, at the cost of a linear search.

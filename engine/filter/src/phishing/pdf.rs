@@ -73,14 +73,13 @@ fn is(dictionary: &Dictionary, key: &str, name: &str) -> bool {
 
 /// Decompresses a stream. A failure is charged in full, because its cost is unknown.
 fn inflate(dictionary: &Dictionary, data: &[u8], limit: usize, budget: &mut Budget) -> Option<Vec<u8>> {
+    // Each filter of a chain could produce `limit` bytes, so they share it.
+    let filters = dictionary.get(b"Filter").and_then(Object::as_array).map_or(1, |all| all.len().max(1));
     let limit = limit.min(budget.inflated_bytes);
-    // Each filter of a chain could produce `limit` bytes.
-    let is_chain =
-        dictionary.get(b"Filter").and_then(Object::as_array).is_ok_and(|filters| filters.len() > 1);
     budget.inflated_bytes -= limit;
     let stream = (limit > 0).then(|| Stream::new(dictionary.clone(), data.to_vec()))?;
-    let plain = stream.get_plain_content_with_limit(limit).ok()?;
-    budget.inflated_bytes += if is_chain { 0 } else { limit.saturating_sub(plain.len()) };
+    let plain = stream.get_plain_content_with_limit(limit / filters).ok()?;
+    budget.inflated_bytes += if filters > 1 { 0 } else { limit.saturating_sub(plain.len()) };
     Some(plain)
 }
 

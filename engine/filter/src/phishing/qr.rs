@@ -15,7 +15,11 @@ const SIDE_MAX: u32 = 177;
 const IMAGE_MAX_PIXELS: u64 = 2_000_000;
 /// The least that an image is charged, which bounds the number of images.
 const CHARGE_MIN_PIXELS: u64 = 100_000;
-const DECODING_MAX_BYTES: u64 = 32 * 1024 * 1024;
+/// The charge and the memory for reading the header of an image, which may hold compressed metadata.
+const HEADER_PIXELS: u64 = 10_000;
+const HEADER_MAX_BYTES: u64 = 256 * 1024;
+/// The decoder's memory per pixel that was charged. The frame of a GIF can exceed the image's size.
+const PIXEL_MAX_BYTES: u64 = 12;
 /// The finder patterns that are kept, and the grids that are decoded, in one image.
 const FINDERS_MAX: usize = 24;
 const GRIDS_MAX: usize = 6;
@@ -41,19 +45,20 @@ pub(super) fn in_file(data: &[u8], budget: &mut Budget) -> Vec<String> {
 fn decode(data: &[u8], budget: &mut Budget) -> Option<GrayImage> {
     /// An ordinary progressive JPEG has about ten scans, and costs twice as much as a plain one.
     const SCANS_PER_PASS: u64 = 8;
-    let reader = || {
+    let reader = |pixels: u64| {
         let mut reader = ImageReader::new(Cursor::new(data)).with_guessed_format().ok()?;
         let mut limits = Limits::default();
-        limits.max_alloc = Some(DECODING_MAX_BYTES);
+        limits.max_alloc = Some(HEADER_MAX_BYTES + pixels * PIXEL_MAX_BYTES);
         reader.limits(limits);
         Some(reader)
     };
-    let header = reader().filter(|_| budget.pixels >= CHARGE_MIN_PIXELS)?;
+    budget.pixels = budget.pixels.checked_sub(HEADER_PIXELS)?;
+    let header = reader(0)?;
     let is_jpeg = header.format()? == ImageFormat::Jpeg;
     let scans = if is_jpeg { memchr::memmem::find_iter(data, b"\xff\xda").count() as u64 } else { 0 };
     let (width, height) = header.into_dimensions().ok()?;
     charge(width, height, 1 + scans / SCANS_PER_PASS, budget)?;
-    let samples = reader()?.decode().ok()?.into_luma_alpha8().into_raw();
+    let samples = reader(u64::from(width) * u64::from(height))?.decode().ok()?.into_luma_alpha8().into_raw();
     // Transparent pixels show the white page.
     let gray = samples.as_chunks().0.iter().map(|[luma, alpha]| *luma.max(&!alpha));
     GrayImage::from_raw(width, height, gray.collect())

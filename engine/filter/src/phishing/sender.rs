@@ -2,16 +2,23 @@
 
 use super::checks::Check;
 use super::hosts::HostKind;
-use super::names::{HostName, disguised_words, folded, is_random, label_of, person_key, words};
+use super::names::{
+    HostName, TEXT_MAX_BYTES, disguised_words, folded, is_random, is_sibling, label_of, person_key, words,
+};
 use super::wording::Topic;
 use super::{Case, Organization, Phishing, Report, Terms};
 use estafette_message::{Message, registrable_domain};
-use estafette_mime::{address_list, addresses, unfolded};
+use estafette_mime::{address_list, addresses, fields, unfolded};
 
 /// The addresses of one header that are read.
 const ADDRESSES_MAX: usize = 8;
 /// The number of single letters from which a name counts as spaced out.
 const SPACED_MIN: usize = 6;
+/// The words of a display name in which a colleague's name is sought.
+const PERSON_WORDS_MAX: usize = 5;
+/// Words that may precede a person's name.
+const TITLES: [&str; 13] =
+    ["dr", "prof", "mr", "mrs", "ms", "mme", "herr", "frau", "sr", "sra", "dra", "ceo", "cfo"];
 
 /// The author, as a mail client displays it.
 pub(super) struct Sender {
@@ -24,10 +31,12 @@ pub(super) struct Sender {
     pub(super) is_freemail: bool,
     /// Whether the domain is a known brand's, and not one in which anyone can get an address.
     pub(super) is_brand: bool,
+    /// Whether the domain belongs to the organization of every recipient, as that of a contact form does.
+    is_own: bool,
 }
 
 impl Sender {
-    pub(super) fn of(message: &Message<'_>, data: &Phishing) -> Sender {
+    pub(super) fn of(message: &Message<'_>, organizations: &[Organization], data: &Phishing) -> Sender {
         let from = message.field("from").unwrap_or_default();
         let author = message.authors().first().map_or("", String::as_str);
         let (local, domain) = author.rsplit_once('@').unwrap_or_default();
@@ -39,6 +48,8 @@ impl Sender {
         let site = registrable_domain(&domain).to_owned();
         let is_freemail = data.hosts.is_freemail(&domain);
         let is_brand = !is_freemail && data.brands.owners(&site).next().is_some();
+        let owns = |own: &Organization| own.domains.iter().any(|own| registrable_domain(own) == site);
+        let is_own = !organizations.is_empty() && organizations.iter().all(owns);
         Sender {
             name: pieces.join(" "),
             address: format!("{local}@{domain}"),
@@ -46,7 +57,13 @@ impl Sender {
             site,
             is_freemail,
             is_brand,
+            is_own,
         }
+    }
+
+    /// Returns whether the domain is one whose authenticated mail may resemble a scam.
+    pub(super) fn is_known(&self) -> bool {
+        self.is_brand || self.is_own
     }
 
     fn local_part(&self) -> &str {
@@ -58,6 +75,9 @@ pub(super) fn examine(case: &Case<'_>, report: &mut Report<'_>) {
     let Case { data, message, sender, .. } = *case;
     let (name, subject) = (folded(&sender.name), folded(message.subject()));
     let host = HostName::new(&sender.domain, &sender.site);
+    if is_obscured(message) {
+        report.add_with(Check::FromMalformed, "", Terms::default().warning("malformed", "", &sender.domain));
+    }
     if !name_claims(case, &name, report) {
         subject_claims(case, &subject, report);
     }
@@ -81,14 +101,24 @@ pub(super) fn examine(case: &Case<'_>, report: &mut Report<'_>) {
         report.add_with(Check::NameOtherAddress, other, Terms::waived_if(sender.is_brand));
     }
     if subject.contains('@') && addresses_of(message, "to").any(|to| subject.contains(&to)) {
-        report.add_with(Check::SubjectAddress, "", Terms::waived_if(sender.is_brand));
+        report.add_with(Check::SubjectAddress, "", Terms::waived_if(sender.is_known()));
     }
     let is_elsewhere = |to: &String| {
         *to != sender.address && to.rsplit_once('@').is_some_and(|(_, domain)| data.hosts.is_freemail(domain))
     };
     if let Some(to) = addresses_of(message, "reply-to").find(is_elsewhere) {
-        report.add_with(Check::ReplyFreemail, &to, Terms::waived_if(sender.is_brand));
+        report.add_with(Check::ReplyFreemail, &to, Terms::waived_if(sender.is_known()));
     }
+}
+
+/// Returns whether a mail client may display a name that the checks have not seen: one in a second
+/// From header, or one behind a limit of the filter.
+fn is_obscured(message: &Message<'_>) -> bool {
+    let seen = message.raw_fields("from").count();
+    let has_unseen = || fields(message.header()).filter(|field| field.is("from")).count() > seen;
+    seen > 1
+        || message.raw_fields("from").any(|field| field.value().len() > TEXT_MAX_BYTES)
+        || (message.is_cut() && (message.body().is_empty() || has_unseen()))
 }
 
 fn addresses_of(message: &Message<'_>, header: &str) -> impl Iterator<Item = String> {
@@ -109,9 +139,7 @@ fn name_claims(case: &Case<'_>, name: &str, report: &mut Report<'_>) -> bool {
     report.add_if(is_role && sender.is_freemail && wording.has_lure(), Check::RoleFreemail, &sender.name);
     let named = data.brands.named_in(&parts);
     // "Ann Lee via Dropbox" from dropbox.com claims nothing else, whatever Ann is called.
-    if named.iter().any(|(brand, _)| brand.owns(&sender.site)) && sender.is_brand {
-        return false;
-    }
+    let names_itself = sender.is_brand && named.iter().any(|(brand, _)| brand.owns(&sender.site));
     let mut is_claimed = false;
     for (brand, place) in named.iter().filter(|(brand, _)| !brand.owns(&sender.site)) {
         let mut offset = 0;
@@ -128,10 +156,10 @@ fn name_claims(case: &Case<'_>, name: &str, report: &mut Report<'_>) -> bool {
             (false, false) => Check::BrandMention,
             _ => continue,
         };
-        let terms = match is_alone || wording.has_lure() {
-            true => Terms::default().warning("brand", &brand.name, &sender.domain),
-            false => Terms::default(),
-        };
+        let mut terms = Terms::waived_if(names_itself || is_sibling(&sender.site, &brand.main_domain()));
+        if is_alone || wording.has_lure() {
+            terms = terms.warning("brand", &brand.name, &sender.domain);
+        }
         if !std::mem::replace(&mut is_claimed, true) || is_alone {
             report.add_with(check, &brand.name, terms);
             report.add_if(
@@ -152,7 +180,7 @@ fn subject_claims(case: &Case<'_>, subject: &str, report: &mut Report<'_>) {
     }
     let named = data.brands.named_in(&words(subject).collect::<Vec<_>>());
     if let Some((brand, _)) = named.iter().find(|(brand, _)| !brand.common && !brand.owns(&sender.site)) {
-        let mut terms = Terms::waived_if(sender.is_brand);
+        let mut terms = Terms::waived_if(sender.is_known() || case.is_quotation);
         if wording.is_about_account() {
             terms = terms.warning("brand", &brand.name, &sender.domain);
         }
@@ -168,7 +196,7 @@ fn inside_claims(
     [name, subject]: [&str; 2],
     report: &mut Report<'_>,
 ) {
-    let Case { data, sender, wording, .. } = *case;
+    let Case { data, message, sender, wording, .. } = *case;
     let sites = || organization.domains.iter().map(|domain| registrable_domain(domain));
     if sites().any(|site| data.brands.are_related(site, &sender.site)) {
         return;
@@ -190,15 +218,33 @@ fn inside_claims(
     } else if let Some(domain) = domains().filter(|_| wording.is_about_account()).find(in_subject) {
         add(Check::OwnDomainSubject, "domain", domain, domain);
     }
-    // A title may follow the name, as in "Ann Lee - CEO".
-    let before_title = sender.name.split(['|', '[']).next().and_then(|name| name.split(" - ").next());
-    let before_comma = sender.name.split(',').next();
-    let is_known = |name: &&str| person_key(name).is_some_and(|key| organization.people.contains(&key));
-    let mut forms = vec![before_title.unwrap_or_default(), before_comma.unwrap_or_default()];
-    forms.dedup();
-    if let Some(person) = forms.into_iter().filter(|_| !organization.people.is_empty()).find(is_known) {
-        add(Check::ColleagueName, "colleague", person.trim(), person.trim());
+    if let Some((person, key)) = colleague_in(&sender.name, organization, data) {
+        // A mailing list that rewrites From for DMARC shows that it does (RFC 7960 §4.1.3.1).
+        let is_relayed = message.has("list-post") && words(name).any(|word| word == "via");
+        let is_private = organization.private_addresses.contains(&(key, sender.address.clone()));
+        let terms = Terms {
+            organization: Some(organization.id),
+            ..Terms::waived_if(sender.is_brand || is_relayed || is_private)
+        };
+        report.add_with(Check::ColleagueName, &person, terms.warning("colleague", &person, &sender.domain));
     }
+}
+
+/// Returns the colleague's name with which a display name begins, as written and as a [`person_key`].
+/// Names such as "Customer Support" exist in every organization, and do not count.
+fn colleague_in(name: &str, organization: &Organization, data: &Phishing) -> Option<(String, String)> {
+    let is_title =
+        |word: &&str| TITLES.iter().any(|title| title.eq_ignore_ascii_case(word.trim_end_matches('.')));
+    // Initials are not compared, and must not use up the words.
+    let parts =
+        name.split_whitespace().filter(|word| word.chars().filter(|c| c.is_alphanumeric()).count() > 1);
+    let parts: Vec<&str> = parts.skip_while(is_title).take(PERSON_WORDS_MAX).collect();
+    (1..=parts.len()).find_map(|count| {
+        let person = parts.get(..count)?.join(" ");
+        let key = person_key(&person).filter(|key| organization.people.contains(key))?;
+        let is_role = data.phrases.find(folded(&person).as_bytes()).any(|(topic, _)| topic == Topic::Role);
+        (!is_role).then(|| (person.trim_end_matches(',').to_owned(), key))
+    })
 }
 
 /// Yields the words of a text, keeping host names and addresses whole.

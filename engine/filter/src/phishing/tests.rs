@@ -36,8 +36,11 @@ const QR_CODE: &str = "\
 const PROGRAM: &[u8] = b"MZ\x90\0 only the first bytes of a program";
 
 fn find(data: &Phishing, message: &[u8]) -> Vec<Finding> {
-    let people = Arc::new(person_key("Zoé Martin").into_iter().collect());
-    let own = Organization { id: 7, domains: vec!["northwind.example".to_owned()], people };
+    let people = Arc::new(["Zoé Martin", "Customer Support"].into_iter().filter_map(person_key).collect());
+    let private_addresses =
+        Arc::new([(person_key("Zoé Martin").unwrap(), "zoe@gmail.com".to_owned())].into());
+    let own =
+        Organization { id: 7, domains: vec!["northwind.example".to_owned()], people, private_addresses };
     data.examine(&Message::read(message, true), &[own])
 }
 
@@ -119,6 +122,9 @@ fn senders_that_pose_as_others() {
         ("\"northwind.example IT\" <a@a.example>", "OWN_DOMAIN_NAME"),
         ("\"MARTIN, Zoe\" <a@a.example>", "COLLEAGUE_NAME"),
         ("Zoé Martin - CEO <a@a.example>", "COLLEAGUE_NAME"),
+        ("\"Dr. Zoé B. Martin (Northwind)\" <a@a.example>", "COLLEAGUE_NAME"),
+        ("Customer Support <a@a.example>", ""),
+        ("PayPal Dropbox <a@dropbox.com>", "BRAND_MENTION"),
         ("Zoé Martin <zoe@northwind.example>", ""),
         ("\"ann@bank.example\" <a@a.example>", "NAME_OTHER_ADDRESS"),
         ("Shop, <a@a.example>", "FROM_MALFORMED"),
@@ -140,12 +146,46 @@ fn warnings_name_the_claim_and_the_sender() {
 }
 
 #[test]
+fn a_name_beyond_a_limit_still_gives_a_warning() {
+    let padding = "X: y\r\n".repeat(1000);
+    for header in [
+        format!("From: {}PayPal <a@a.example>", "\u{200b}".repeat(400)),
+        "From: a@a.example\r\nFrom: PayPal <a@a.example>".to_owned(),
+        format!("{padding}From: PayPal <a@a.example>"),
+        format!("From: a@a.example\r\n{padding}From: PayPal <a@a.example>"),
+    ] {
+        let found = find(&DATA, format!("{header}\r\n\r\nHello").as_bytes());
+        assert_eq!(warning(&found), Some("malformed; claimed=; sender=a.example"));
+    }
+}
+
+#[test]
+fn authentication_waives_the_findings_of_ordinary_mail() {
+    let counts = |from: &str, html: &str| {
+        let found = find(&DATA, &letter(from, html));
+        assert!(!found.is_empty(), "{from}");
+        found.iter().any(|finding| !finding.unless_authenticated)
+    };
+    let alert = |site| format!("Verify your account <a href=https://{site}/>here</a>. © 2026 PayPal");
+    let (forward, list) = ("a@gmail.com\r\nSubject: Fwd: PayPal", "\r\nList-Post: <mailto:l@a.example>");
+    let form = |domain| format!("web@{domain}\r\nReply-To: b@gmail.com");
+    let complaint = "My account was locked. Email: b@gmail.com";
+    assert!(!counts(forward, &alert("www.paypal.com")) && counts(forward, &alert("b.example")));
+    assert!(!counts(&form("northwind.example"), complaint) && counts(&form("a.example"), complaint));
+    assert!(!counts("Zoé Martin <zoe@gmail.com>", "") && counts("Zoé Martin <zoe1@gmail.com>", ""));
+    assert!(!counts(&format!("Zoé Martin via Choir <l@a.example>{list}"), ""));
+    assert!(counts(&format!("Zoé Martin <l@a.example>{list}"), ""));
+    assert!(!counts("Netflix <a@netflix.de>", "") && counts("Netflix <a@netflix.top>", ""));
+}
+
+#[test]
 fn deceptive_links() {
     let cases = [
         ("<a href=https://b.example/>paypal.com</a>", "LINK_MASKED_NAME"),
         ("<a href=https://b.example/>https://mail.northwind.example</a>", "LINK_MASKED_NAME"),
         ("<a href=https://youtu.be/x>youtube.com</a> <a href=https://b.example/>notes.txt</a>", ""),
         ("<a href=https://paypal-login.example/>a</a>", "LINK_LOOKALIKE"),
+        ("<a href=https://github.blog/>a</a> <a href=https://www.google.org/>b</a>", ""),
         ("<a href=https://bit.ly/x>a</a>", "LINKS_ANONYMOUS LINK_SHORTENER"),
         (
             "<a href=https://www.google.com/url?q=https%3A%2F%2Fx.web.app>a</a>",
@@ -182,7 +222,7 @@ fn attachments_by_their_real_type() {
     let package =
         zipped(&[("a.js", b"1"), ("b.js", b"2"), ("c.bat", b"3"), ("d.html", b"<script></script>")]);
     let disk = [&[0; 0x8001][..], b"CD001"].concat();
-    let cases: [(&str, &[u8], &str); 10] = [
+    let cases: [(&str, &[u8], &str); 13] = [
         ("a.svg", b"<svg><script>f()</script></svg>", "FILE_SVG_SCRIPT"),
         ("a.dat", b"<?xml version='1.0'?><svg onload='f()'/>", "FILE_SVG_SCRIPT"),
         ("a.svg", b"<svg><circle r='1'/></svg>", ""),
@@ -192,6 +232,9 @@ fn attachments_by_their_real_type() {
         ("a.bin", &disk, "FILE_DISK_IMAGE"),
         ("a.zip", &wrapped, "FILE_DISGUISED FILE_EXECUTABLE FILE_WRAPPED_PROGRAM"),
         ("a.zip", &zipped(&[("b.zip", &wrapped)]), "FILE_DISGUISED FILE_EXECUTABLE FILE_WRAPPED_PROGRAM"),
+        ("a.html", b"GIF89a<input type=password>", "PASSWORD_FORM"),
+        ("a.zip", &[b"prefix", &wrapped[..]].concat(), "FILE_DISGUISED FILE_EXECUTABLE FILE_WRAPPED_PROGRAM"),
+        ("cut.zip", &wrapped[..wrapped.len() - 30], "FILE_DISGUISED FILE_EXECUTABLE"),
         ("source.zip", &package, ""),
     ];
     check(cases.map(|(name, data, expected)| (attached("See the file.", name, data), expected)));
@@ -232,6 +275,23 @@ fn what_lies_beyond_the_budget_is_judged_by_its_name() {
         (padded(8, "a"), ""),
         (padded(8, "a.exe"), "FILE_EXECUTABLE"),
     ]);
+}
+
+#[test]
+fn oversized_streams_and_images_are_left_unread() {
+    let link = b"4 0 <</URI(https://bit.ly/x)>>";
+    let stream = |padding| pdf_stream("/Type/ObjStm", &[&link[..], &vec![b' '; padding]].concat());
+    let (mut canvas, mut large) = (GrayImage::from_pixel(1500, 1400, Luma([255])), Cursor::new(Vec::new()));
+    imageops::replace(&mut canvas, &qr_code(3), 0, 0);
+    canvas.write_to(&mut large, ImageFormat::Png).unwrap();
+    let found = "FILE_CARRIES_LINK LINKS_ANONYMOUS LINK_SHORTENER";
+    let cases = [
+        (stream(200_000), found),
+        (stream(300_000), ""),
+        ([stream(300_000).repeat(16), stream(0)].concat(), ""),
+        (large.into_inner(), ""),
+    ];
+    check(cases.map(|(data, expected)| (attached("See the file.", "a", &data), expected)));
 }
 
 #[test]

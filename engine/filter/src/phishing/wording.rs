@@ -217,7 +217,7 @@ impl Wording {
 pub(super) fn examine(case: &Case<'_>, report: &mut Report<'_>) {
     let Case { data, message, sender, wording, .. } = *case;
     // A brand's genuine alerts have the same wording as their imitations.
-    let terms = || Terms::waived_if(sender.is_brand);
+    let terms = || Terms::waived_if(sender.is_known() || case.is_quotation);
     for (topic, place) in &wording.found {
         if let (Topic::Scored(check), Some(phrase)) = (topic, wording.text.get(place.clone())) {
             report.add_with(*check, &String::from_utf8_lossy(phrase), terms());
@@ -241,8 +241,10 @@ pub(super) fn examine(case: &Case<'_>, report: &mut Report<'_>) {
     }
     for after in wording.after(Topic::Copyright) {
         let owner: Vec<&str> = words(after).skip_while(|word| word.parse::<u16>().is_ok()).collect();
-        if let Some((brand, _)) = data.brands.named_in(&owner).first().filter(|(_, place)| place.start == 0) {
-            report.add_if(!brand.owns(&sender.site), Check::BrandCopyright, &brand.name);
+        if let Some((brand, _)) = data.brands.named_in(&owner).first().filter(|(_, place)| place.start == 0)
+            && !brand.owns(&sender.site)
+        {
+            report.add_with(Check::BrandCopyright, &brand.name, Terms::waived_if(case.is_quotation));
         }
     }
     let recipients = folded(&message.field("to").unwrap_or_default());
@@ -255,7 +257,7 @@ pub(super) fn examine(case: &Case<'_>, report: &mut Report<'_>) {
     let linked = linked.filter_map(|address| Some((address.split_once('@')?.1, address)));
     let written = wording.has(Topic::Write).then(|| wording.addresses()).into_iter().flatten();
     if let Some((_, address)) = linked.chain(written).find(is_contact) {
-        report.add(Check::ContactFreemail, address);
+        report.add_with(Check::ContactFreemail, address, terms());
     }
 }
 

@@ -18,7 +18,7 @@ const HEADERS = {
   oneClick: 'header:List-Unsubscribe-Post:asText',
   results: 'header:Authentication-Results:asText:all',
   verifiedDomain: 'header:X-Authenticated-Domain:asText',
-  impersonation: 'header:X-Impersonation:asText',
+  impersonation: 'header:X-Impersonation:asText:all',
   spamStatus: 'header:X-Spam-Status:asText',
   allowed: 'header:X-Allowlist-Reason:asText',
   denied: 'header:X-Denylist-Reason:asText',
@@ -47,7 +47,9 @@ export const contentTypeOf = (part: BodyPart) =>
 function bodyOf(raw: Record<string, unknown> | undefined): Body {
   if (!raw) throw new JmapError({ type: 'notFound' });
   const headers = Object.entries(HEADERS).map(([name, property]) => [name, raw[property]]);
-  return { ...raw, ...Object.fromEntries(headers) } as Body;
+  // The server's own header comes first, whereas JMAP would return the last.
+  const impersonation = (raw[HEADERS.impersonation] as string[] | null)?.[0] ?? null;
+  return { ...raw, ...Object.fromEntries(headers), impersonation } as Body;
 }
 
 const KEEP = { staleTime: 'static', gcTime: KEPT_MS } as const;
