@@ -15,6 +15,7 @@ import pytest
 
 import mail
 from nodes import Server
+from tenants import console
 from test_filter import ask
 from test_filter_stages import trace_of
 from zones import Zones
@@ -91,8 +92,8 @@ def test_only_an_authenticated_brand_may_write_in_a_colleagues_name(node, file):
 
 
 def test_a_colleague_of_one_domain_is_unknown_to_another(node):
-    ask(node, "POST", "/domains", {"name": "other.test", "plan": "large"})
-    made = ask(node, "POST", "/accounts", {"address": "ann@other.test"})
+    console(node, "POST", "/domains", {"name": "other.test", "plan": "large"})
+    made = console(node, "POST", "/accounts", {"address": "ann@other.test"})
     other = {"username": made["account"]["username"], "address": "ann@other.test", "password": made["password"]}
     found = deliver(node, "Zoe Martin <a@outside.test>", [other, node.accounts[0]])
     assert found == [("INBOX", []), ("INBOX", [COLLEAGUE.format("outside.test")])]
