@@ -336,7 +336,7 @@ def test_a_signed_newsletter_may_have_a_preview_line_and_click_tracking(node, ke
     assert rules() == (["inbox"], {"HTML_ONLY", "URGENCY"})
     assert "MASKED_LINK" in rules(shown="www.bank.test")[1]
     place, names = rules(signer="verp.test")
-    assert place == ["junk"] and {"HIDDEN_TEXT", "MASKED_LINK", "LINK_REDIRECT"} <= names
+    assert place == ["junk"] and {"MASKED_LINK", "LINK_REDIRECT"} <= names and "HIDDEN_TEXT" not in names
 
 
 def test_public_suffixes_and_entities_are_understood(node):
