@@ -29,17 +29,7 @@ const HEADERS = {
 const CONTENT_TYPE = 'header:Content-Type';
 const SHAPE = {
   properties: [...FIELDS, ...Object.values(HEADERS)],
-  bodyProperties: [
-    'partId',
-    'blobId',
-    'size',
-    'name',
-    'type',
-    'charset',
-    'cid',
-    'location',
-    CONTENT_TYPE,
-  ],
+  bodyProperties: ['partId', 'blobId', 'size', 'name', 'type', 'charset', 'cid', 'location', CONTENT_TYPE],
   fetchHTMLBodyValues: true,
   maxBodyValueBytes: TEXT_MAX_BYTES,
 };
@@ -67,10 +57,7 @@ const KEEP = { staleTime: 'static', gcTime: KEPT_MS } as const;
 const ofEmail = (id: string) => ({
   queryKey: ['Email/get', id],
   async queryFn() {
-    const { list } = await jmap<GetResponse<Record<string, unknown>>>('Email/get', {
-      ids: [id],
-      ...SHAPE,
-    });
+    const { list } = await jmap<GetResponse<Record<string, unknown>>>('Email/get', { ids: [id], ...SHAPE });
     return bodyOf(list[0]);
   },
   ...KEEP,
