@@ -10,6 +10,7 @@ import dkim
 import pytest
 
 import mail
+from api import local
 from clustered import equal, group_of, leader
 from dav import Dav, calendar, card, component, event, unfolded
 from jmap import CONFIG
@@ -356,6 +357,20 @@ def test_the_memory_of_an_expansion_is_bounded(ann):
     ann.put(ann.calendar + "a", event("a", "RRULE:FREQ=DAILY;COUNT=400", *["X-A:"] * 2000))
     assert "507" in ann.expand("20900101T000000Z", "20920101T000000Z")["a"][:20]
     assert ann.expand("20900301T000000Z", "20900304T000000Z")["a"].count("BEGIN:VEVENT") == 3
+
+
+def test_a_token_is_invalid_in_a_later_account_of_the_same_name(server, tenant):
+    def first_card(name):
+        client = Dav(server, tenant.create("zoe"))
+        client.put(client.book + name, card(name))
+        return client
+
+    earlier = first_card("a")
+    since = earlier.sync(earlier.book)[1]
+    assert local(server, "DELETE", f"/api/v1/accounts/zoe@{tenant.name}?confirm=zoe@{tenant.name}")[0] < 300
+    later = first_card("b")
+    assert later.sync(later.book)[0] == {"b": True}
+    assert "valid-sync-token" in later.xml("REPORT", later.book, "D:sync-collection", f"<D:sync-token>{since}</D:sync-token>").text
 
 
 def test_a_disabled_account_and_a_suspended_domain_have_no_access(server, tenant):

@@ -170,11 +170,28 @@ fn details(item: &Component) -> String {
     let lines = [
         ("Start: ", time("DTSTART")),
         ("End: ", time("DTEND")),
-        ("Repeats: ", text("RRULE")),
+        ("Repeats: ", text("RRULE").and_then(|rule| period(&rule))),
         ("Location: ", text("LOCATION")),
         ("\n", text("DESCRIPTION")),
     ];
     lines.into_iter().filter_map(|(label, value)| Some(format!("{label}{}\n", value?.trim_end()))).collect()
+}
+
+/// The period of a recurrence rule in words, such as "every 2 weeks".
+fn period(rule: &str) -> Option<String> {
+    let part = |name| rule.split(';').find_map(|part: &str| part.strip_prefix(name));
+    let unit = match part("FREQ=")? {
+        "HOURLY" => "hour",
+        "DAILY" => "day",
+        "WEEKLY" => "week",
+        "MONTHLY" => "month",
+        "YEARLY" => "year",
+        _ => return None,
+    };
+    Some(match part("INTERVAL=") {
+        None | Some("1") => format!("every {unit}"),
+        Some(interval) => format!("every {interval} {unit}s"),
+    })
 }
 
 /// Collects the messages of one change.
@@ -554,4 +571,15 @@ fn new_override(stored: &Calendar, key: i64) -> Option<Component> {
         ControlFlow::Continue(())
     });
     found.filter(|_| stored.root.size() < MESSAGES_MAX_BYTES / 32).map(|one| single(&timeline, one))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::period;
+
+    #[test]
+    fn a_recurrence_is_described_in_words() {
+        assert_eq!(period("FREQ=WEEKLY;BYDAY=MO").as_deref(), Some("every week"));
+        assert_eq!(period("INTERVAL=3;FREQ=MONTHLY").as_deref(), Some("every 3 months"));
+    }
 }

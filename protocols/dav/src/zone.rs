@@ -124,3 +124,26 @@ impl Zone {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_zone_remembers_a_bounded_number_of_onsets() {
+        for frequency in ["YEARLY", "DAILY"] {
+            let text = format!(
+                "BEGIN:VCALENDAR\nBEGIN:VTIMEZONE\nTZID:Private\nBEGIN:STANDARD\nDTSTART:19700101T000000\n\
+                 RRULE:FREQ={frequency}\nTZOFFSETFROM:+0100\nTZOFFSETTO:+0100\nEND:STANDARD\nEND:VTIMEZONE\n\
+                 END:VCALENDAR\n"
+            );
+            let zone = Zone::parse(&text).unwrap();
+            for wall in (1..100).map(|window| window * ONSET_WINDOW) {
+                assert_eq!(zone.to_utc(wall, &Budget::default()), wall - 3600);
+            }
+            let Rules::Defined(all) = &zone.0 else { panic!("the zone is not in the database") };
+            let known = all[0].onsets.borrow();
+            assert!(known.len() <= WINDOWS_MAX && known.values().all(|onsets| onsets.len() <= ONSETS_MAX));
+        }
+    }
+}

@@ -71,7 +71,9 @@ function valuesOf(rule?: Rule, sender = ''): Values {
   return {
     name: rule?.name ?? sender,
     match: rule?.any ? 'any' : 'all',
-    conditions: rule?.conditions.map((one) => ({ ...NEW_CONDITION, ...one })) ?? [{ ...NEW_CONDITION, value: sender }],
+    conditions: rule?.conditions.map((one) => ({ ...NEW_CONDITION, ...one })) ?? [
+      { ...NEW_CONDITION, value: sender },
+    ],
     place: move_to ? `/${move_to}` : discard ? 'discard' : 'stay',
     move_to: '',
     ...{ labels, forward_to, flag, mark_read, stop, run: false },

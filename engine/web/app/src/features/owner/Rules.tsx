@@ -76,7 +76,9 @@ function List({ revision, rules }: { revision: number; rules: Rule[] }) {
   const [t, params] = [useT(), useParamsOfAccount()];
   // The webmail leads here to make a rule for a sender.
   const [sender] = useSearchParam('sender');
-  const [editing, setEditing] = useState<{ rule?: Rule; sender?: string } | undefined>(sender ? { sender } : undefined);
+  const [editing, setEditing] = useState<{ rule?: Rule; sender?: string } | undefined>(
+    sender ? { sender } : undefined,
+  );
   const [running, setRunning] = useState<Rule>();
   const put = (body: Schemas['RulesUpdate']) =>
     call(api.PUT('/accounts/{account}/rules', { params, body })).catch(async (error: unknown) => {
