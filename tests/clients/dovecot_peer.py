@@ -23,6 +23,9 @@ SPECIAL_USE = ("Drafts", "Junk", "Sent", "Trash")
 class Dovecot:
     """Serves IMAP and POP3 with implicit TLS. Every user name exists, with the password PASSWORD."""
 
+    # Further arguments for the making of the certificate.
+    EXTENSIONS = []
+
     def __init__(self):
         # Dovecot gives up root, so it cannot enter pytest's temporary directory.
         self.folder = pathlib.Path(tempfile.mkdtemp())
@@ -35,7 +38,8 @@ class Dovecot:
         (self.folder / "mail").chmod(0o777)
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                         "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1",
-                        "-keyout", "key.pem", "-out", "cert.pem"], cwd=self.folder, check=True, capture_output=True)
+                        *self.EXTENSIONS, "-keyout", "key.pem", "-out", "cert.pem"],
+                       cwd=self.folder, check=True, capture_output=True)
         (self.folder / "dovecot.conf").write_text(self.settings())
         self.process = subprocess.Popen([MASTER, "-F", "-c", self.folder / "dovecot.conf"])
         mail.wait_for(self.listens, "the start of Dovecot")

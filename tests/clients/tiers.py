@@ -151,6 +151,8 @@ TESTS = {
     "test_managesieve.py::test_sieve_connect": "full three_nodes any_driver",
     "test_message_log.py": "default three_nodes any_driver",
     "test_message_log.py::test_any_node_answers_for_the_cluster": "full cluster",
+    "test_migration.py": "full any_driver",
+    "test_migration.py::test_an_imap_job_is_paused_and_survives_the_death_of_its_node": "full cluster",
     "test_monitoring.py": "full cluster",
     "test_notices.py": "full any_driver",
     "test_operation.py": "default any_driver",

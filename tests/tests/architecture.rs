@@ -78,6 +78,7 @@ const EDGES: &[(&str, &str)] = &[
     ),
     ("limits", "antispam delivery directory filter mailstore queue msglog raft smtp storage types"),
     ("notify", "delivery directory mailbox mailstore queue msglog raft storage types"),
+    ("migration", "directory imap mailbox mailfile mailstore mesh net peers raft storage types"),
     // Layer 6.
     (
         "inbound",
@@ -100,7 +101,7 @@ const EDGES: &[(&str, &str)] = &[
         "api",
         "acme dav-server jmap-server proxy reactor web \
         antispam api-types auth cluster delivery directory dnscheck filter limits lists mailbox \
-        mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage tickets types",
+        mailstore mesh migration net notify outbound peers queue msglog raft reports sieve signing smtp storage tickets types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),
@@ -109,7 +110,7 @@ const EDGES: &[(&str, &str)] = &[
         "server",
         "acme dav-server jmap-server web \
         access antispam api api-types auth cli cluster delivery directory \
-        filter-cli inbound limits mailstore net notify outbound peers msglog raft reactor reports signing storage types",
+        filter-cli inbound limits mailstore migration net notify outbound peers msglog raft reactor reports signing storage types",
     ),
 ];
 

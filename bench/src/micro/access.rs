@@ -127,6 +127,7 @@ fn maildrop(ask: Request) -> Response {
     match ask {
         Request::Authenticate { .. } => Response::LoggedIn(AccountId(1)),
         Request::Open { .. } => Response::Opened(Snapshot {
+            unique_ids: Default::default(),
             uid_validity: UidValidity(NonZeroU32::MIN),
             uids: UidSet::from_iter([uid(1)]).into(),
             sizes: [u32::try_from(message.len()).unwrap_or(u32::MAX)].into(),

@@ -92,8 +92,8 @@ impl Service<Session> for Pop3Service {
             }
             Request::Open { account } => match self.maildrop.open(account).await {
                 Ok(Some((uid_validity, maildrop))) => {
-                    let Maildrop { uids, sizes } = Maildrop::clone(&maildrop);
-                    Response::Opened(Snapshot { uid_validity, uids, sizes })
+                    let Maildrop { uids, sizes, unique_ids } = Maildrop::clone(&maildrop);
+                    Response::Opened(Snapshot { uid_validity, uids, sizes, unique_ids })
                 }
                 Ok(None) => self.abandon_login(Failure::Permanent),
                 Err(error) => self.abandon_login(failure(&error)),

@@ -50,6 +50,12 @@ pub struct BatchHeader {
     pub date_ms: Option<i64>,
     /// The number of bytes that follow the line.
     pub size: u64,
+    /// The UID to keep. Only `…/messages/mirror/batch` reads it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uid: Option<u32>,
+    /// The POP3 unique ID to keep. Only `…/messages/mirror/batch` reads it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unique_id: Option<String>,
 }
 
 /// The result of importing one message.

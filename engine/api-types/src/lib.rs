@@ -40,6 +40,7 @@ mod import;
 mod list;
 mod mailbox;
 mod message_log;
+mod migration;
 mod own_account;
 mod plan;
 mod quarantine;
@@ -109,6 +110,12 @@ pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
 pub use message_log::{
     DeliveryStatus, MailDirection, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery,
     StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
+};
+pub use migration::{
+    AccountMove, DomainRename, ExportFormat, ExportQuery, ImapImport, ImapImportFolder, ImapImportQuery,
+    ImapImportStart, ImapImportState, ImapImportUpdate, ImapSecurity, ImportCheck, ImportedPassword,
+    MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep, NewImapImports, PasswordImport,
+    PasswordImportOutcome, parse_logins,
 };
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,

@@ -69,8 +69,14 @@ fn schemas_use_the_names_on_the_wire() {
 #[test]
 fn a_batch_round_trips() {
     let body = b"a\n{\xff";
-    let header =
-        BatchHeader { id: "x\n".to_owned(), flags: vec!["\\Seen".to_owned()], date_ms: Some(-1), size: 4 };
+    let header = BatchHeader {
+        id: "x\n".to_owned(),
+        flags: vec!["\\Seen".to_owned()],
+        date_ms: Some(-1),
+        size: 4,
+        uid: Some(7),
+        unique_id: None,
+    };
     let encoded = [&batch::header_line(&header)[..], body].concat().repeat(2);
     let message = (header, bytes::Bytes::from_static(body));
     assert_eq!(batch::parse(encoded.into(), 4).unwrap(), [message.clone(), message]);

@@ -26,7 +26,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(set_catch_all, remove_catch_all))
 }
 
-fn domain_name(text: &str) -> Result<Domain, ApiError> {
+pub(super) fn domain_name(text: &str) -> Result<Domain, ApiError> {
     Domain::parse(text)
         .map_err(|error| ApiError::invalid("name", "invalid-domain", format!("'{text}': {error}")))
 }

@@ -342,6 +342,7 @@ fn mail_status(refusal: MailRefusal) -> (StatusCode, &'static str) {
         MailRefusal::TooManyMailboxes => (StatusCode::UNPROCESSABLE_ENTITY, "too-many-mailboxes"),
         MailRefusal::MailboxFull => (StatusCode::UNPROCESSABLE_ENTITY, "mailbox-full"),
         MailRefusal::TooMuch => (StatusCode::UNPROCESSABLE_ENTITY, "too-many"),
+        MailRefusal::StateMismatch => (StatusCode::CONFLICT, "state-mismatch"),
         MailRefusal::Exists => (StatusCode::CONFLICT, "mailbox-exists"),
         _ => (StatusCode::UNPROCESSABLE_ENTITY, "invalid-mailbox"),
     }

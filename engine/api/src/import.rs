@@ -113,7 +113,7 @@ pub(super) fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountRef
 
 /// Buffers the body after checking its type and size. The permit counts it against the memory
 /// budget of all imports, and must be held until the messages are stored.
-async fn body<'a>(
+pub(super) async fn body<'a>(
     api: &'a Api,
     request: Request,
     kind: &'static str,

@@ -53,6 +53,7 @@ mod lists;
 mod login_blocks;
 mod mailboxes;
 mod message_log;
+mod migration;
 mod migrations;
 mod monitoring;
 mod openapi;
@@ -154,6 +155,8 @@ pub struct Services {
     pub reports: Arc<estafette_reports::Reports>,
     /// Sends the mail that the server writes to its users.
     pub notifier: Arc<estafette_notify::Notifier>,
+    /// Copies mail from other IMAP servers.
+    pub importer: Arc<estafette_migration::Importer>,
     /// The sending limits and the holds on accounts.
     pub limiter: Arc<Limiter>,
     /// Reports on the cluster and its migrations.
@@ -328,6 +331,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(domains::routes())
         .merge(filter::routes())
         .merge(import::routes())
+        .merge(migration::routes())
         .merge(lists::routes())
         .merge(mailboxes::routes())
         .merge(acl::routes())

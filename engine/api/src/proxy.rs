@@ -120,12 +120,7 @@ pub(super) async fn forward(
     at: AccountRef,
     request: Request,
 ) -> Result<Response, ApiError> {
-    let head =
-        postcard::to_allocvec(&Head { version: VERSION, account: at.account, caller }).unwrap_or_default();
-    let Some(stream) = api.mail.open_proxy(StreamService::Http, "http", at, &head).await else {
-        return Err(estafette_mailstore::Error::NoShard(at.shard).into());
-    };
-    let exchange = exchange(TokioIo::new(stream.1), request);
+    let exchange = exchange(open(api, caller, at).await?, request);
     match tokio::time::timeout(EXCHANGE_TIMEOUT, exchange).await {
         Ok(Ok(response)) => Ok(response),
         Ok(Err(error)) => {
@@ -133,6 +128,35 @@ pub(super) async fn forward(
             Err(ApiError::OutcomeUnknown)
         }
         Err(_) => Err(ApiError::OutcomeUnknown),
+    }
+}
+
+async fn open(
+    api: &Api,
+    caller: Option<Caller>,
+    at: AccountRef,
+) -> Result<TokioIo<estafette_mesh::Stream>, ApiError> {
+    let head =
+        postcard::to_allocvec(&Head { version: VERSION, account: at.account, caller }).unwrap_or_default();
+    let stream = api.mail.open_proxy(StreamService::Http, "http", at, &head).await;
+    Ok(TokioIo::new(stream.ok_or(estafette_mailstore::Error::NoShard(at.shard))?.1))
+}
+
+/// Like [`forward`], for a read whose response is streamed. The backend node limits the wait for a
+/// slow client.
+pub(super) async fn download(
+    api: &Api,
+    caller: Caller,
+    at: AccountRef,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let stream = open(api, Some(caller), at).await?;
+    let (sender, connection) = http1::handshake(stream).await.map_err(|_| ApiError::NotReady)?;
+    // It ends with the response, or when that is dropped.
+    tokio::spawn(connection);
+    match tokio::time::timeout(EXCHANGE_TIMEOUT, begin(sender, request)).await {
+        Ok(Ok(response)) => Ok(response.map(Body::new)),
+        _ => Err(estafette_mailstore::Error::NoShard(at.shard).into()),
     }
 }
 
@@ -155,9 +179,19 @@ where
 }
 
 async fn send(
+    sender: http1::SendRequest<Body>,
+    request: Request,
+) -> Result<Response, Box<dyn std::error::Error + Send + Sync>> {
+    let (head, body) = begin(sender, request).await?.into_parts();
+    let body: Bytes = Limited::new(body, RESPONSE_MAX_BYTES).collect().await?.to_bytes();
+    Ok(Response::from_parts(head, Body::from(body)))
+}
+
+/// Sends a request, and returns its response as soon as the header has arrived.
+async fn begin(
     mut sender: http1::SendRequest<Body>,
     mut request: Request,
-) -> Result<Response, Box<dyn std::error::Error + Send + Sync>> {
+) -> Result<Response<hyper::body::Incoming>, hyper::Error> {
     // Nested routers strip their prefix from the URI, so the original one is needed.
     let uri =
         request.extensions().get::<OriginalUri>().map_or_else(|| request.uri().clone(), |uri| uri.0.clone());
@@ -169,8 +203,7 @@ async fn send(
     headers.remove(header::TRANSFER_ENCODING);
     headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
     let (mut head, body) = sender.send_request(request).await?.into_parts();
-    let body: Bytes = Limited::new(body, RESPONSE_MAX_BYTES).collect().await?.to_bytes();
     head.headers.remove(header::CONNECTION);
     head.headers.remove(header::TRANSFER_ENCODING);
-    Ok(Response::from_parts(head, Body::from(body)))
+    Ok(Response::from_parts(head, body))
 }

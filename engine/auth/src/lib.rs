@@ -29,6 +29,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 pub mod totp;
+mod upgrade;
 mod web;
 
 pub use app_passwords::{Proof, WEB_LISTENER};
@@ -106,6 +107,7 @@ pub struct Authenticator {
     /// The uses of app passwords that are not in the directory yet.
     used_app_passwords: Mutex<BTreeSet<(AccountId, u32)>>,
     missing_verifiers: scram::MissingVerifiers,
+    upgrades: upgrade::Upgrades,
     config: ArcSwap<Settings>,
     peers: Arc<Peers>,
     shared_state: Group,
@@ -173,6 +175,7 @@ impl Authenticator {
             sessions,
             used_app_passwords: Mutex::default(),
             missing_verifiers: scram::MissingVerifiers::default(),
+            upgrades: upgrade::Upgrades::default(),
             config: ArcSwap::from_pointee(config.clone()),
             peers,
             shared_state,
@@ -189,10 +192,11 @@ impl Authenticator {
         self.config.load_full()
     }
 
-    /// Starts replicating failed logins and uses of app passwords, expiring cached credentials, and
-    /// deriving the SCRAM verifiers that logins find missing.
+    /// Starts replicating failed logins and uses of app passwords, expiring cached credentials,
+    /// upgrading imported password hashes, and deriving the SCRAM verifiers that logins find missing.
     pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
         tasks.spawn(Arc::clone(self).derive_missing_verifiers());
+        tasks.spawn(Arc::clone(self).upgrade_passwords());
         let recording = Arc::clone(self);
         tasks.spawn(async move {
             loop {
@@ -325,7 +329,10 @@ impl Authenticator {
     ) -> (Outcome, Proof) {
         let check = |pair| self.check_any(listener, authcid, password, pair);
         let (outcome, proof) = self.limited_attempt(listener, authzid, authcid, client, check, admit).await;
-        if let Outcome::Accepted(account) = &outcome {
+        // A SCRAM verifier names its hash, and would keep a copy of an imported one.
+        if let Outcome::Accepted(account) = &outcome
+            && !self.note_imported(account, proof, password)
+        {
             self.note_password(account, proof, password);
         }
         (outcome, proof)

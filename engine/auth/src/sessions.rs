@@ -137,6 +137,7 @@ impl Observer for SessionRegistry {
             Change::SetPassword { account, .. }
             | Change::ChangeAccount { account, .. }
             | Change::SetServices { account, .. }
+            | Change::MoveAccount { account, .. }
             | Change::DeleteAccount { account } => self.revoke_invalid(directory, Some(*account)),
             Change::Credential(CredentialChange::Account(account, _)) => {
                 self.revoke_invalid(directory, Some(*account))

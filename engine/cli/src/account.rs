@@ -63,6 +63,16 @@ pub enum AccountCommand {
     /// Commas, semicolons or tabs separate them. If a row is bad, nothing is created and the exit
     /// status is 1.
     Import(crate::account_import::Import),
+    /// Move an account to another domain
+    ///
+    /// The account keeps its username, its password and its mail. Its old addresses become aliases,
+    /// and its folders are no longer shared.
+    Move {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The new address
+        address: String,
+    },
     /// Delete an account; `estafette deleted` restores it with its mail for some time
     Delete {
         #[command(flatten)]
@@ -260,6 +270,18 @@ impl AccountArgument {
     }
 }
 
+async fn relocate(
+    context: &Context,
+    client: &mut Client,
+    account: &AccountArgument,
+    address: String,
+) -> Result<(), CliError> {
+    let sentence = format!("{} is now {address}", account.account);
+    let details: wire::AccountDetails =
+        client.post(&format!("{}/move", account.path()), &wire::AccountMove { address }).await?;
+    context.output.done(&details, &sentence)
+}
+
 impl AccountCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client().await?;
@@ -277,6 +299,7 @@ impl AccountCommand {
             }
             AccountCommand::Change(change) => change.run(context, client).await,
             AccountCommand::Import(import) => import.run(context, client).await,
+            AccountCommand::Move { account, address } => relocate(context, client, &account, address).await,
             AccountCommand::Delete { account, confirm, purge } => {
                 delete(context, client, &account, confirm, purge).await
             }

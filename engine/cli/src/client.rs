@@ -5,12 +5,14 @@ use bytes::Bytes;
 use estafette_api_types as wire;
 use estafette_api_types::socket::{SOCKET_NAME, SocketDirectory, socket_path};
 use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Incoming;
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::{Method, Request};
+use hyper::{Method, Request, Response};
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use tokio::net::UnixStream;
 
@@ -120,6 +122,22 @@ impl Client {
         self.exchange(Method::GET, path, JSON, Bytes::new()).await
     }
 
+    /// Writes a response of any size to `out`, and returns its size in bytes.
+    pub(crate) async fn download(&mut self, path: &str, out: &mut impl Write) -> Result<u64, CliError> {
+        let response = self.begin(Method::GET, path, JSON, Bytes::new()).await?;
+        if !response.status().is_success() {
+            return Self::collect(response).await.and(Err(CliError::InvalidResponse));
+        }
+        let (mut body, mut size) = (response.into_body(), 0);
+        while let Some(frame) = body.frame().await {
+            if let Some(bytes) = frame.map_err(CliError::Connection)?.data_ref() {
+                out.write_all(bytes)?;
+                size += bytes.len() as u64;
+            }
+        }
+        Ok(out.flush().map(|()| size)?)
+    }
+
     async fn exchange(
         &mut self,
         method: Method,
@@ -127,6 +145,16 @@ impl Client {
         content_type: &str,
         body: Bytes,
     ) -> Result<Bytes, CliError> {
+        Self::collect(self.begin(method, path, content_type, body).await?).await
+    }
+
+    async fn begin(
+        &mut self,
+        method: Method,
+        path: &str,
+        content_type: &str,
+        body: Bytes,
+    ) -> Result<Response<Incoming>, CliError> {
         if self.sender.is_closed() {
             self.sender = Self::open(&self.data).await?;
         }
@@ -138,7 +166,10 @@ impl Client {
             .body(Full::new(body))
             .map_err(|error| CliError::argument("cannot build the request", error))?;
         self.sender.ready().await.map_err(CliError::Connection)?;
-        let response = self.sender.send_request(request).await.map_err(CliError::Connection)?;
+        self.sender.send_request(request).await.map_err(CliError::Connection)
+    }
+
+    async fn collect(response: Response<Incoming>) -> Result<Bytes, CliError> {
         let status = response.status();
         let body = Limited::new(response.into_body(), RESPONSE_MAX_BYTES);
         let collected = body.collect().await.map_err(|error| match error.downcast::<hyper::Error>() {

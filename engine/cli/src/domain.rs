@@ -16,6 +16,15 @@ pub enum DomainCommand {
     /// The default addresses are abuse, hostmaster, postmaster and webmaster. They are aliases of the
     /// administrator.
     Create(Box<Create>),
+    /// Rename a domain
+    ///
+    /// The old name becomes a domain alias, so mail and logins with it go on working.
+    Rename {
+        /// The domain
+        name: String,
+        /// The new name, which is free or an alias of this domain
+        new_name: String,
+    },
     /// List domains
     ///
     /// A search examines names and descriptions. The sort keys are name, plan, accounts and used.
@@ -236,12 +245,22 @@ fn path(name: &str) -> String {
     format!("/domains/{}", escape(name))
 }
 
+async fn rename(context: &Context, client: &mut Client, old: &str, name: String) -> Result<(), CliError> {
+    let sentence = format!("{old} is now {name}; publish the records of `estafette domain dns {name}`");
+    let details: wire::DomainDetails =
+        client.post(&format!("{}/rename", path(old)), &wire::DomainRename { name }).await?;
+    context.output.done(&details, &sentence)
+}
+
 impl DomainCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client().await?;
         let suspended = |value| wire::DomainUpdate { suspended: Some(value), ..Default::default() };
         let alias_path = |name: &str, alias: &str| format!("{}/aliases/{}", path(name), escape(alias));
         let (details, sentence): (wire::DomainDetails, String) = match self {
+            DomainCommand::Rename { name, new_name } => {
+                return rename(context, &mut client, &name, new_name).await;
+            }
             DomainCommand::Create(create) => return create.run(context, &mut client).await,
             DomainCommand::Administrator(command) => return command.run(context, &mut client).await,
             DomainCommand::Delegate(command) => return command.run(context, &mut client).await,

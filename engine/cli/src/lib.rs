@@ -32,6 +32,7 @@ mod deleted;
 mod domain;
 mod domain_dns;
 mod error;
+mod export;
 mod filter;
 mod import;
 mod lists;
@@ -145,15 +146,16 @@ pub enum Command {
     /// List and lift the blocks that follow from failed logins
     #[command(subcommand)]
     LoginBlock(login_block::LoginBlockCommand),
-    /// Import mail into an account
+    /// Import mail, accounts, aliases and Sieve scripts
     ///
     /// Messages are stored unchanged, except that a bare LF becomes CRLF. An interrupted import can
-    /// be repeated. A message is recognized by its mailbox, its content and its position among
-    /// identical messages, and is never added twice, even if it was deleted in the meantime.
+    /// be repeated. A message is never added twice, even if it was deleted in the meantime.
     ///
     /// Everything that is left out or damaged is listed, and the exit status is then 1.
     #[command(subcommand)]
     Import(import::ImportCommand),
+    /// Write the mail, contacts and calendars of an account as a tar archive
+    Export(export::ExportArguments),
     /// Show the audit log of changes
     Audit(audit::AuditArguments),
     /// Show the server's status
@@ -194,6 +196,7 @@ impl Command {
                 Command::LinkedAccount(command) => command.run(context).await,
                 Command::LoginBlock(command) => command.run(context).await,
                 Command::Import(command) => command.run(context).await,
+                Command::Export(arguments) => arguments.run(context).await,
                 Command::Audit(arguments) => arguments.run(context).await,
                 Command::Status => status::run(context).await,
                 Command::Stats(arguments) => arguments.run(context).await,

@@ -422,6 +422,29 @@ pub enum Change {
         /// The options to update.
         options: Box<crate::FilterOptionsChange>,
     },
+    /// Starts, pauses or ends the job that copies an account's mail from another IMAP server.
+    ImapImport {
+        /// The account that gets the mail.
+        account: AccountId,
+        /// The change.
+        change: Box<crate::ImapImportChange>,
+    },
+    /// Renames a domain. The old name becomes a domain alias.
+    RenameDomain {
+        /// The domain.
+        domain: DomainId,
+        /// The new name, which is free or an alias of this domain.
+        name: Domain,
+    },
+    /// Moves an account to another domain. Its old addresses become aliases.
+    MoveAccount {
+        /// The account.
+        account: AccountId,
+        /// The new domain.
+        domain: DomainId,
+        /// The local part of its address there.
+        local: LocalPart,
+    },
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -666,6 +689,9 @@ impl Change {
             Change::ChangeAccountLimits { .. } => "account.limits",
             Change::HoldSending { .. } => "account.hold",
             Change::ReleaseSending { .. } => "account.release",
+            Change::ImapImport { change, .. } => change.code(),
+            Change::RenameDomain { .. } => "domain.rename",
+            Change::MoveAccount { .. } => "account.domain",
         }
     }
 }

@@ -199,6 +199,8 @@ pub enum CredentialChange {
     },
     /// Changes the SCRAM verifiers.
     Scram(ScramChange),
+    /// Replaces an imported hash by the result of [`crate::password::Hasher::upgrade`].
+    UpgradePassword(AccountId, PasswordHash),
 }
 
 /// A change to the credentials of one account. New variants go at the end.
@@ -267,6 +269,7 @@ impl CredentialChange {
         matches!(
             self,
             CredentialChange::RecordUse(_)
+                | CredentialChange::UpgradePassword(..)
                 | CredentialChange::Scram(ScramChange::Init(_) | ScramChange::Store(..))
         )
     }
@@ -275,6 +278,7 @@ impl CredentialChange {
         let edit = match self {
             CredentialChange::Account(_, edit) => edit,
             CredentialChange::RecordUse(_) => return "account.app-password.use",
+            CredentialChange::UpgradePassword(..) => return "account.password",
             CredentialChange::RequireSecondFactor(_) => return "cluster.second-factor",
             CredentialChange::CreateSetupLink(_) => return "cluster.setup-link",
             CredentialChange::UseSetupLink { .. } => return "operator.create",
@@ -460,6 +464,7 @@ impl Directory {
             }
             CredentialChange::RecordUse(_)
             | CredentialChange::Scram(_)
+            | CredentialChange::UpgradePassword(..)
             | CredentialChange::CreateSetupLink(_)
             | CredentialChange::UseSetupLink { .. } => false,
         };

@@ -86,6 +86,11 @@ impl Directory {
             Record::Plan(plan) => self.journal.push(Touched::Plan(plan.id)),
             Record::Domain(domain) => {
                 self.note_domain(domain.id);
+                // A new name changes the addresses of everything in the domain.
+                if let Some(old) = self.domains.get(&domain.id).filter(|old| old.record.name != domain.name) {
+                    old.accounts.iter().for_each(|id| self.journal.push(Touched::Account(*id)));
+                    old.aliases.iter().for_each(|id| self.journal.push(Touched::Alias(*id)));
+                }
                 if let PlanSource::Plan(plan) = domain.plan_source {
                     self.plan_domains.entry(plan).or_default().insert(domain.id);
                 }

@@ -41,6 +41,8 @@ mod error;
 mod filter;
 mod filter_options;
 mod hosting;
+mod imap_import;
+mod imported_password;
 mod info;
 mod journal;
 mod lookup;
@@ -95,6 +97,10 @@ pub use filter_options::{
     WARNING_TEXT_MAX_BYTES,
 };
 pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
+pub use imap_import::{
+    FolderProgress, ImapImport, ImapImportChange, ImapImportState, ImapProgress, ImapSecurity, ImapSource,
+    SealedPassword,
+};
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, PlanInfo, UsageInfo,
 };

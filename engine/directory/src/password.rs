@@ -4,6 +4,8 @@
 //! [`crate::Directory::apply`]; commands carry only the hash. Verification takes the same time for
 //! unknown and known users.
 
+use crate::imported_password::Imported;
+pub use crate::imported_password::{ImportedPasswordError, check_imported};
 use argon2::password_hash::{Output, PasswordHasher, SaltString};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use crossbeam_queue::ArrayQueue;
@@ -38,8 +40,18 @@ const SEQUENCES: [&str; 5] = [
 const COMMON: &str = include_str!("../data/common-passwords.txt");
 
 /// An Argon2id hash in PHC string format. `Debug` does not reveal it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+///
+/// A hash that came from another server is `#TAG#{SCHEME}hash`, and `#TAG#` and a PHC string after
+/// its upgrade. The tag is random. Hashes with the same tag are equal, so an upgrade is not a change
+/// of the password, which would end sessions and revoke tokens.
+#[derive(Clone, Eq, Serialize, Deserialize)]
 pub struct PasswordHash(Box<str>);
+
+impl PartialEq for PasswordHash {
+    fn eq(&self, other: &PasswordHash) -> bool {
+        self.identity() == other.identity()
+    }
+}
 
 impl PasswordHash {
     /// Wraps a PHC string without checking it. The directory calls [`PasswordHash::is_valid`] when
@@ -48,17 +60,44 @@ impl PasswordHash {
         PasswordHash(phc.into())
     }
 
-    /// Whether this is a complete Argon2id hash in PHC string format.
+    /// Wraps a hash of the form `{SCHEME}hash`, which [`check_imported`] has accepted.
+    ///
+    /// # Errors
+    /// [`HashError::Random`] if the random number generator fails.
+    pub fn imported(text: &str) -> Result<PasswordHash, HashError> {
+        let mut tag = [0; 16];
+        getrandom::fill(&mut tag).map_err(HashError::Random)?;
+        Ok(PasswordHash::new(&format!("#{}#{text}", hex::encode(tag))))
+    }
+
+    fn tagged(&self) -> Option<(&str, &str)> {
+        self.0.strip_prefix('#')?.split_once('#')
+    }
+
+    /// A text that changes with the password, but not with the upgrade of its hash.
+    pub fn identity(&self) -> &str {
+        self.tagged().map_or(&self.0, |(tag, _)| tag)
+    }
+
+    /// Whether the hash is in a scheme of another server, and waits for its upgrade.
+    pub fn is_imported(&self) -> bool {
+        self.tagged().is_some_and(|(_, hash)| hash.starts_with('{'))
+    }
+
+    /// Whether this is a complete Argon2id hash in PHC string format, or a supported imported one.
     pub fn is_valid(&self) -> bool {
+        if self.is_imported() {
+            return check_imported(self.as_str()).is_ok();
+        }
         self.0.len() <= 512
-            && argon2::PasswordHash::new(&self.0).is_ok_and(|parsed| {
+            && argon2::PasswordHash::new(self.as_str()).is_ok_and(|parsed| {
                 parsed.algorithm == argon2::ARGON2ID_IDENT && parsed.hash.is_some() && parsed.salt.is_some()
             })
     }
 
-    /// The PHC string.
+    /// The PHC string, or the imported hash with its scheme.
     pub fn as_str(&self) -> &str {
-        &self.0
+        self.tagged().map_or(&self.0, |(_, hash)| hash)
     }
 }
 
@@ -254,6 +293,23 @@ impl Hasher {
         Ok(PasswordHash::new(&hash.to_string()))
     }
 
+    /// Hashes the password that `imported` was verified with. The result equals `imported`.
+    ///
+    /// # Errors
+    /// As [`Hasher::hash`].
+    pub fn upgrade(&self, imported: &PasswordHash, password: &str) -> Result<PasswordHash, HashError> {
+        Ok(PasswordHash::new(&format!("#{}#{}", imported.identity(), self.hash(password)?.as_str())))
+    }
+
+    /// Prepares a hash for its first use: a password that was imported in the clear is hashed at once.
+    ///
+    /// # Errors
+    /// As [`Hasher::hash`].
+    pub fn admit(&self, imported: PasswordHash) -> Result<PasswordHash, HashError> {
+        let Ok(Imported::Plain(password)) = Imported::parse(imported.as_str()) else { return Ok(imported) };
+        self.upgrade(&imported, &String::from_utf8_lossy(&password))
+    }
+
     /// Whether the password matches the hash. With `None` (unknown user or no password) the result
     /// is false, but takes as long. Blocks while hashing.
     pub fn verify(&self, hash: Option<&PasswordHash>, password: &str) -> bool {
@@ -261,6 +317,11 @@ impl Hasher {
         let prepared = if too_long { String::new() } else { prepare(password) };
         let against = |hash: &PasswordHash| self.is_of(hash, prepared.as_bytes()).unwrap_or(false);
         match hash.filter(|hash| hash.is_valid()) {
+            Some(hash) if hash.is_imported() => {
+                // A fast scheme must not show that the account exists.
+                std::hint::black_box(against(&self.dummy));
+                !too_long && Imported::parse(hash.as_str()).is_ok_and(|hash| hash.verify(password.as_bytes()))
+            }
             Some(hash) => against(hash) && !too_long,
             None => {
                 std::hint::black_box(against(&self.dummy));

@@ -40,6 +40,7 @@ impl Directory {
             },
             Change::ChangeDomain { domain, .. }
             | Change::DeleteDomain { domain }
+            | Change::RenameDomain { domain, .. }
             | Change::AddDomainAlias { domain, .. }
             | Change::CreateAccount { domain, .. }
             | Change::ChangeDomainSending { domain, .. }
@@ -252,6 +253,8 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::Owner { account, .. }
         | Change::SetSendAs { account, .. }
         | Change::ChangeAccountLimits { account, .. }
+        | Change::ImapImport { account, .. }
+        | Change::MoveAccount { account, .. }
         | Change::HoldSending { account, .. }
         | Change::Access(
             AccessChange::ChangePermissions { scope: PermissionScope::Account(account), .. }
@@ -289,6 +292,7 @@ fn administrator_may(change: &Change) -> bool {
         Change::ChangeDomain { change, .. } => change.plan.is_none() && change.suspended.is_none(),
         Change::ChangeDomainSending { change, .. } => change.pool.is_none(),
         Change::Access(change) => !matches!(change, AccessChange::AssignAdministrator { .. }),
+        Change::ImapImport { change, .. } => !change.is_bookkeeping(),
         // Only subdomains: see `domain_of` and `check_reach`.
         Change::CreateDomain(_) | Change::DeleteDomain { .. } => true,
         Change::CreateAccount { .. }
@@ -342,6 +346,7 @@ fn delegated_rights(change: &Change) -> &'static [Right] {
         | Change::DeleteAlias { .. }
         | Change::SetCatchAll { .. } => &[Right::Aliases],
         Change::ChangeFilter { scope: FilterScope::Account(_), .. } => &[Right::Accounts, Right::Filter],
+        Change::ImapImport { change, .. } if !change.is_bookkeeping() => &[Right::Accounts],
         Change::ChangeFilter { .. } => &[Right::Filter],
         _ => &[],
     }

@@ -15,6 +15,7 @@ use crate::encoding::{decode, encode};
 use crate::error::Error;
 use crate::filter::{FilterRecord, FilterScope};
 use crate::hosting::{HostingKey, HostingRecord};
+use crate::imap_import::ImapImport;
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::owner::{Disposable, OwnerSettings, SieveHistory};
 use crate::scram::{ScramParameters, ScramVerifiers};
@@ -116,6 +117,7 @@ enum Kind {
     Acl = 54,
     SignIn = 36,
     DomainEpoch = 37,
+    ImapImport = 60,
 }
 
 impl Kind {
@@ -145,7 +147,7 @@ impl Kind {
             .chain(access)
             .chain(cluster)
             .chain(later)
-            .chain([SignIn, DomainEpoch])
+            .chain([SignIn, DomainEpoch, Kind::ImapImport])
             .chain(owner)
             .find(|kind| *kind as u8 == byte)
     }
@@ -207,6 +209,7 @@ pub(crate) enum Record {
     SendAs(SendAsRecord),
     DomainSending(DomainId, DomainSending),
     AccountSending(AccountId, AccountSending),
+    ImapImport(Box<ImapImport>),
 }
 
 /// An alternative name of a domain.
@@ -248,6 +251,7 @@ pub(crate) enum RecordName {
     SendAs(AccountId),
     DomainSending(DomainId),
     AccountSending(AccountId),
+    ImapImport(AccountId),
 }
 
 impl RecordName {
@@ -289,6 +293,7 @@ impl RecordName {
             RecordName::SendAs(account) => Kind::SendAs.key(&account.0.to_be_bytes()),
             RecordName::DomainSending(domain) => Kind::DomainSending.key(&domain.0.to_be_bytes()),
             RecordName::AccountSending(account) => Kind::AccountSending.key(&account.0.to_be_bytes()),
+            RecordName::ImapImport(account) => Kind::ImapImport.key(&account.0.to_be_bytes()),
         }
     }
 }
@@ -383,6 +388,9 @@ impl Record {
             Record::ScriptLibrary(id, r) => {
                 (RecordName::ScriptLibrary(*id).key(), encode(ROW_VERSION, "Sieve scripts", &(id, r))?)
             }
+            Record::ImapImport(r) => {
+                (RecordName::ImapImport(r.account).key(), encode(ROW_VERSION, "an import", r)?)
+            }
             Record::Acl(r) => (RecordName::Acl(r.owner).key(), encode(ROW_VERSION, "grants on folders", r)?),
             Record::SendAs(r) => {
                 (RecordName::SendAs(r.account).key(), encode(ROW_VERSION, "send-as grants", r)?)
@@ -470,6 +478,7 @@ impl Record {
             Kind::ScriptLibrary => {
                 decode(ROW_VERSION, "Sieve scripts", value).map(|(id, r)| Record::ScriptLibrary(id, r))?
             }
+            Kind::ImapImport => Record::ImapImport(decode(ROW_VERSION, "an import", value)?),
             Kind::Acl => Record::Acl(decode(ROW_VERSION, "grants on folders", value)?),
             Kind::SendAs => Record::SendAs(decode(ROW_VERSION, "send-as grants", value)?),
             Kind::DomainSending => {

@@ -68,6 +68,7 @@ pub struct Directory {
     pub(crate) send_as: HashMap<AccountId, Grants>,
     pub(crate) domain_sending: HashMap<DomainId, DomainSending>,
     pub(crate) account_sending: BTreeMap<AccountId, AccountSending>,
+    pub(crate) imap_imports: BTreeMap<AccountId, crate::ImapImport>,
 }
 
 /// A prefix and its accounts, by the number in their usernames.
@@ -276,6 +277,7 @@ impl Directory {
             Record::Disposable(record) => self.owner.set_disposable(record),
             Record::SieveHistory(account, history) => drop(self.owner.sieve.insert(account, history)),
             Record::ScriptLibrary(id, library) => drop(self.owner.libraries.insert(id, Arc::new(library))),
+            Record::ImapImport(job) => drop(self.imap_imports.insert(job.account, *job)),
             Record::Acl(record) => self.acls.set(record),
             Record::SendAs(SendAsRecord { account, grants }) => drop(self.send_as.insert(account, grants)),
             Record::DomainSending(domain, sending) => drop(self.domain_sending.insert(domain, sending)),
@@ -336,6 +338,7 @@ impl Directory {
             RecordName::Disposable(alias) => self.owner.remove_disposable(*alias),
             RecordName::SieveHistory(account) => drop(self.owner.sieve.remove(account)),
             RecordName::ScriptLibrary(account) => drop(self.owner.libraries.remove(account)),
+            RecordName::ImapImport(account) => drop(self.imap_imports.remove(account)),
             RecordName::Acl(owner) => self.acls.remove(*owner),
             RecordName::SendAs(account) => drop(self.send_as.remove(account)),
             RecordName::DomainSending(domain) => drop(self.domain_sending.remove(domain)),
@@ -354,10 +357,12 @@ impl Directory {
         self.domains.get_mut(&id).ok_or(Error::Dangling { what: "a record of domain", id: id.0 })
     }
 
-    /// A domain's name, prefix and parent never change, so an update needs no reindexing.
+    /// A domain's prefix and parent never change, so an update reindexes only its name.
     fn set_domain(&mut self, domain: HostedDomain) -> Result<(), Error> {
         let id = domain.id;
         if let Some(entry) = self.domains.get_mut(&id) {
+            self.names.remove(&entry.record.name);
+            self.names.insert(domain.name.clone(), id);
             entry.record = Arc::new(domain);
             return Ok(());
         }

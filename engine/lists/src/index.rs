@@ -122,13 +122,12 @@ impl Index {
 
     fn set_account(&mut self, id: AccountId, new: Option<AccountEntry>) {
         let old = self.accounts.get(id.0);
-        let domain = old.or(new.as_ref()).and_then(|entry| entry.domain);
+        let domains = [old, new.as_ref()].map(|entry| entry.and_then(|entry| entry.domain));
         old.into_iter().for_each(|old| count(&mut self.usage, old, u64::wrapping_sub));
         new.iter().for_each(|new| count(&mut self.usage, new, u64::wrapping_add));
         self.accounts.set(id.0, new);
-        if let Some(domain) = domain
-            && let Some(mut entry) = self.domains.get(domain.0).cloned()
-        {
+        for domain in BTreeSet::from(domains).into_iter().flatten() {
+            let Some(mut entry) = self.domains.get(domain.0).cloned() else { continue };
             entry.usage = self.usage(domain);
             self.domains.set(domain.0, Some(entry));
         }

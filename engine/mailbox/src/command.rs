@@ -378,6 +378,8 @@ pub enum Action {
         /// The account's quota in bytes. It applies to the usage afterwards, if that is higher.
         quota: Option<u64>,
     },
+    /// One step of copying a folder from another server. → [`Response::Mirrored`].
+    Mirror(Box<crate::Mirror>),
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -436,7 +438,7 @@ impl Action {
             Action::Ensure | Action::Deliver { .. } | Action::Import { .. } => true,
             Action::Subscribe { .. } | Action::SetSpecialUse { .. } | Action::Withdraw { .. } => true,
             Action::AutoReply { .. } | Action::RecordSignIns { .. } => true,
-            Action::RecordDuplicates { .. } => true,
+            Action::RecordDuplicates { .. } | Action::Mirror(_) => true,
             Action::DeleteAccount | Action::Purge => true,
             // The account state records their effect.
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,
@@ -562,6 +564,8 @@ pub enum Response {
     },
     /// The edits were attempted.
     Edited(Box<Edited>),
+    /// A step of copying a folder was applied.
+    Mirrored(Box<crate::Mirrored>),
 }
 
 /// The result for one message of an import.

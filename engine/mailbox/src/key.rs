@@ -60,6 +60,8 @@ pub(crate) enum Kind {
     Collection = 11,
     /// The documents of a collection, with their indexes.
     Document = 12,
+    /// The state of a folder or a message that was copied from another server.
+    Mirror = 14,
     /// Some of the IDs that the Sieve test `duplicate` has seen.
     Duplicates = 15,
     /// Counters of a mailbox.
@@ -78,6 +80,8 @@ pub(crate) enum Kind {
     Deleted = 22,
     /// Date and ID of a visible email → its thread.
     Received = 23,
+    /// UID → the POP3 unique ID that the message had on another server.
+    UniqueId = 24,
     /// An email and its copies.
     Email = 32,
     /// The emails of a thread.
@@ -103,6 +107,7 @@ impl Kind {
             Kind::Object,
             Kind::Collection,
             Kind::Document,
+            Kind::Mirror,
             Kind::Duplicates,
             Kind::Mailbox,
             Kind::Keywords,
@@ -112,6 +117,7 @@ impl Kind {
             Kind::Expunged,
             Kind::Deleted,
             Kind::Received,
+            Kind::UniqueId,
             Kind::Email,
             Kind::Thread,
             Kind::Link,
@@ -135,6 +141,7 @@ impl Kind {
             Kind::Object => "object",
             Kind::Collection => "collection",
             Kind::Document => "document",
+            Kind::Mirror => "import state",
             Kind::Duplicates => "duplicate list",
             Kind::Mailbox => "mailbox",
             Kind::Keywords => "keyword",
@@ -144,6 +151,7 @@ impl Kind {
             Kind::Expunged => "expunge",
             Kind::Deleted => "\\Deleted",
             Kind::Received => "date index",
+            Kind::UniqueId => "POP3 unique ID",
             Kind::Email => "email",
             Kind::Thread => "thread",
             Kind::Link => "thread link",

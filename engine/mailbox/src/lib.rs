@@ -51,6 +51,7 @@ mod links;
 mod log;
 mod lookup;
 mod maildrops;
+mod mirror;
 mod objects;
 pub mod read;
 mod rows;
@@ -87,6 +88,9 @@ pub use key::{AccountRef, MailboxRef, shard_range};
 pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged, States};
 pub use lookup::Lookup;
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
+pub use mirror::{
+    Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored, UNIQUE_ID_MAX_BYTES, unique_ids,
+};
 pub use objects::{
     ANNOTATION_MAX_BYTES, ANNOTATION_NAME_MAX_BYTES, ANNOTATIONS_MAX, ANNOTATIONS_MAX_BYTES, HeldBlob,
     OBJECT_BLOBS_MAX_BYTES, OBJECT_MAX_BYTES, OBJECTS_MAX, OBJECTS_MAX_BYTES, Object, ObjectKind,

@@ -7,10 +7,13 @@ use crate::key::MailboxRef;
 use crate::read;
 use estafette_storage::Read;
 use estafette_types::{Uid, UidSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The default size of the maildrop cache in bytes.
 pub const MAILDROPS_BYTES: u64 = 32 << 20;
+/// The estimated memory of one unique ID in bytes.
+const UNIQUE_ID_BYTES: usize = 64;
 
 /// A bounded cache of maildrops.
 pub type Maildrops = MailboxCache<Maildrop>;
@@ -22,6 +25,8 @@ pub struct Maildrop {
     pub uids: Arc<UidSet>,
     /// The size of each message in bytes, in UID order, capped at `u32::MAX`.
     pub sizes: Arc<[u32]>,
+    /// The unique IDs that messages had on another server. Some of the messages may be expunged.
+    pub unique_ids: Arc<BTreeMap<Uid, Box<str>>>,
 }
 
 impl Maildrop {
@@ -30,6 +35,7 @@ impl Maildrop {
         rows: &R,
         at: MailboxRef,
         mut known: Vec<(Uid, u32)>,
+        mut unique_ids: Arc<BTreeMap<Uid, Box<str>>>,
         from: Option<Uid>,
     ) -> Result<Maildrop, Error> {
         if let Some(from) = from {
@@ -37,10 +43,17 @@ impl Maildrop {
                 let message = message?;
                 known.push((message.uid, u32::try_from(message.row.size).unwrap_or(u32::MAX)));
             }
+            for found in crate::mirror::unique_ids(rows, at, from)? {
+                let (uid, id) = found?;
+                if known.binary_search_by_key(&uid, |(uid, _)| *uid).is_ok() {
+                    Arc::make_mut(&mut unique_ids).insert(uid, id);
+                }
+            }
         }
         Ok(Maildrop {
             uids: Arc::new(UidSet::from_runs(known.iter().map(|(uid, _)| (*uid, *uid)))),
             sizes: known.iter().map(|(_, size)| *size).collect(),
+            unique_ids,
         })
     }
 }
@@ -49,16 +62,16 @@ impl Derived for Maildrop {
     const BYTES: u64 = MAILDROPS_BYTES;
 
     fn load<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<Maildrop, Error> {
-        Maildrop::read(rows, at, Vec::new(), Some(Uid::MIN))
+        Maildrop::read(rows, at, Vec::new(), Arc::default(), Some(Uid::MIN))
     }
 
     fn update<R: Read + ?Sized>(&self, rows: &R, at: MailboxRef, since: &Delta) -> Result<Maildrop, Error> {
         let known = self.uids.iter().zip(self.sizes.iter().copied());
         let stays = known.filter(|(uid, _)| !since.gone.contains(*uid));
-        Maildrop::read(rows, at, stays.collect(), since.from)
+        Maildrop::read(rows, at, stays.collect(), Arc::clone(&self.unique_ids), since.from)
     }
 
     fn bytes(&self) -> u64 {
-        (self.uids.heap_bytes() + size_of_val(&*self.sizes)) as u64
+        (self.uids.heap_bytes() + size_of_val(&*self.sizes) + self.unique_ids.len() * UNIQUE_ID_BYTES) as u64
     }
 }

@@ -39,6 +39,8 @@ pub enum Service {
     Reports = 12,
     /// The version, disk and recent load of the node.
     Activity = 20,
+    /// A request for the key that encrypts the password of an IMAP import.
+    ImportKey = 31,
 }
 
 /// The first byte of a stream's head. The values are part of the wire format.

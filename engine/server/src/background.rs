@@ -49,6 +49,7 @@ pub(crate) fn start(
     services.limiter.start(tasks);
     antispam.start(acceptor, tasks);
     services.reports.start(tasks);
+    services.importer.start(tasks);
     cluster.start(tasks);
     membership.start(tasks);
     tasks.spawn(Arc::clone(&services.keyring).run());

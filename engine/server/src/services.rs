@@ -11,6 +11,7 @@ use estafette_cluster::{ClusterController, Membership};
 use estafette_directory::DirectoryMachine;
 use estafette_limits::Limiter;
 use estafette_mailstore::MailStore;
+use estafette_migration::Importer;
 use estafette_peers::{FIRST_NODE, MeshNetwork, Network, Peers};
 use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
 use estafette_reports::Reports;
@@ -66,18 +67,15 @@ pub(crate) async fn open(
             spawn_blocking(move || Antispam::new(&filter, &hostname, threads, mail, group, filter_state));
         antispam.await?.map_err(StartError::ScanThreads)?
     };
-    let settings = estafette_cluster::Settings {
-        shards_per_node: config.node.shards(),
-        repair_bytes_per_second: config.cluster.repair_rate.bytes(),
-        scrub_bytes_per_second: config.storage.scrub_rate.bytes(),
-    };
     let shaper = estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?;
     let net = estafette_net::Net::new(&config.dns, &config.egress)?;
     let public = estafette_web::Public::new(&config.public, &hostname, peers.directory().clone());
     let names = public.configured_names();
+    let message_max_bytes = config.smtp.max_message_size.bytes();
     Ok(Services {
         certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
         notifier: estafette_notify::Notifier::new(&mail, public.hostname(), public.ports().https),
+        importer: Importer::new(&mail, net.clone(), data.join("import-keys"), message_max_bytes),
         public,
         lists: estafette_api::Lists::new(peers.directory().clone()),
         keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
@@ -90,7 +88,7 @@ pub(crate) async fn open(
         ),
         limiter: Limiter::new(&config.limits, &hostname, &mail, &antispam, (shared_state.clone(), usage)),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
-        cluster: ClusterController::new(settings, Arc::clone(&mail)),
+        cluster: ClusterController::new(cluster_settings(config), Arc::clone(&mail)),
         peers,
         mail,
         auth,
@@ -100,7 +98,7 @@ pub(crate) async fn open(
         membership,
         shared_state,
         hostname,
-        message_max_bytes: config.smtp.max_message_size.bytes(),
+        message_max_bytes,
         min_free_bytes: config.storage.min_free_space.bytes(),
     })
 }
@@ -115,6 +113,14 @@ pub(crate) async fn open_shards(cluster: &ClusterController, mail: &MailStore) -
     futures_util::future::try_join_all(groups.iter().map(|group| wait_for_leader(group, timeout))).await?;
     cluster.serve_caught_up_shards().await;
     Ok(())
+}
+
+fn cluster_settings(config: &Config) -> estafette_cluster::Settings {
+    estafette_cluster::Settings {
+        shards_per_node: config.node.shards(),
+        repair_bytes_per_second: config.cluster.repair_rate.bytes(),
+        scrub_bytes_per_second: config.storage.scrub_rate.bytes(),
+    }
 }
 
 fn raft_settings(config: &Config, data: &Path) -> estafette_raft::Settings {

@@ -131,7 +131,7 @@ pub(crate) fn file_name(path: &Path) -> String {
 }
 
 /// Returns the number that follows `key` in a file name, as in `1700000000.M1P2.host,S=1234:2,S`.
-fn attribute(name: &str, key: &str) -> Option<u64> {
+pub(crate) fn attribute(name: &str, key: &str) -> Option<u64> {
     name.split_once(key)?.1.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 

@@ -81,7 +81,8 @@ impl Naming {
     }
 }
 
-fn special_name(level: &str) -> Option<&'static str> {
+/// Returns `Sent`, `Drafts`, `Junk` or `Trash` for a customary name of such a folder.
+pub fn special_name(level: &str) -> Option<&'static str> {
     let lower = level.to_lowercase();
     SPECIAL_NAMES.iter().find(|(_, names)| names.split('|').any(|name| name == lower)).map(|(name, _)| *name)
 }

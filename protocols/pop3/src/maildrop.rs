@@ -5,6 +5,7 @@
 
 use crate::Snapshot;
 use estafette_types::{Uid, UidSet, UidValidity};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Why a message number names no message.
@@ -28,6 +29,7 @@ pub(crate) struct Message {
 #[derive(Clone, Debug)]
 pub(crate) struct Maildrop {
     pub(crate) uid_validity: UidValidity,
+    pub(crate) unique_ids: Arc<BTreeMap<Uid, Box<str>>>,
     uids: Arc<UidSet>,
     sizes: Arc<[u32]>,
     /// One bit for each message; empty as long as none is marked.
@@ -42,13 +44,14 @@ pub(crate) struct Maildrop {
 impl Maildrop {
     /// Returns `None` unless the snapshot has one size per message.
     pub(crate) fn new(snapshot: Snapshot) -> Option<Maildrop> {
-        let Snapshot { uid_validity, uids, sizes } = snapshot;
+        let Snapshot { uid_validity, uids, sizes, unique_ids } = snapshot;
         if u32::try_from(sizes.len()) != Ok(uids.len()) {
             return None;
         }
         let octets = sizes.iter().map(|size| u64::from(*size)).sum();
         Some(Maildrop {
             uid_validity,
+            unique_ids,
             uids,
             sizes,
             marks: Vec::new(),
@@ -136,8 +139,13 @@ mod tests {
     fn maildrop(runs: &[(u32, u32)]) -> Maildrop {
         let uids = UidSet::from_runs(runs.iter().map(|(a, b)| (uid(*a), uid(*b))));
         let sizes = (0..uids.len()).map(|n| n + 10).collect();
-        Maildrop::new(Snapshot { uid_validity: UidValidity(7.try_into().unwrap()), uids: uids.into(), sizes })
-            .unwrap()
+        Maildrop::new(Snapshot {
+            uid_validity: UidValidity(7.try_into().unwrap()),
+            uids: uids.into(),
+            sizes,
+            unique_ids: Arc::default(),
+        })
+        .unwrap()
     }
 
     #[test]
@@ -164,6 +172,7 @@ mod tests {
             uid_validity: UidValidity(1.try_into().unwrap()),
             uids: UidSet::range(uid(1), uid(3)).into(),
             sizes: [1, 2].into(),
+            unique_ids: Arc::default(),
         };
         assert!(Maildrop::new(snapshot).is_none());
     }

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use estafette_sasl::{Secret, scram};
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -117,4 +118,6 @@ pub struct Snapshot {
     pub uids: Arc<UidSet>,
     /// The size of each message in bytes, in UID order, capped at `u32::MAX`.
     pub sizes: Arc<[u32]>,
+    /// The UIDL identifiers that messages had on another server, and keep. They are printable ASCII.
+    pub unique_ids: Arc<BTreeMap<Uid, Box<str>>>,
 }

@@ -31,7 +31,10 @@ const ROLE_SEGMENTS: [&str; 4] = ["operators", "administrators", "delegates", "s
 
 /// The segments that determine the area of a route. The last such segment of a template wins.
 const AREAS: [(TokenArea, &[&str]); 10] = [
-    (TokenArea::Accounts, &["accounts", "operators", "sessions", "login-blocks", "account-imports"]),
+    (
+        TokenArea::Accounts,
+        &["accounts", "operators", "sessions", "login-blocks", "account-imports", "imap-imports"],
+    ),
     (TokenArea::Aliases, &["aliases", "catch-all", "address-test"]),
     (TokenArea::Domains, &["domains", "plans", "srs"]),
     (TokenArea::Filter, &["filter", "quarantine"]),

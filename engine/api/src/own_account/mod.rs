@@ -11,6 +11,8 @@ mod scripts;
 mod settings;
 mod storage;
 
+pub(crate) use rules::parse_script;
+
 pub(super) use disposables::expire_disposables;
 pub(super) use scripts::checked_script;
 

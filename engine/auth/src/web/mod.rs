@@ -44,7 +44,7 @@ impl WebSession {
         let mut hasher = blake3::Hasher::new();
         for id in [self.home, self.account] {
             let account = directory.account(id).filter(|account| directory.block(account).is_none())?;
-            hasher.update(account.password_hash.as_ref()?.as_str().as_bytes());
+            hasher.update(account.password_hash.as_ref()?.identity().as_bytes());
             for epoch in directory.session_epochs(account) {
                 hasher.update(&epoch.to_be_bytes());
             }

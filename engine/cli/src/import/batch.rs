@@ -29,11 +29,18 @@ pub(super) struct Part {
 
 impl Part {
     pub(super) fn new(message: Message, id: &str) -> Part {
+        Part::keeping(message, id, None, None)
+    }
+
+    /// A message that asks for the UID and the POP3 unique ID that it had on another server.
+    pub(super) fn keeping(message: Message, id: &str, uid: Option<u32>, unique_id: Option<String>) -> Part {
         let header = wire::BatchHeader {
             id: id.to_owned(),
             flags: message.flags,
             date_ms: message.date_ms,
             size: message.body.len() as u64,
+            uid,
+            unique_id,
         };
         Part { line: wire::batch::header_line(&header), body: message.body, place: message.place }
     }

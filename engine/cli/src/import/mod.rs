@@ -1,4 +1,5 @@
-//! `estafette import`: imports mbox files and Maildir directories into an account.
+//! `estafette import`: imports mbox files and Maildir directories into an account. The modules
+//! `dovecot`, `imap` and `tables` hold the commands that migrate from another server.
 //!
 //! - Messages are stored unchanged, except that a bare LF becomes CRLF outside binary MIME parts.
 //! - Whatever is left out or damaged is named in the summary, and fails the command. What the source
@@ -9,9 +10,12 @@
 //!   read and hashed meanwhile.
 
 mod batch;
+mod dovecot;
+mod imap;
 mod pack;
 mod read;
 mod send;
+mod tables;
 
 #[cfg(test)]
 mod tests;
@@ -46,8 +50,24 @@ pub enum ImportCommand {
         #[arg(long)]
         ignore_labels: bool,
     },
-    /// Import a Maildir with its subfolders (Dovecot, Courier, mbsync, OfflineIMAP)
+    /// Import a Maildir with its subfolders (Dovecot, Courier, mbsync, OfflineIMAP), with new UIDs
     Maildir(ImportArguments),
+    /// Copy a Maildir of Dovecot, keeping UIDs, UIDVALIDITY and POP3 unique IDs
+    ///
+    /// Run it again to carry over new mail, changed flags, moves and deletions. Only mail that came
+    /// from this Maildir is ever expunged.
+    Dovecot(dovecot::DovecotArguments),
+    /// Copy accounts from another IMAP server, in jobs that run on the cluster
+    ///
+    /// Folders, flags, dates and subscriptions are kept, and UIDs where a mailbox is empty. Run it
+    /// again to carry over new mail, changed flags, moves and deletions.
+    Imap(imap::ImapArguments),
+    /// Create accounts with their password hashes from a passwd-file of Dovecot
+    Passwd(tables::PasswdArguments),
+    /// Create aliases, forwards, catch-alls and domain aliases from Postfix's virtual alias table
+    Virtual(tables::TableArguments),
+    /// Store the Sieve scripts of an account
+    Sieve(tables::SieveArguments),
 }
 
 #[derive(Args, Debug)]
@@ -92,6 +112,11 @@ impl ImportCommand {
                 arguments.run(context, Format::Mbox { quoting, use_labels: !ignore_labels }).await
             }
             ImportCommand::Maildir(arguments) => arguments.run(context, Format::Maildir).await,
+            ImportCommand::Dovecot(arguments) => arguments.run(context).await,
+            ImportCommand::Imap(arguments) => arguments.run(context).await,
+            ImportCommand::Passwd(arguments) => arguments.run(context).await,
+            ImportCommand::Virtual(arguments) => arguments.import_virtual(context).await,
+            ImportCommand::Sieve(arguments) => arguments.run(context).await,
         }
     }
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::mpsc;
 
 /// The target size of a batch, even if the server accepts larger ones.
-const BATCH_BYTES: usize = 4 * 1024 * 1024;
+pub(super) const BATCH_BYTES: usize = 4 * 1024 * 1024;
 /// The total size of the open batches above which all are sent.
 const OPEN_MAX_BYTES: usize = 32 * 1024 * 1024;
 /// The number of distinct keywords that the server keeps for a mailbox.

@@ -31,7 +31,7 @@ const UNPACKED_ALWAYS_BYTES: u64 = 1024 * 1024 * 1024;
 const ENCRYPTED: &str =
     "the file is encrypted; decrypt it first (for Dovecot's mail_crypt, with `doveadm backup`)";
 const EXPUNGED: &str = "left out, because it is marked as deleted";
-const TRUNCATED: &str = "the end of the message is missing in the source; its start was imported";
+pub(super) const TRUNCATED: &str = "the end of the message is missing in the source; its start was imported";
 
 /// The source of an import.
 pub(super) struct Source {
@@ -88,6 +88,20 @@ fn open_mbox(path: &Path, limits: Limits, quoting: Quoting) -> io::Result<MboxFi
     Mbox::open(source, limits.message_bytes, quoting)?.ok_or_else(|| invalid("not an mbox file"))
 }
 
+/// Explains why a file has yielded no message.
+pub(super) fn obstacle(content: &io::Result<Content>, limits: Limits) -> String {
+    match content {
+        Ok(Content::TooLarge) => {
+            format!("the message is too large; the server's limit is {}", bytes(limits.message_bytes as u64))
+        }
+        Ok(Content::NotRegularFile) => "not a regular file".to_owned(),
+        Ok(Content::Empty) => "the file is empty".to_owned(),
+        Ok(Content::Encrypted) => ENCRYPTED.to_owned(),
+        Ok(_) => "not a message, or compressed in an unknown format".to_owned(),
+        Err(error) => error.to_string(),
+    }
+}
+
 fn size(path: &Path) -> u64 {
     fs::metadata(path).map_or(0, |metadata| metadata.len())
 }
@@ -138,8 +152,7 @@ impl Reader<'_> {
     }
 
     fn too_large(&self, place: &str) -> Result<(), Stopped> {
-        let limit = bytes(self.limits.message_bytes as u64);
-        self.packer.skip(place, format!("the message is too large; the server's limit is {limit}"))
+        self.packer.skip(place, obstacle(&Ok(Content::TooLarge), self.limits))
     }
 
     fn add(&mut self, mailbox: &MailboxName, message: Message) -> Result<(), Stopped> {
@@ -163,14 +176,7 @@ impl Reader<'_> {
                         self.add(&folder.mailbox, Message { body, flags: state.flags, date_ms, place })?;
                     }
                 }
-                Ok(Content::TooLarge) => self.too_large(&place)?,
-                Ok(Content::NotRegularFile) => self.packer.skip(place, "not a regular file")?,
-                Ok(Content::Empty) => self.packer.skip(place, "the file is empty")?,
-                Ok(Content::Encrypted) => self.packer.skip(place, ENCRYPTED)?,
-                Ok(Content::Unknown) => {
-                    self.packer.skip(place, "not a message, or compressed in an unknown format")?
-                }
-                Err(error) => self.packer.skip(place, error)?,
+                other => self.packer.skip(place, obstacle(&other, self.limits))?,
             }
             self.packer.position += 1;
         }

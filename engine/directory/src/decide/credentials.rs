@@ -32,6 +32,10 @@ impl Draft<'_> {
                 self.change_scram(change);
                 return Ok(Reply::Done);
             }
+            CredentialChange::UpgradePassword(id, hash) => {
+                self.upgrade_password(*id, hash);
+                return Ok(Reply::Done);
+            }
             CredentialChange::UseSetupLink { digest, username, real_name, password_hash } => {
                 self.directory.single_use_link(None, digest, self.time_ms)?;
                 return self.create_operator(username, real_name, Some(password_hash));

@@ -80,7 +80,7 @@ impl Draft<'_> {
         Ok(Reply::Domain { id, administrator: administrator.id, username: administrator.username })
     }
 
-    fn check_new_name(&self, name: &Domain) -> Result<(), Refusal> {
+    pub(super) fn check_new_name(&self, name: &Domain) -> Result<(), Refusal> {
         if name.is_literal() {
             return Err(Refusal::InvalidDomain { name: name.to_string() });
         }
@@ -299,7 +299,7 @@ impl Draft<'_> {
 
 impl Directory {
     /// The accounts and aliases that have a destination in the domain `name`.
-    fn nodes_naming(&self, name: &Domain) -> Vec<Node> {
+    pub(super) fn nodes_naming(&self, name: &Domain) -> Vec<Node> {
         let mentions = self.domain_mentions.get(name).into_iter().flatten();
         let nodes = mentions.filter_map(|mention| match mention {
             Mention::Account(id) => Some(Node::Account(*id)),

@@ -15,10 +15,12 @@ mod delegated;
 mod domains;
 mod filters;
 mod hosting;
+mod imap_import;
 mod limits;
 mod members;
 mod owner;
 mod plans;
+mod relocation;
 mod removal;
 mod restore;
 mod scram;
@@ -96,6 +98,9 @@ impl Directory {
             return Ok(Ok(reply));
         }
         if matches!(&command.change, Change::Credential(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
+        if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
         let entry = AuditEntry {
@@ -303,6 +308,9 @@ impl Draft<'_> {
             Change::ChangeAccountLimits { account, limits } => self.change_account_limits(*account, limits),
             Change::HoldSending { account, reason } => self.hold_sending(*account, reason),
             Change::ReleaseSending { account } => self.release_sending(*account),
+            Change::ImapImport { account, change } => self.change_imap_import(*account, change),
+            Change::RenameDomain { domain, name } => self.rename_domain(*domain, name),
+            Change::MoveAccount { account, domain, local } => self.move_account(*account, *domain, local),
         }
     }
 

@@ -213,6 +213,9 @@ impl<'a> Draft<'a> {
             if self.directory.migration_of(*id).is_some() {
                 self.remove(RecordName::Migration(*id));
             }
+            if self.directory.imap_import(*id).is_some() {
+                self.remove(RecordName::ImapImport(*id));
+            }
         }
         Ok(())
     }

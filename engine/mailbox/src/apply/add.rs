@@ -239,7 +239,7 @@ impl Applier<'_> {
 
     /// Assigns the EMAILID and keyword numbers. Keywords beyond the limit are dropped, so that they
     /// never fail a delivery.
-    fn arriving(&mut self, open: &mut Open, message: &NewMessage) -> Result<Arriving, Abort> {
+    pub(super) fn arriving(&mut self, open: &mut Open, message: &NewMessage) -> Result<Arriving, Abort> {
         let (email, _) = self.register(message)?;
         let keywords = self.number_keywords(open, &message.flags.keywords)?.0;
         Ok(Arriving { email, flags: message.flags.system, keywords })
@@ -334,7 +334,7 @@ impl Applier<'_> {
     }
 }
 
-fn check_count(messages: usize) -> Result<(), Abort> {
+pub(super) fn check_count(messages: usize) -> Result<(), Abort> {
     if messages > COMMAND_MESSAGES_MAX { Err(Refusal::TooMuch.into()) } else { Ok(()) }
 }
 

@@ -19,6 +19,7 @@ mod folders;
 mod index;
 mod log;
 mod migration;
+mod mirror;
 mod objects;
 mod purge;
 mod request;
@@ -248,6 +249,7 @@ impl<'a> Applier<'a> {
             Action::SetAnnotations { mailbox, entries } => self.set_annotations(*mailbox, entries),
             Action::Edit { if_state, edits, quota } => self.edit(*if_state, edits, *quota),
             Action::Documents { edits, quota } => self.documents(edits, *quota),
+            Action::Mirror(mirror) => self.mirror(mirror),
         }
     }
 

@@ -23,6 +23,8 @@ pub(super) struct AccountCheck {
     named: BTreeMap<MailboxId, bool>,
     purging: BTreeSet<MailboxId>,
     validities: BTreeSet<u32>,
+    /// The mailboxes whose UIDVALIDITY another server may have assigned.
+    mirrored: BTreeSet<MailboxId>,
     bytes: u64,
     /// The size of the documents according to the collections, and as counted.
     document_bytes: (u64, u64),
@@ -40,6 +42,7 @@ impl AccountCheck {
             named: BTreeMap::new(),
             purging: BTreeSet::new(),
             validities: BTreeSet::new(),
+            mirrored: BTreeSet::new(),
             bytes: 0,
             document_bytes: (0, 0),
             messages: 0,
@@ -120,6 +123,7 @@ impl AccountCheck {
                 self.document_bytes.0 += documents::decode::<documents::Collection>(value)?.bytes
             }
             Kind::Document => self.document_bytes.1 += documents::content_bytes(parsed.tail, value)?,
+            Kind::Mirror => self.mirrored.extend(crate::mirror::check_row(parsed.tail, value)?),
             Kind::Duplicates => drop(crate::duplicates::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,
@@ -185,7 +189,7 @@ impl AccountCheck {
         if check.last_email >= account.next_email.0 {
             report.problem(&key, "a message has an EMAILID that was never assigned");
         }
-        if let Some(row) = &check.row {
+        if let Some(row) = check.row.filter(|_| !self.mirrored.contains(&check.at.mailbox)) {
             let validity = row.uid_validity.0.get();
             if !self.validities.insert(validity) || validity > account.last_uid_validity {
                 report.problem(&key, "the UIDVALIDITY is duplicated or was never assigned");

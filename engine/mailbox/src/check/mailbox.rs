@@ -71,6 +71,7 @@ impl MailboxCheck {
             Kind::Change => self.change(rows, key, parsed, report)?,
             Kind::Expunged => self.expunged(key, parsed, value, report),
             Kind::Deleted => self.deleted(rows, key, parsed, report)?,
+            Kind::UniqueId => parsed.uid().and(crate::mirror::decode::<String>(value)).map(drop),
             Kind::Received => {
                 Received::decode(parsed.tail, value).map(|entry| index.received(self.at.mailbox, entry))
             }

@@ -136,6 +136,8 @@ impl Account {
             Action::Replace { .. } | Action::SetAnnotations { .. } | Action::Edit { .. } => {
                 Err(Refusal::NotFound)
             }
+            // Tested in `tests/clients/test_migration.py` of the repository.
+            Action::Mirror(_) => Err(Refusal::StateMismatch),
             // Tested in `tests/documents.rs`.
             Action::Documents { .. } => Err(Refusal::StateMismatch),
             // Tested in `src/sign_ins.rs` and `src/duplicates.rs`.

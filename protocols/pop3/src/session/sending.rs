@@ -3,12 +3,11 @@
 
 use super::{Busy, Out, Pending, Session, State, code};
 use crate::config::{OUTPUT_BATCH_BYTES, READ_RANGE_BYTES};
-use crate::maildrop::Message;
+use crate::maildrop::{Maildrop, Message};
 use crate::stuffing::{Pieces, Stuffing};
 use crate::surrogate::Head;
 use crate::{Request, Response};
 use bytes::Bytes;
-use estafette_types::UidValidity;
 
 /// The type of a listing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,11 +20,14 @@ pub(super) enum Kind {
 
 impl Kind {
     /// A scan listing or unique-id listing (RFC 1939 §5, §7), without CRLF. The unique ID consists
-    /// of UIDVALIDITY and UID, so it is never reused.
-    pub(super) fn line(self, message: &Message, uid_validity: UidValidity) -> String {
+    /// of UIDVALIDITY and UID, so it is never reused, unless the message has brought one along.
+    pub(super) fn line(self, message: &Message, maildrop: &Maildrop) -> String {
         match self {
             Kind::Size => format!("{} {}", message.number, message.octets),
-            Kind::UniqueId => format!("{} {uid_validity}-{}", message.number, message.uid),
+            Kind::UniqueId => match maildrop.unique_ids.get(&message.uid) {
+                Some(id) => format!("{} {id}", message.number),
+                None => format!("{} {}-{}", message.number, maildrop.uid_validity, message.uid),
+            },
         }
     }
 }
@@ -75,7 +77,7 @@ impl Session {
                 return self.send(text, out);
             }
             if let Ok(message) = maildrop.message(listing.next) {
-                text.push_str(&listing.kind.line(&message, maildrop.uid_validity));
+                text.push_str(&listing.kind.line(&message, maildrop));
                 text.push_str("\r\n");
             }
             listing.next = listing.next.saturating_add(1);

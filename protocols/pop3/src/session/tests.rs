@@ -45,6 +45,7 @@ impl Backend {
                         uid_validity: UidValidity(7.try_into().unwrap()),
                         uids: uids.into(),
                         sizes,
+                        unique_ids: Arc::default(),
                     })
                 }
             },
@@ -537,8 +538,12 @@ fn hostile_input() {
 #[test]
 fn a_million_messages() {
     let uids = Arc::new(UidSet::range(Uid::MIN, Uid::new(1_000_000).unwrap()));
-    let snapshot =
-        Snapshot { uid_validity: UidValidity(1.try_into().unwrap()), uids, sizes: vec![5; 1_000_000].into() };
+    let snapshot = Snapshot {
+        uid_validity: UidValidity(1.try_into().unwrap()),
+        uids,
+        sizes: vec![5; 1_000_000].into(),
+        unique_ids: Arc::default(),
+    };
     let mut session = Session::new(Arc::new(Config::default()));
     session.state = State::Transaction(Maildrop::new(snapshot).unwrap());
     let mut out = Vec::new();

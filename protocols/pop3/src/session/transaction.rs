@@ -51,7 +51,7 @@ impl Session {
     fn list_one(&mut self, number: u32, kind: Kind, out: &mut Out) {
         match (self.message(number), &self.state) {
             (Ok(message), State::Transaction(maildrop)) => {
-                let response = format!("+OK {}", kind.line(&message, maildrop.uid_validity));
+                let response = format!("+OK {}", kind.line(&message, maildrop));
                 self.reply(&response, out);
             }
             (Err(why), _) => self.no_message(why, out),

@@ -20,6 +20,7 @@ mod imap_command;
 mod imap_compress;
 mod imap_framer;
 mod imap_pattern;
+mod imap_response;
 mod imap_session;
 mod imap_utf7;
 mod import_batch;
@@ -39,6 +40,7 @@ mod managesieve_session;
 mod mesh_frame;
 mod message_log;
 mod message_originators;
+mod migration_files;
 mod mime_convert;
 mod mime_decode;
 mod mime_structure;
@@ -83,6 +85,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("imap_compress", imap_compress::run),
     ("imap_framer", imap_framer::run),
     ("imap_pattern", imap_pattern::run),
+    ("imap_response", imap_response::run),
     ("imap_session", imap_session::run),
     ("imap_utf7", imap_utf7::run),
     ("import_batch", import_batch::run),
@@ -105,6 +108,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mime_convert", mime_convert::run),
     ("message_log", message_log::run),
     ("message_originators", message_originators::run),
+    ("migration_files", migration_files::run),
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),
     ("mime_words", mime_words::run),

@@ -36,6 +36,7 @@ impl Backend<Session> for Maildrop {
                     uid_validity: UidValidity(7.try_into().unwrap()),
                     uids: uids.into(),
                     sizes,
+                    unique_ids: Default::default(),
                 })
             }
             Request::Read { uid, range } => {

@@ -1,6 +1,7 @@
 # The names of screens, which the navigation shows before a feature's messages are loaded.
 
 accounts-title = Accounts
+migration-title = Migration
 import-title = Import from CSV
 aliases-title = Aliases
 certificates-title = Certificates

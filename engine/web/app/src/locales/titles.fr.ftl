@@ -1,6 +1,7 @@
 # The names of screens, which the navigation shows before a feature's messages are loaded.
 
 accounts-title = Comptes
+migration-title = Migration
 import-title = Importer un CSV
 aliases-title = Alias
 certificates-title = Certificats

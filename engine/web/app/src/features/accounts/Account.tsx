@@ -3,6 +3,7 @@ import { administers, path, useAccess, useAccount, useDomain, useNavigate } from
 import PasswordPanel from '@/features/creds/PasswordPanel';
 import { Limits } from '@/features/domains/Limits';
 import { SizeMeter, useDomainDetails } from '@/features/domains/shared';
+import { MoveCard } from '@/features/migration/cards';
 import PermissionsPanel from '@/features/roles/PermissionsPanel';
 import { useFormat, useT } from '@/i18n';
 import {
@@ -70,6 +71,7 @@ export default function AccountScreen() {
                     <Stack>
                       <Facts account={account} />
                       <Services account={account} />
+                      <MoveCard account={account.username} />
                       <Removal account={account} />
                     </Stack>
                   </Grid>

@@ -1,5 +1,6 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { useAccess, useDomain, useNavigate } from '@/app';
+import { RenameCard } from '@/features/migration/cards';
 import { useFormat, useT } from '@/i18n';
 import {
   Button,
@@ -39,6 +40,7 @@ export default function Settings() {
                 content: (
                   <Stack>
                     <General domain={details.domain} />
+                    <RenameCard domain={details.domain.name} />
                     <Removal domain={details.domain} />
                   </Stack>
                 ),

@@ -1,0 +1,19 @@
+//! Handlers for migrations: from other servers, to files, and between domains.
+
+mod export;
+mod imap;
+mod mirror;
+mod passwords;
+mod relocation;
+
+use crate::Api;
+use utoipa_axum::router::OpenApiRouter;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .merge(export::routes())
+        .merge(imap::routes())
+        .merge(mirror::routes())
+        .merge(passwords::routes())
+        .merge(relocation::routes())
+}

@@ -1,0 +1,340 @@
+//! `estafette import dovecot`: copies a Maildir of Dovecot with its UIDs, in repeatable passes.
+//!
+//! The server remembers what it has, so only new files are opened. The names of one folder's files are
+//! in memory, and three batches. Nothing is expunged on the evidence of a listing that has failed.
+
+use super::batch::{Message, Part, encode};
+use super::pack::{BATCH_BYTES, Limits};
+use super::read::{self, TRUNCATED};
+use crate::client::{Client, escape, with_query};
+use crate::{CliError, Context};
+use clap::Args;
+use estafette_api_types as wire;
+use estafette_mailfile::dovecot::{ListedFile, Listing, UidlFormat, UidlistHeader};
+use estafette_mailfile::maildir::{self, Content};
+use estafette_mailfile::names::{Naming, special_name};
+use estafette_mailfile::tree::{Folder, Tree};
+use hyper::Method;
+use indicatif::ProgressBar;
+use serde::Serialize;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use wire::MirrorStep;
+
+/// The key derivation context of the hashes of sources, folders and messages. Changing it makes all
+/// mail new again.
+const KEY_CONTEXT: &str = "estafette import of a Dovecot Maildir, 1";
+/// The number of messages that one request compares.
+const COMPARED_MAX: usize = 1024;
+
+#[derive(Args, Debug)]
+pub struct DovecotArguments {
+    /// The Maildir: the directory that has cur, new and dovecot-uidlist
+    path: PathBuf,
+    /// The target account: username or address
+    #[arg(long, value_name = "ACCOUNT")]
+    account: String,
+    /// Dovecot's pop3_uidl_format
+    #[arg(long, value_name = "FORMAT", default_value = "%08Xu%08Xv")]
+    uidl_format: UidlFormat,
+    /// Keep the mail that the Maildir has lost since the previous pass
+    #[arg(long)]
+    keep_deleted: bool,
+}
+
+/// The result of a pass, which is also its JSON output.
+#[derive(Default, Serialize)]
+struct Summary {
+    added: u64,
+    flagged: u64,
+    expunged: u64,
+    /// The messages that have got another UID than their clients know.
+    renumbered: u64,
+    problems: Vec<Remark>,
+    notes: Vec<Remark>,
+}
+
+#[derive(Serialize)]
+struct Remark {
+    what: String,
+    reason: String,
+}
+
+fn remark(what: &Path, reason: impl ToString) -> Remark {
+    Remark { what: what.display().to_string(), reason: reason.to_string() }
+}
+
+fn derive_key(parts: &[&[u8]]) -> String {
+    let mut hasher = blake3::Hasher::new_derive_key(KEY_CONTEXT);
+    for part in parts {
+        hasher.update(&(part.len() as u64).to_le_bytes()).update(part);
+    }
+    let mut key = [0; 16];
+    hasher.finalize_xof().fill(&mut key);
+    hex::encode(key)
+}
+
+/// The key of a folder does not depend on the Maildir's place, unless nothing else tells folders apart.
+fn folder_key(folder: &Folder, header: Option<&UidlistHeader>) -> String {
+    let name = folder.mailbox.as_str().as_bytes();
+    match header {
+        Some(header) => {
+            derive_key(&[name, &header.uid_validity.0.get().to_le_bytes(), header.guid.as_bytes()])
+        }
+        None => derive_key(&[name, folder.path.as_os_str().as_bytes()]),
+    }
+}
+
+/// A file whose predicted UID turns out wrong is a new message, and its first copy is expunged.
+fn message_key(file: &ListedFile) -> String {
+    let uid = file.uid.map_or(0, |uid| uid.value());
+    derive_key(&[file.base_name().as_bytes(), &uid.to_le_bytes()])
+}
+
+/// Reads the messages of one folder into batches, on a blocking thread.
+struct Reader {
+    folder: PathBuf,
+    listing: Arc<Listing>,
+    limits: Limits,
+    with_uids: bool,
+    /// The format of the unique IDs, in INBOX.
+    uidl_format: Option<UidlFormat>,
+}
+
+/// Messages with their positions in the listing, and the files that could not be read before them.
+#[derive(Default)]
+struct Batch {
+    positions: Vec<usize>,
+    parts: Vec<Part>,
+    problems: Vec<Remark>,
+}
+
+impl Reader {
+    fn part(&self, file: &ListedFile, problems: &mut Vec<Remark>) -> Option<Part> {
+        let path = self.folder.join(&file.file);
+        let (body, date_ms) = match maildir::content(&path, self.limits.message_bytes) {
+            Ok(Content::Body { body, date_ms, truncated }) => {
+                problems.extend(truncated.then(|| remark(&path, TRUNCATED)));
+                (body, date_ms)
+            }
+            other => {
+                problems.push(remark(&path, read::obstacle(&other, self.limits)));
+                return None;
+            }
+        };
+        let unique_id = self.uidl_format.as_ref().and_then(|format| {
+            let (header, uid) = self.listing.header.as_ref().zip(file.uid)?;
+            let saved = file.unique_id.as_deref().map(str::to_owned);
+            Some(saved.unwrap_or_else(|| format.unique_id(header.uid_validity, uid, &file.base_name())))
+        });
+        let message =
+            Message { body, flags: file.flags(&self.listing.keywords), date_ms, place: String::new() };
+        let uid = file.uid.filter(|_| self.with_uids).map(|uid| uid.value());
+        Some(Part::keeping(message, &message_key(file), uid, unique_id))
+    }
+
+    fn run(&self, positions: Vec<usize>, batches: &mpsc::Sender<Batch>) -> Option<()> {
+        let (mut batch, mut bytes) = (Batch::default(), 0);
+        for position in positions {
+            let Some(part) = self.part(self.listing.files.get(position)?, &mut batch.problems) else {
+                continue;
+            };
+            let is_full =
+                batch.parts.len() >= self.limits.batch_messages || bytes + part.bytes() > BATCH_BYTES;
+            if is_full && !batch.parts.is_empty() {
+                batches.blocking_send(std::mem::take(&mut batch)).ok()?;
+                bytes = 0;
+            }
+            bytes += part.bytes();
+            batch.positions.push(position);
+            batch.parts.push(part);
+        }
+        batches.blocking_send(batch).ok()
+    }
+}
+
+struct Pass<'a> {
+    arguments: &'a DovecotArguments,
+    client: Client,
+    limits: Limits,
+    /// The API path of the steps.
+    path: String,
+    /// The source, the current folder and its pass.
+    request: wire::MirrorRequest,
+    summary: Summary,
+    bar: ProgressBar,
+}
+
+impl DovecotArguments {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let failed = |source| CliError::File { path: self.path.clone(), source };
+        let root = self.path.canonicalize().map_err(failed)?;
+        let reason = "not a Maildir: name the directory that has 'cur' and 'new'";
+        let tree = Tree::of_maildirs(&root, &Naming { base: None, keep_names: true }).map_err(failed)?;
+        let tree = tree.ok_or_else(|| CliError::Source { path: self.path.clone(), reason })?;
+        let mut client = context.client().await?;
+        let limits = super::limits(&mut client).await?;
+        let path = format!("/accounts/{}/messages/mirror", escape(&self.account));
+        let (request, summary, bar) = (wire::MirrorRequest::default(), Summary::default(), super::bar());
+        let mut pass = Pass { arguments: &self, client, limits, path, request, summary, bar };
+        let outcome = pass.copy_tree(&root, &tree).await;
+        pass.bar.finish_and_clear();
+        let Summary { added, flagged, expunged, renumbered, problems, notes } = &pass.summary;
+        for (label, remarks) in [("note", notes), ("skipped", problems)] {
+            for Remark { what, reason } in remarks {
+                context.output.line(&format!("{label}: {what}: {reason}"))?;
+            }
+        }
+        let sentence = format!(
+            "{added} messages added, {flagged} flagged, {expunged} expunged, {renumbered} renumbered"
+        );
+        context.output.done(&pass.summary, &sentence)?;
+        outcome?;
+        if problems.is_empty() { Ok(()) } else { Err(CliError::Incomplete { count: problems.len() as u64 }) }
+    }
+}
+
+impl Pass<'_> {
+    /// Applies a step until it is complete. The result has the sum of the changes.
+    async fn step(&mut self, request: wire::MirrorRequest) -> Result<wire::MirrorResult, CliError> {
+        let mut changed = 0;
+        loop {
+            let done: wire::MirrorResult = self.client.post(&self.path, &request).await?;
+            changed += done.changed;
+            if !done.more {
+                return Ok(wire::MirrorResult { changed, ..done });
+            }
+        }
+    }
+
+    fn request(&self, step: MirrorStep) -> wire::MirrorRequest {
+        wire::MirrorRequest { step, ..self.request.clone() }
+    }
+
+    async fn copy_tree(&mut self, root: &Path, tree: &Tree) -> Result<(), CliError> {
+        for (path, found) in &tree.remarks {
+            let list = if found.is_loss() { &mut self.summary.problems } else { &mut self.summary.notes };
+            list.push(remark(path, found));
+        }
+        let mut folders = Vec::new();
+        for folder in &tree.folders {
+            match UidlistHeader::read(&folder.path) {
+                Ok(header) => folders.push((folder, folder_key(folder, header.as_ref()), header)),
+                Err(error) => self.summary.problems.push(remark(&folder.path, error)),
+            }
+        }
+        // Another Maildir that is imported into the same account must not remove these folders.
+        let inbox = folders.iter().find(|(folder, ..)| folder.mailbox.is_inbox());
+        let inbox = inbox.map_or(root.as_os_str().as_bytes(), |(_, key, _)| key.as_bytes());
+        self.request.source = derive_key(&[inbox]);
+        if !self.arguments.keep_deleted && self.summary.problems.is_empty() {
+            for folder in self.step(self.request(MirrorStep::List)).await?.folders {
+                if folders.iter().all(|(_, key, _)| *key != folder) {
+                    let request = wire::MirrorRequest { folder, ..self.request(MirrorStep::Remove) };
+                    self.summary.expunged += u64::from(self.step(request).await?.changed);
+                }
+            }
+        }
+        for (folder, key, header) in folders {
+            let name = folder.mailbox.as_str();
+            // A folder with the default name has the first claim.
+            let is_free = |default: &&str| {
+                *default == name || tree.folders.iter().all(|f| f.mailbox.as_str() != *default)
+            };
+            self.request.folder = key;
+            let open = wire::MirrorRequest {
+                name: name.to_owned(),
+                uid_validity: header.as_ref().map_or(0, |header| header.uid_validity.0.get()),
+                special_use: special_name(name).filter(is_free).map(|default| format!("\\{default}")),
+                subscribed: folder.subscribed,
+                ..self.request(MirrorStep::Open)
+            };
+            if let Err(error) = self.copy_folder(folder, open).await {
+                let reason = format!("{error}; the import stopped here, so run it again for the rest");
+                self.summary.problems.push(remark(&folder.path, reason));
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
+    async fn copy_folder(&mut self, folder: &Folder, open: wire::MirrorRequest) -> Result<(), CliError> {
+        let opened = self.step(open).await?;
+        self.request.pass = opened.pass;
+        let listing = match Listing::read(&folder.path, !opened.new) {
+            Ok(listing) if folder_key(folder, listing.header.as_ref()) == self.request.folder => {
+                Arc::new(listing)
+            }
+            other => {
+                let changed = "Dovecot has changed the folder's UIDVALIDITY; run the import again";
+                let reason = other.err().map_or(changed.to_owned(), |error| error.to_string());
+                self.summary.problems.push(remark(&folder.path, reason));
+                return Ok(());
+            }
+        };
+        if !opened.keeps_uids && listing.header.is_some() {
+            let reason = "the UIDs are not kept, because the mailbox was not empty or was imported before";
+            self.summary.notes.push(remark(&folder.path, reason));
+        }
+        let missing =
+            if opened.new { (0..listing.files.len()).collect() } else { self.compare(&listing).await? };
+        let deferred = self.send(folder, &listing, missing, true).await?;
+        let uid_next = listing.header.as_ref().map_or(1, |header| header.uid_next.value());
+        let closed = self.step(wire::MirrorRequest { uid_next, ..self.request(MirrorStep::Close) }).await?;
+        self.summary.renumbered += u64::from(closed.changed) + deferred.len() as u64;
+        self.send(folder, &listing, deferred, false).await?;
+        if !self.arguments.keep_deleted && !opened.new {
+            self.summary.expunged += u64::from(self.step(self.request(MirrorStep::Sweep)).await?.changed);
+        }
+        Ok(())
+    }
+
+    /// Carries changed flags over, and returns the positions of the files that the server lacks.
+    async fn compare(&mut self, listing: &Listing) -> Result<Vec<usize>, CliError> {
+        let mut missing = Vec::new();
+        for (start, files) in (0..).step_by(COMPARED_MAX).zip(listing.files.chunks(COMPARED_MAX)) {
+            let entry =
+                |file| wire::MirrorEntry { id: message_key(file), flags: file.flags(&listing.keywords) };
+            let messages = files.iter().map(entry).collect();
+            let done =
+                self.step(wire::MirrorRequest { messages, ..self.request(MirrorStep::Compare) }).await?;
+            self.summary.flagged += u64::from(done.changed);
+            missing.extend(done.pending.into_iter().map(|position| start + position as usize));
+        }
+        Ok(missing)
+    }
+
+    /// Sends files, and returns the positions of those whose UIDs were taken.
+    async fn send(
+        &mut self,
+        folder: &Folder,
+        listing: &Arc<Listing>,
+        positions: Vec<usize>,
+        with_uids: bool,
+    ) -> Result<Vec<usize>, CliError> {
+        let query = wire::MirrorBatchQuery { folder: self.request.folder.clone(), pass: self.request.pass };
+        let (path, mut deferred) = (with_query(&format!("{}/batch", self.path), &query)?, Vec::new());
+        self.bar.reset();
+        self.bar.set_length(positions.len() as u64);
+        self.bar.set_message(folder.mailbox.to_string());
+        let uidl_format = folder.mailbox.is_inbox().then(|| self.arguments.uidl_format.clone());
+        let (folder, listing, limits) = (folder.path.clone(), Arc::clone(listing), self.limits);
+        let reader = Reader { folder, listing, limits, with_uids, uidl_format };
+        let (sender, mut batches) = mpsc::channel(super::BATCHES_AHEAD);
+        let reading = tokio::task::spawn_blocking(move || reader.run(positions, &sender));
+        while let Some(Batch { positions, parts, problems }) = batches.recv().await {
+            self.summary.problems.extend(problems);
+            if !parts.is_empty() {
+                let done: wire::MirrorResult =
+                    self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(&parts)).await?;
+                self.summary.added += u64::from(done.changed);
+                deferred.extend(done.pending.iter().filter_map(|at| positions.get(*at as usize)));
+                self.bar.inc(parts.len() as u64);
+            }
+        }
+        reading.await.ok().flatten().ok_or(CliError::InvalidResponse)?;
+        Ok(deferred)
+    }
+}

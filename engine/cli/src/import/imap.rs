@@ -1,0 +1,204 @@
+//! `estafette import imap`: starts and follows the jobs that copy mail from another IMAP server.
+
+use super::tables::read_text;
+use crate::account::AccountArgument;
+use crate::client::{Client, with_query};
+use crate::output::{Column, optional, timestamp, yes_no};
+use crate::{CliError, Context, password_from_stdin};
+use clap::{Args, Subcommand, ValueEnum};
+use estafette_api_types as wire;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The interval at which `--wait` asks for the progress.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Args, Debug)]
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub struct ImapArguments {
+    #[command(subcommand)]
+    command: Option<JobCommand>,
+    /// The name or IP address of the old server
+    #[arg(long, required = true)]
+    host: Option<String>,
+    /// Its port [default: 993, or 143 without implicit TLS]
+    #[arg(long)]
+    port: Option<u16>,
+    /// The protection of the connection
+    #[arg(long, value_enum, default_value = "tls")]
+    security: Security,
+    /// The target account: username or address
+    #[arg(long, required_unless_present = "csv")]
+    account: Option<String>,
+    /// The account's login name on the old server [default: the value of --account]
+    #[arg(long, conflicts_with = "csv")]
+    login: Option<String>,
+    /// A CSV file with the columns account, and optionally login and password
+    #[arg(long, value_name = "FILE", conflicts_with = "account")]
+    csv: Option<PathBuf>,
+    /// Log in as this master user, on behalf of each account
+    #[arg(long, value_name = "USER")]
+    master: Option<String>,
+    /// Read the password of the account or of the master user from standard input
+    #[arg(long)]
+    password_stdin: bool,
+    /// Keep the mail that the old server has lost since the previous pass
+    #[arg(long)]
+    keep_deleted: bool,
+    /// Only try the logins, of at most 50 accounts
+    #[arg(long)]
+    test: bool,
+    /// Wait until the jobs have ended; the exit status is 1 if one has an error
+    #[arg(long, conflicts_with = "test")]
+    wait: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Security {
+    /// Implicit TLS
+    Tls,
+    /// STARTTLS, which the server must offer
+    Starttls,
+    /// No encryption
+    None,
+}
+
+#[derive(Debug, Subcommand)]
+enum JobCommand {
+    /// List the jobs with their progress
+    List {
+        /// List only the jobs of this domain
+        #[arg(long)]
+        domain: Option<String>,
+    },
+    /// Show the progress and the error of each folder
+    Show(AccountArgument),
+    /// Pause a job
+    Pause(AccountArgument),
+    /// Resume a paused job
+    Resume(AccountArgument),
+    /// Stop a job, and remove it with its password; the mail stays
+    Cancel(AccountArgument),
+}
+
+const STARTS: [Column<wire::ImapImportStart>; 3] = [
+    ("ACCOUNT", |v| v.account.clone()),
+    ("MESSAGES", |v| optional(v.messages)),
+    ("PROBLEM", |v| optional(v.error.as_ref().map(|error| &error.message))),
+];
+
+const JOBS: [Column<wire::ImapImport>; 8] = [
+    ("ACCOUNT", |v| v.address.clone()),
+    ("STATE", |v| format!("{:?}", v.state).to_lowercase()),
+    ("COPIED", |v| format!("{}/{}", v.done, v.total)),
+    ("ADDED", |v| v.added.to_string()),
+    ("FLAGGED", |v| v.flagged.to_string()),
+    ("EXPUNGED", |v| v.expunged.to_string()),
+    ("UPDATED", |v| timestamp(v.updated_ms)),
+    ("PROBLEM", |v| {
+        let of_folder = |one: &wire::ImapImportFolder| Some(format!("{}: {}", one.name, one.error.as_ref()?));
+        optional(v.error.clone().or_else(|| v.folders.iter().find_map(of_folder)))
+    }),
+];
+
+const FOLDERS: [Column<wire::ImapImportFolder>; 4] = [
+    ("FOLDER", |v| v.name.clone()),
+    ("COPIED", |v| format!("{}/{}", v.done, v.total)),
+    ("UIDS KEPT", |v| yes_no(v.keeps_uids)),
+    ("PROBLEM", |v| optional(v.error.as_ref())),
+];
+
+fn job_path(account: &AccountArgument) -> String {
+    format!("{}/imap-import", account.path())
+}
+
+async fn jobs(client: &mut Client, domain: Option<String>) -> Result<Vec<wire::ImapImport>, CliError> {
+    let path = with_query("/imap-imports", &wire::ImapImportQuery { domain })?;
+    Ok(client.get::<wire::Page<_>>(&path).await?.items)
+}
+
+impl JobCommand {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let paused = |paused| wire::ImapImportUpdate { paused };
+        let job: wire::ImapImport = match self {
+            JobCommand::List { domain } => return context.output.list(&jobs(client, domain).await?, &JOBS),
+            JobCommand::Show(account) => client.get(&job_path(&account)).await?,
+            JobCommand::Pause(account) => client.patch(&job_path(&account), &paused(true)).await?,
+            JobCommand::Resume(account) => client.patch(&job_path(&account), &paused(false)).await?,
+            JobCommand::Cancel(account) => {
+                let done: wire::Empty = client.delete(&job_path(&account)).await?;
+                return context.output.done(&done, "the job was removed");
+            }
+        };
+        if context.output.is_json() {
+            return context.output.done(&job, "");
+        }
+        context.output.list(std::slice::from_ref(&job), &JOBS)?;
+        context.output.line("")?;
+        context.output.list(&job.folders, &FOLDERS)
+    }
+}
+
+impl ImapArguments {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        if let Some(command) = self.command {
+            return command.run(context, &mut client).await;
+        }
+        let request = wire::NewImapImports {
+            host: self.host.unwrap_or_default(),
+            port: self.port,
+            security: match self.security {
+                Security::Tls => wire::ImapSecurity::Tls,
+                Security::Starttls => wire::ImapSecurity::Starttls,
+                Security::None => wire::ImapSecurity::None,
+            },
+            account: self.account,
+            login: self.login,
+            csv: self.csv.as_deref().map(read_text).transpose()?,
+            master: self.master,
+            password: password_from_stdin(self.password_stdin)?,
+            keep_deleted: self.keep_deleted,
+            test: self.test,
+        };
+        let rows = client.post::<wire::Page<wire::ImapImportStart>>("/imap-imports", &request).await?.items;
+        let (mut failed, all) = (rows.iter().filter(|row| row.error.is_some()).count(), rows.len());
+        if self.wait && failed == 0 {
+            let ended = wait(&mut client, rows).await?;
+            failed = all - ended.iter().filter(|job| job.state == wire::ImapImportState::Done).count();
+            context.output.list(&ended, &JOBS)?;
+        } else {
+            context.output.list(&rows, &STARTS)?;
+            if !self.test && failed < all {
+                context
+                    .output
+                    .line("the jobs run on the server; follow them with `estafette import imap list`")?;
+            }
+        }
+        let message = format!("{failed} of {all} accounts have a problem");
+        if failed == 0 { Ok(()) } else { Err(CliError::Refused { code: "incomplete".to_owned(), message }) }
+    }
+}
+
+/// Waits for the jobs one after the other, and shows the progress of each.
+async fn wait(
+    client: &mut Client,
+    rows: Vec<wire::ImapImportStart>,
+) -> Result<Vec<wire::ImapImport>, CliError> {
+    let (bar, mut ended) = (super::bar(), Vec::new());
+    for row in rows {
+        let path = job_path(&AccountArgument { account: row.account });
+        ended.push(loop {
+            let job: wire::ImapImport = client.get(&path).await?;
+            if matches!(job.state, wire::ImapImportState::Done | wire::ImapImportState::Failed) {
+                break job;
+            }
+            bar.set_length(job.total);
+            bar.set_position(job.done);
+            bar.set_message(job.address);
+            tokio::time::sleep(POLL_INTERVAL).await;
+        });
+    }
+    bar.finish_and_clear();
+    Ok(ended)
+}

@@ -1,0 +1,380 @@
+//! `estafette import passwd`, `virtual` and `sieve`: the accounts, aliases and scripts of another server.
+//!
+//! Each entry is judged and reported by itself, so a bad one stops no other, and a file can be imported
+//! again after it has changed. Nothing is ever deleted, and no hash is printed.
+
+use crate::client::{Client, escape};
+use crate::output::{Column, optional};
+use crate::{CliError, Context};
+use clap::Args;
+use estafette_api_types as wire;
+use estafette_mailfile::dovecot::PasswdEntry;
+use estafette_mailfile::postfix::{self, TableEntry};
+use estafette_types::Address;
+use hyper::Method;
+use serde::Serialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use std::collections::HashSet;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+/// The largest file that is read.
+const FILE_MAX_BYTES: u64 = 64 << 20;
+
+#[derive(Args, Debug)]
+pub struct TableArguments {
+    /// The file
+    file: PathBuf,
+    /// The domain of the names that have none
+    #[arg(long)]
+    domain: Option<String>,
+    /// Only report what would be done
+    #[arg(long)]
+    dry_run: bool,
+}
+
+#[derive(Args, Debug)]
+pub struct PasswdArguments {
+    #[command(flatten)]
+    table: TableArguments,
+    /// The scheme of the hashes that name none
+    #[arg(long, default_value = "CRYPT")]
+    scheme: String,
+    /// Also replace passwords that were set or used here
+    #[arg(long)]
+    replace: bool,
+}
+
+#[derive(Args, Debug)]
+pub struct SieveArguments {
+    /// A script, which becomes the active one, or a directory of scripts that end with .sieve
+    path: PathBuf,
+    /// The target account: username or address
+    #[arg(long)]
+    account: String,
+    /// The link to the active script of a directory [default: .dovecot.sieve beside the directory]
+    #[arg(long, value_name = "LINK")]
+    active: Option<PathBuf>,
+    /// Only check the scripts
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// What became of an entry, or would become of it.
+#[derive(Serialize)]
+struct Outcome {
+    entry: String,
+    action: Option<String>,
+    problem: Option<String>,
+}
+
+const COLUMNS: [Column<Outcome>; 3] = [
+    ("ENTRY", |v| v.entry.clone()),
+    ("ACTION", |v| optional(v.action.as_ref())),
+    ("PROBLEM", |v| optional(v.problem.as_ref())),
+];
+
+pub(super) fn read_text(path: &Path) -> Result<String, CliError> {
+    let mut bytes = Vec::new();
+    let read =
+        std::fs::File::open(path).and_then(|file| file.take(FILE_MAX_BYTES + 1).read_to_end(&mut bytes));
+    let wrong = |reason| CliError::Source { path: path.to_owned(), reason };
+    if read.map_err(|source| CliError::File { path: path.to_owned(), source })? as u64 > FILE_MAX_BYTES {
+        return Err(wrong("the file is larger than 64 MiB; split it"));
+    }
+    String::from_utf8(bytes).map_err(|_| wrong("the file is not in UTF-8; convert it with iconv"))
+}
+
+fn problem(message: impl ToString) -> CliError {
+    CliError::Refused { code: "invalid-value".to_owned(), message: message.to_string() }
+}
+
+/// Sends the changes of an import, unless it is a dry run, and collects the outcomes.
+struct Session {
+    client: Client,
+    dry_run: bool,
+    outcomes: Vec<Outcome>,
+}
+
+impl Session {
+    async fn open(context: &Context, dry_run: bool) -> Result<Session, CliError> {
+        Ok(Session { client: context.client().await?, dry_run, outcomes: Vec::new() })
+    }
+
+    async fn find<T: DeserializeOwned>(&mut self, kind: &str, name: &str) -> Result<Option<T>, CliError> {
+        match self.client.get(&format!("/{kind}/{}", escape(name))).await {
+            Err(CliError::Refused { code, .. }) if code.starts_with("unknown-") => Ok(None),
+            found => found.map(Some),
+        }
+    }
+
+    async fn require_domain(&mut self, name: &str) -> Result<(), CliError> {
+        let found = self.find::<IgnoredAny>("domains", name).await?;
+        found.map(drop).ok_or_else(|| problem(format!("the domain {name} does not exist; create it first")))
+    }
+
+    async fn change(&mut self, method: Method, path: &str, body: &impl Serialize) -> Result<(), CliError> {
+        if !self.dry_run {
+            let body = serde_json::to_vec(body).map_err(problem)?;
+            self.client.send::<IgnoredAny>(method, path, "application/json", body.into()).await?;
+        }
+        Ok(())
+    }
+
+    /// Records the outcome of an entry. Fails with an error that would also affect the following ones.
+    fn record(&mut self, entry: &str, result: Result<String, CliError>) -> Result<(), CliError> {
+        let (action, problem) = match result {
+            Ok(action) => (Some(action), None),
+            Err(error @ (CliError::Refused { .. } | CliError::File { .. } | CliError::Source { .. })) => {
+                (None, Some(error.to_string()))
+            }
+            Err(error) => return Err(error),
+        };
+        self.outcomes.push(Outcome { entry: entry.to_owned(), action, problem });
+        Ok(())
+    }
+
+    fn finish(self, context: &Context) -> Result<(), CliError> {
+        context.output.list(&self.outcomes, &COLUMNS)?;
+        if self.dry_run {
+            context.output.line("this was a dry run; nothing was changed")?;
+        }
+        let bad = self.outcomes.iter().filter(|outcome| outcome.problem.is_some()).count();
+        let message = format!("{bad} of {} entries have a problem", self.outcomes.len());
+        if bad == 0 { Ok(()) } else { Err(CliError::Refused { code: "incomplete".to_owned(), message }) }
+    }
+}
+
+impl TableArguments {
+    fn address(&self, name: &str) -> Result<Address, CliError> {
+        let text = match &self.domain {
+            _ if name.starts_with(['|', '/', ':']) => {
+                return Err(problem("commands and files are not supported"));
+            }
+            _ if name.contains('@') => name.to_owned(),
+            Some(domain) => format!("{name}@{domain}"),
+            None => return Err(problem(format!("'{name}' has no domain; give one with --domain"))),
+        };
+        Address::parse(&text).map_err(|error| problem(format!("'{text}': {error}")))
+    }
+
+    pub(super) async fn import_virtual(self, context: &Context) -> Result<(), CliError> {
+        let (text, mut session) = (read_text(&self.file)?, Session::open(context, self.dry_run).await?);
+        let (mut entries, mut seen) = (postfix::table(&text), HashSet::new());
+        // A catch-all may name an alias of the same file.
+        entries.sort_by_key(|entry| entry.key.starts_with('@'));
+        for entry in entries {
+            let result = match entry.key.strip_prefix('@') {
+                _ if !seen.insert(entry.key.to_lowercase()) => {
+                    Ok("nothing: an earlier line has this key".to_owned())
+                }
+                Some(domain) => self.domain_entry(&mut session, domain, &entry.values).await,
+                None => self.address_entry(&mut session, &entry).await,
+            };
+            session.record(entry.key, result)?;
+        }
+        session.finish(context)
+    }
+
+    async fn address_entry(&self, session: &mut Session, entry: &TableEntry<'_>) -> Result<String, CliError> {
+        let is_word = !entry.key.contains('@') && entry.key.contains('.');
+        if is_word
+            && (self.domain.is_none() || session.find::<IgnoredAny>("domains", entry.key).await?.is_some())
+        {
+            return session.require_domain(entry.key).await.map(|()| "nothing: the domain exists".to_owned());
+        }
+        let key = self.address(entry.key)?;
+        session.require_domain(key.domain.as_str()).await?;
+        let address = key.to_string();
+        let to = entry.values.iter().map(|value| self.address(value).map(|to| to.to_string()));
+        let mut to = to.collect::<Result<Vec<_>, _>>()?;
+        let count = to.len();
+        to.retain(|to| !to.eq_ignore_ascii_case(&address));
+        let (keep_copy, list) = (to.len() < count, to.join(", "));
+        if session.find::<IgnoredAny>("accounts", &address).await?.is_some() {
+            if to.is_empty() {
+                return Ok("nothing: the account exists".to_owned());
+            }
+            let path = format!("/accounts/{}/forward", escape(&address));
+            session.change(Method::PUT, &path, &wire::Forward { to, keep_copy, enabled: true }).await?;
+            return Ok(format!("forward to {list}{}", if keep_copy { ", and keep a copy" } else { "" }));
+        }
+        if keep_copy || to.is_empty() {
+            return Err(problem("the entry needs an account with this address; import the accounts first"));
+        }
+        if session.find::<IgnoredAny>("aliases", &address).await?.is_some() {
+            let update = wire::AliasUpdate { destinations: Some(to), ..wire::AliasUpdate::default() };
+            session.change(Method::PATCH, &format!("/aliases/{}", escape(&address)), &update).await?;
+            return Ok(format!("set the alias to {list}"));
+        }
+        let alias = wire::NewAlias { address, destinations: to, options: wire::AliasOptions::default() };
+        session.change(Method::POST, "/aliases", &alias).await?;
+        Ok(format!("create an alias to {list}"))
+    }
+
+    async fn domain_entry(
+        &self,
+        session: &mut Session,
+        domain: &str,
+        to: &[&str],
+    ) -> Result<String, CliError> {
+        let [to] = to else { return Err(problem("a catch-all has one destination; make an alias of them")) };
+        if let Some(target) = to.strip_prefix('@') {
+            let name = |found: Option<wire::DomainDetails>| found.map(|details| details.domain.name);
+            session.require_domain(target).await?;
+            let wanted = name(session.find("domains", target).await?);
+            match name(session.find("domains", domain).await?) {
+                None => {}
+                found if found == wanted => return Ok("nothing: the domain alias exists".to_owned()),
+                Some(_) => return Err(problem("the name belongs to another domain")),
+            }
+            let path = format!("/domains/{}/aliases/{}", escape(target), escape(domain));
+            session.change(Method::PUT, &path, &wire::Empty {}).await?;
+            return Ok(format!("make it a domain alias of {target}"));
+        }
+        session.require_domain(domain).await?;
+        let to = self.address(to)?;
+        if session.find::<IgnoredAny>("domains", to.domain.as_str()).await?.is_none() {
+            return Err(problem("a catch-all must be an account or an alias here; make an alias for it"));
+        }
+        let (path, to) = (format!("/domains/{}/catch-all", escape(domain)), to.to_string());
+        session.change(Method::PUT, &path, &wire::CatchAll { to: to.clone() }).await?;
+        Ok(format!("set the catch-all to {to}"))
+    }
+}
+
+impl PasswdArguments {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let text = read_text(&self.table.file)?;
+        let (mut session, mut seen) = (Session::open(context, self.table.dry_run).await?, HashSet::new());
+        for entry in text.lines().filter_map(PasswdEntry::parse) {
+            let result = match seen.insert(entry.user.to_lowercase()) {
+                true => self.import(&mut session, &entry).await,
+                false => Ok("nothing: an earlier line has this user".to_owned()),
+            };
+            session.record(entry.user, result)?;
+        }
+        session.finish(context)
+    }
+
+    async fn create(session: &mut Session, address: &str, entry: &PasswdEntry<'_>) -> Result<(), CliError> {
+        let alias = session.find::<wire::Alias>("aliases", address).await?;
+        if alias.is_some_and(|alias| !alias.options.deliver_locally) {
+            return Err(problem("an alias has this address; let it deliver locally, or delete it"));
+        }
+        let unlimited = wire::Quota::Named(wire::NamedQuota::Unlimited);
+        let account = wire::NewAccount {
+            address: address.to_owned(),
+            real_name: entry.real_name.to_owned(),
+            quota: entry
+                .quota_bytes
+                .map(|bytes| if bytes == 0 { unlimited } else { wire::Quota::Bytes(bytes) }),
+            password: Some(None),
+            role: None,
+            onboarding: None,
+        };
+        session.change(Method::POST, "/accounts", &account).await
+    }
+
+    async fn import(&self, session: &mut Session, entry: &PasswdEntry<'_>) -> Result<String, CliError> {
+        let address = self.table.address(entry.user)?;
+        session.require_domain(address.domain.as_str()).await?;
+        let (address, mut actions) = (address.to_string(), Vec::new());
+        let path = format!("/accounts/{}", escape(&address));
+        let is_new = session.find::<IgnoredAny>("accounts", &address).await?.is_none();
+        if is_new {
+            Self::create(session, &address, entry).await?;
+            actions.push("create the account");
+        }
+        // This comes before the password, so that the account is never open.
+        if entry.is_disabled {
+            let update = wire::AccountUpdate { disabled: Some(true), ..wire::AccountUpdate::default() };
+            session.change(Method::PATCH, &path, &update).await?;
+            actions.push("disable it");
+        }
+        let hash = match entry.password {
+            "" => return Ok([actions, vec!["leave it without a password"]].concat().join(", ")),
+            hash if hash.starts_with('{') => hash.to_owned(),
+            hash => format!("{{{}}}{hash}", self.scheme),
+        };
+        let outcome = if is_new && session.dry_run {
+            let check = wire::ImportCheck { hash: Some(hash), script: None };
+            session
+                .client
+                .post("/import-checks", &check)
+                .await
+                .map(|wire::Empty {}| wire::PasswordImportOutcome::Set)
+        } else {
+            let request = wire::PasswordImport { hash, replace: self.replace, dry_run: session.dry_run };
+            let imported = session.client.put(&format!("{path}/password/hash"), &request).await;
+            imported.map(|wire::ImportedPassword { outcome }| outcome)
+        };
+        actions.push(match outcome {
+            Ok(wire::PasswordImportOutcome::Set) => "set the password",
+            Ok(wire::PasswordImportOutcome::Unchanged) => {
+                "keep the imported hash, which awaits its first login"
+            }
+            Ok(wire::PasswordImportOutcome::Kept) => "keep the Argon2id hash",
+            Err(CliError::Refused { message, .. }) if is_new => {
+                return Err(problem(format!("the account is created without a password: {message}")));
+            }
+            Err(error) => return Err(error),
+        });
+        Ok(actions.join(", "))
+    }
+}
+
+impl SieveArguments {
+    /// The scripts, each with whether it is the active one. Links in a directory are not followed.
+    fn scripts(&self) -> std::io::Result<Vec<(PathBuf, bool)>> {
+        if !self.path.is_dir() {
+            return Ok(vec![(self.path.canonicalize()?, true)]);
+        }
+        let active = match &self.active {
+            Some(link) => Some(link.canonicalize()?),
+            None => std::fs::read_link(self.path.join("../.dovecot.sieve")).ok(),
+        };
+        let mut scripts = Vec::new();
+        for entry in std::fs::read_dir(&self.path)? {
+            let (path, kind) = entry.and_then(|entry| Ok((entry.path(), entry.file_type()?)))?;
+            if kind.is_file() && path.extension().is_some_and(|ending| ending == "sieve") {
+                let is_active = active.as_ref().is_some_and(|active| active.file_name() == path.file_name());
+                scripts.push((path, is_active));
+            }
+        }
+        scripts.sort();
+        Ok(scripts)
+    }
+
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let scripts = self.scripts().map_err(|source| CliError::File { path: self.path.clone(), source })?;
+        let (account, mut session) =
+            (format!("/accounts/{}", escape(&self.account)), Session::open(context, self.dry_run).await?);
+        session.client.get::<IgnoredAny>(&account).await?;
+        for (path, is_active) in scripts {
+            let name =
+                path.file_stem().unwrap_or_default().to_string_lossy().trim_start_matches('.').to_owned();
+            let store = async {
+                let script = read_text(&path)?;
+                if self.dry_run {
+                    let check = wire::ImportCheck { hash: None, script: Some(script) };
+                    session.client.post::<IgnoredAny>("/import-checks", &check).await?;
+                } else {
+                    let path = format!("{account}/sieve-scripts/{}", escape(&name));
+                    session
+                        .client
+                        .send::<IgnoredAny>(Method::PUT, &path, "application/sieve", script.into())
+                        .await?;
+                }
+                if is_active {
+                    let active = wire::ActiveSieveScript { name: Some(name.clone()) };
+                    session.change(Method::PUT, &format!("{account}/sieve/active"), &active).await?;
+                }
+                Ok::<_, CliError>(if is_active { "store and activate" } else { "store" }.to_owned())
+            };
+            let result = store.await;
+            session.record(&name, result)?;
+        }
+        session.finish(context)
+    }
+}

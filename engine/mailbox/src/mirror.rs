@@ -1,0 +1,199 @@
+//! One-way copies of the folders of another server, made in repeatable passes (decision 068).
+//!
+//! A pass over a folder is [`MirrorStep::Open`], any number of `Compare` and `Add`, then `Close`, and
+//! optionally `Sweep`. The account remembers every source message under a key, so a pass needs no
+//! state of its own and can be interrupted anywhere.
+//!
+//! Invariants:
+//! - A source message is added once, even if the user deletes or moves its copy.
+//! - Only changes that were made in the source are applied, so local changes of flags survive.
+//! - Only copies that came from the source are ever expunged.
+//! - If a mailbox has the source's UIDVALIDITY, then after `Close` every UID below the source's
+//!   UIDNEXT names the same message as in the source, or none.
+
+use crate::command::NewMessage;
+use crate::error::Error;
+use crate::flags::Flags;
+use crate::key::{AccountRef, Kind, MailboxRef, Parsed};
+use crate::read;
+use crate::rows::SpecialUse;
+use estafette_storage::Read;
+use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidValidity};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The longest POP3 unique ID that is kept. RFC 1939 §7 allows 70 bytes, but file names are longer.
+pub const UNIQUE_ID_MAX_BYTES: usize = 255;
+const ROW_VERSION: u8 = 1;
+/// The first byte of the key suffix of a [`FolderRow`], and of an [`OriginRow`].
+const FOLDER: u8 = 1;
+const ORIGIN: u8 = 2;
+
+/// A hash that identifies a source, one of its folders, or a message within a folder.
+pub type MirrorKey = [u8; 16];
+
+/// One step of a pass.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mirror {
+    /// The folder. Its key must change with its name and its UIDVALIDITY.
+    pub folder: MirrorKey,
+    /// The number that `Open` returned. A step of an earlier pass is rejected with
+    /// [`crate::Refusal::StateMismatch`]. `List`, `Open` and `Remove` ignore it.
+    pub pass: u32,
+    /// The step.
+    pub step: MirrorStep,
+}
+
+/// The operations of a pass. New variants go at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MirrorStep {
+    /// Returns the folders that were copied from a source.
+    List(MirrorKey),
+    /// Begins a pass, and creates the mailbox if necessary.
+    Open(MirrorFolder),
+    /// Applies changed flags to the known messages, and returns the unknown ones as pending.
+    Compare(Vec<(MirrorKey, Flags)>),
+    /// Adds messages, all or none. A message whose UID is taken is returned as pending, and must be
+    /// added without a UID after `Close`.
+    Add {
+        /// The messages, in ascending order of their UIDs.
+        messages: Vec<MirrorMessage>,
+        /// The account's quota in bytes.
+        quota: Option<u64>,
+    },
+    /// Raises UIDNEXT to the source's, and gives new UIDs to the local messages below it. Repeat it
+    /// while the response has `more`.
+    Close(Uid),
+    /// Expunges the messages that the pass has not named. Repeat it while the response has `more`.
+    Sweep,
+    /// Expunges all messages of a folder that the source no longer has, and deletes its mailbox if
+    /// that is then empty. Repeat it while the response has `more`.
+    Remove,
+}
+
+/// A folder of the source.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MirrorFolder {
+    /// The source that has the folder.
+    pub source: MirrorKey,
+    /// The name of the mailbox.
+    pub name: MailboxName,
+    /// The folder's UIDVALIDITY. The mailbox takes it if it is empty at the first pass.
+    pub uid_validity: Option<UidValidity>,
+    /// The folder's special use. The mailbox takes it unless one that was ever used has it.
+    pub special_use: Option<SpecialUse>,
+    /// Whether the folder is subscribed.
+    pub subscribed: bool,
+}
+
+/// A message of the source.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MirrorMessage {
+    /// Its key within the folder.
+    pub key: MirrorKey,
+    /// Its UID in the source.
+    pub uid: Option<Uid>,
+    /// Its POP3 unique ID in the source. One that is not printable ASCII is ignored.
+    pub unique_id: Option<String>,
+    /// The message.
+    pub message: NewMessage,
+}
+
+/// The response to a step. Fields that do not concern the step are zero or empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mirrored {
+    /// The number of the pass.
+    pub pass: u32,
+    /// Whether no message of the folder is known, so that `Compare` would return all.
+    pub is_new: bool,
+    /// Whether the mailbox has the source's UIDVALIDITY.
+    pub keeps_uids: bool,
+    /// The folders of a source.
+    pub folders: Vec<MirrorKey>,
+    /// The positions of the pending messages in the step's list.
+    pub pending: Vec<u32>,
+    /// The number of messages that were added, flagged, renumbered or expunged.
+    pub changed: u32,
+    /// Whether the step must be repeated.
+    pub more: bool,
+}
+
+/// The state of a folder. It outlives the folder and its mailbox, so that a UIDVALIDITY is taken once.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FolderRow {
+    /// `None` after the source has lost the folder.
+    pub(crate) source: Option<MirrorKey>,
+    pub(crate) mailbox: MailboxId,
+    pub(crate) pass: u32,
+    pub(crate) subscribed: bool,
+    /// The source's UIDVALIDITY.
+    pub(crate) uid_validity: Option<UidValidity>,
+    /// The UIDs below this one are the source's, or are in `local`.
+    pub(crate) accounted: Uid,
+    /// The runs of UIDs that this server has assigned itself.
+    pub(crate) local: Vec<(Uid, Uid)>,
+    /// The message at which the sweep of this pass resumes.
+    pub(crate) swept: MirrorKey,
+}
+
+/// A source message that was added.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct OriginRow {
+    /// The email, which leads to the copy even after that has got another UID.
+    pub(crate) email: EmailId,
+    /// The latest pass that has named the message.
+    pub(crate) pass: u32,
+    /// The flags that it had in the source then.
+    pub(crate) flags: Flags,
+}
+
+pub(crate) fn encode(row: &impl Serialize) -> Vec<u8> {
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
+    postcard::to_extend(row, vec![ROW_VERSION]).unwrap_or_default()
+}
+
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    let (row, rest) = postcard::take_from_bytes(bytes.strip_prefix(&[ROW_VERSION])?).ok()?;
+    rest.is_empty().then_some(row)
+}
+
+/// The key of a folder; with an empty `folder`, the prefix of all.
+pub(crate) fn folder_key(at: AccountRef, folder: &[u8]) -> Vec<u8> {
+    at.key(Kind::Mirror, &[&[FOLDER], folder].concat())
+}
+
+/// The key of a source message; with an empty `message`, the prefix of all in the folder.
+pub(crate) fn origin_key(at: AccountRef, folder: &MirrorKey, message: &[u8]) -> Vec<u8> {
+    at.key(Kind::Mirror, &[&[ORIGIN], &folder[..], message].concat())
+}
+
+/// Validates a row, and returns the mailbox if it is the row of a folder.
+pub(crate) fn check_row(tail: &[u8], value: &[u8]) -> Option<Option<MailboxId>> {
+    match tail.split_first()? {
+        (&FOLDER, key) if key.len() == 16 => decode::<FolderRow>(value).map(|row| Some(row.mailbox)),
+        (&ORIGIN, key) if key.len() == 32 => decode::<OriginRow>(value).map(|_| None),
+        _ => None,
+    }
+}
+
+pub(crate) fn unique_id_key(at: MailboxRef, uid: Uid) -> Vec<u8> {
+    at.key(Kind::UniqueId, &uid.value().to_be_bytes())
+}
+
+/// Reads the POP3 unique IDs that messages from UID `from` on had on another server, in ascending
+/// order of their UIDs. Some of these messages may be expunged.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn unique_ids<R: Read + ?Sized>(
+    rows: &R,
+    at: MailboxRef,
+    from: Uid,
+) -> Result<impl Iterator<Item = Result<(Uid, Box<str>), Error>> + '_, Error> {
+    let found = read::scan(rows, at.kind_from(Kind::UniqueId, &from.value().to_be_bytes()))?;
+    Ok(found.map(|row| {
+        let row = row?;
+        let uid = Parsed::of(&row.key).and_then(|key| key.uid());
+        uid.zip(decode(&row.value)).ok_or_else(|| read::damaged(Kind::UniqueId, &row.key))
+    }))
+}

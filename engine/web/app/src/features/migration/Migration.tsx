@@ -1,0 +1,129 @@
+import { api, call, useGet, type Schemas } from '@/api';
+import { useDomain } from '@/app';
+import { useFormat, useT } from '@/i18n';
+import { Alert, Badge, Button, confirm, DataTable, Dialog, Empty, Loaded, Muted, Page, Stack, Time, type Column, type Tone } from '@/ui';
+import { FolderTree, Import, Pause, Play, Plus, RefreshCw, Trash2 } from 'lucide-react';
+import { useState } from 'react';
+import { StartDialog } from './Start';
+
+type Job = Schemas['ImapImport'];
+
+const REFRESH = { refetchInterval: 2000 };
+const TONES: Record<Job['state'], Tone> = { running: 'info', paused: 'warning', done: 'success', failed: 'danger' };
+
+const ofJob = (job: Job) => ({ params: { path: { account: job.username } } });
+const setPaused = (job: Job, paused: boolean) =>
+  call(api.PATCH('/accounts/{account}/imap-import', { ...ofJob(job), body: { paused } }));
+
+export default function Migration() {
+  const [t, f, domain] = [useT(), useFormat(), useDomain()];
+  const jobs = useGet('/imap-imports', { params: { query: { domain } } }, REFRESH);
+  const [starting, setStarting] = useState<{ again?: Job }>();
+  const [shown, setShown] = useState<Job>();
+  const remove = async (job: Job) =>
+    (await confirm({ title: t('migration-remove'), body: t('migration-remove-help'), action: t('migration-remove'), danger: true })) &&
+    call(api.DELETE('/accounts/{account}/imap-import', ofJob(job)));
+  const columns: Column<Job>[] = [
+    {
+      id: 'account',
+      header: t('account'),
+      sortable: true,
+      value: (job) => job.address,
+      cell: (job) => (
+        <Stack gap="s">
+          <strong>{job.address}</strong>
+          <Muted>{job.host}</Muted>
+        </Stack>
+      ),
+    },
+    {
+      id: 'state',
+      header: t('state'),
+      sortable: true,
+      value: (job) => job.state,
+      cell: (job) => (
+        <div>
+          <Badge tone={TONES[job.state]}>{t(`migration-state-${job.state}`)}</Badge>
+          {job.error && <p>{job.error}</p>}
+          {job.folders.length > 0 && <p>{t('migration-folder-errors', { count: job.folders.length })}</p>}
+        </div>
+      ),
+    },
+    {
+      id: 'copied',
+      header: t('migration-copied'),
+      cell: ({ done, total, added, flagged, expunged }) => (
+        <Stack gap="s">
+          {t('used-of', { used: f.number(done), total: f.number(total) })}
+          <Muted>{t('migration-changes', { added, flagged, expunged })}</Muted>
+        </Stack>
+      ),
+    },
+    { id: 'updated', header: t('migration-updated'), cell: (job) => <Time relative value={new Date(job.updated_ms)} /> },
+  ];
+  const start = (
+    <Button variant="primary" icon={Plus} onPress={() => setStarting({})}>
+      {t('migration-new')}
+    </Button>
+  );
+  return (
+    <Page title={t('migration-title')} help={t('migration-help')} actions={start}>
+      <Loaded query={jobs}>
+        {({ items }) => (
+          <DataTable
+            label={t('migration-title')}
+            rows={items}
+            rowKey={(job) => job.username}
+            rowName={(job) => job.address}
+            columns={columns}
+            defaultSort={{ sort: 'account', order: 'asc' }}
+            rowActions={(job) => [
+              { label: t('migration-folders'), icon: FolderTree, onAction: () => setShown(job) },
+              { label: t('migration-pause'), icon: Pause, hidden: job.state !== 'running', onAction: () => setPaused(job, true) },
+              { label: t('migration-resume'), icon: Play, hidden: job.state !== 'paused', onAction: () => setPaused(job, false) },
+              { label: t('migration-again'), icon: RefreshCw, hidden: job.has_password, onAction: () => setStarting({ again: job }) },
+              { label: t('migration-remove'), icon: Trash2, danger: true, onAction: () => remove(job) },
+            ]}
+            empty={
+              <Empty icon={Import} title={t('migration-empty')}>
+                {t('migration-empty-help')}
+              </Empty>
+            }
+          />
+        )}
+      </Loaded>
+      {starting && <StartDialog {...starting} onClose={() => setStarting(undefined)} />}
+      {shown && <Folders job={shown} onClose={() => setShown(undefined)} />}
+    </Page>
+  );
+}
+
+function Folders({ job, onClose }: { job: Job; onClose: () => void }) {
+  const [t, f] = [useT(), useFormat()];
+  const query = useGet('/accounts/{account}/imap-import', ofJob(job), REFRESH);
+  const columns: Column<Job['folders'][number]>[] = [
+    { id: 'name', header: t('name'), cell: (folder) => folder.name },
+    {
+      id: 'copied',
+      header: t('migration-copied'),
+      cell: ({ done, total }) => t('used-of', { used: f.number(done), total: f.number(total) }),
+    },
+    {
+      id: 'note',
+      header: t('migration-note'),
+      cell: ({ error, done, keeps_uids }) => error ?? (done > 0 && !keeps_uids ? t('migration-new-uids') : ''),
+    },
+  ];
+  return (
+    <Dialog wide title={job.address} onClose={onClose}>
+      <Loaded query={query}>
+        {({ error, folders }) => (
+          <Stack>
+            {error && <Alert tone="danger">{error}</Alert>}
+            <DataTable label={t('migration-folders')} rows={folders} rowKey={(folder) => folder.name} columns={columns} />
+          </Stack>
+        )}
+      </Loaded>
+    </Dialog>
+  );
+}

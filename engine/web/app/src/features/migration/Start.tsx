@@ -1,0 +1,103 @@
+import { api, ApiError, call, type Schemas } from '@/api';
+import { useAccess } from '@/app';
+import { errorText, useT } from '@/i18n';
+import { Alert, Button, Checkbox, Dialog, FileField, Form, NumberField, PasswordField, RadioGroup, Select, TextArea, TextField, textOf, useForm } from '@/ui';
+import { useRef, useState } from 'react';
+
+type Security = Schemas['ImapSecurity'];
+
+const EXAMPLE = 'account,login,password\nann@example.org,ann,…';
+
+export function StartDialog({ again, onClose }: { again?: Schemas['ImapImport']; onClose: () => void }) {
+  const [t, { operator }] = [useT(), useAccess()];
+  const [file, setFile] = useState<File | null>(null);
+  const [rows, setRows] = useState<Schemas['ImapImportStart'][]>([]);
+  const testing = useRef(false);
+  const form = useForm({
+    initial: {
+      host: again?.host ?? '',
+      port: null as number | null,
+      security: 'tls' as Security,
+      scope: 'one' as 'one' | 'many',
+      account: again?.address ?? '',
+      login: again?.login ?? '',
+      csv: '',
+      master: '',
+      password: '',
+      keep_deleted: false,
+    },
+    submit: async ({ scope, account, login, csv, ...server }) => {
+      const test = testing.current;
+      setRows([]);
+      const body = { ...server, test, ...(scope === 'one' ? { account, login } : { csv }) };
+      const { items } = await call(api.POST('/imap-imports', { body }));
+      setRows(test ? items : items.filter((row) => row.error));
+      return !test && items.every((row) => !row.error);
+    },
+    onDone: (started) => started && onClose(),
+  });
+  const test = async () => {
+    testing.current = true;
+    await form.submit();
+    testing.current = false;
+  };
+  const choose = async (chosen: File | null) => {
+    setFile(chosen);
+    if (chosen) form.set('csv', await textOf(chosen));
+  };
+  const securities: Security[] = operator ? ['tls', 'starttls', 'none'] : ['tls', 'starttls'];
+  const { scope, master, security } = form.values;
+  const testButton = (
+    <Button disabled={form.busy} onPress={test}>
+      {t('migration-test')}
+    </Button>
+  );
+  return (
+    <Dialog title={t('migration-new')} onClose={onClose}>
+      <Form form={form} submit={t('migration-start')} onCancel={onClose} actions={testButton}>
+        <TextField {...form.field('host')} label={t('migration-host')} placeholder="imap.example.org" mono required autoFocus />
+        <Select
+          {...form.field('security')}
+          label={t('migration-security')}
+          options={securities.map((value) => ({ value, label: t(`migration-security-${value}`) }))}
+        />
+        <NumberField {...form.field('port')} label={t('migration-port')} placeholder={security === 'tls' ? '993' : '143'} min={1} max={65535} />
+        <RadioGroup
+          {...form.field('scope')}
+          label={t('migration-scope')}
+          options={[
+            { value: 'one', label: t('migration-one') },
+            { value: 'many', label: t('migration-many') },
+          ]}
+        />
+        {scope === 'one' ? (
+          <>
+            <TextField {...form.field('account')} label={t('migration-account')} type="email" required />
+            <TextField {...form.field('login')} label={t('migration-login')} help={t('migration-login-help')} autoComplete="off" mono />
+          </>
+        ) : (
+          <>
+            <FileField name="file" label={t('import-file')} accept=".csv,.tsv,.txt,text/csv" value={file} onChange={(chosen) => void choose(chosen)} />
+            <TextArea {...form.field('csv')} label={t('import-rows')} help={t('migration-rows-help')} placeholder={EXAMPLE} mono required />
+          </>
+        )}
+        <TextField {...form.field('master')} label={t('migration-master')} help={t('migration-master-help')} autoComplete="off" mono />
+        {(scope === 'one' || master) && (
+          <PasswordField
+            {...form.field('password')}
+            label={t(master ? 'migration-master-password' : 'migration-password')}
+            help={t('migration-password-help')}
+            autoComplete="new-password"
+            required
+          />
+        )}
+        <Checkbox {...form.field('keep_deleted')} label={t('migration-keep')} help={t('migration-keep-help')} />
+        {rows.map(({ account, error, messages }, index) => (
+          <Alert key={index} tone={error ? 'danger' : 'success'} title={account}>
+            {error ? errorText(new ApiError(422, error)) : t('migration-tested', { count: messages ?? 0 })}
+          </Alert>
+        ))}
+      </Form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,63 @@
+// The parts of other screens that export an account, rename a domain, and move an account.
+
+import { api, BASE_PATH, call } from '@/api';
+import { path, useAccess, useAccount, useNavigate } from '@/app';
+import { useT } from '@/i18n';
+import { Button, Card, Form, Row, TextField, useForm } from '@/ui';
+import { Download } from 'lucide-react';
+
+const FORMATS = ['mbox', 'eml', 'maildir'] as const;
+
+export function ExportCard() {
+  const [t, account] = [useT(), useAccount()];
+  const url = `${BASE_PATH}/accounts/${encodeURIComponent(account)}/messages/export`;
+  return (
+    <Card title={t('migration-export')} description={t('migration-export-help')}>
+      <Row>
+        {FORMATS.map((format) => (
+          <Button key={format} icon={Download} href={`${url}?format=${format}`} download>
+            {t(`migration-export-${format}`)}
+          </Button>
+        ))}
+      </Row>
+    </Card>
+  );
+}
+
+export function RenameCard({ domain }: { domain: string }) {
+  const [t, { operator }, navigate] = [useT(), useAccess(), useNavigate()];
+  const form = useForm({
+    initial: { name: '' },
+    reset: true,
+    submit: (body) => call(api.POST('/domains/{domain}/rename', { params: { path: { domain } }, body })),
+    success: t('migration-renamed'),
+    onDone: (details) => navigate(path`/domains/${details.domain.name}`),
+  });
+  if (!operator) return null;
+  return (
+    <Card title={t('migration-rename')} description={t('migration-rename-help')}>
+      <Form form={form} submit={t('migration-rename-action')}>
+        <TextField {...form.field('name')} label={t('migration-new-name')} mono required />
+      </Form>
+    </Card>
+  );
+}
+
+export function MoveCard({ account }: { account: string }) {
+  const [t, { operator }, navigate] = [useT(), useAccess(), useNavigate()];
+  const form = useForm({
+    initial: { address: '' },
+    reset: true,
+    submit: (body) => call(api.POST('/accounts/{account}/move', { params: { path: { account } }, body })),
+    success: t('migration-moved'),
+    onDone: (moved) => navigate(path`/domains/${moved.domain ?? ''}/accounts/${account}`),
+  });
+  if (!operator) return null;
+  return (
+    <Card title={t('migration-move')} description={t('migration-move-help')}>
+      <Form form={form} submit={t('migration-move-action')}>
+        <TextField {...form.field('address')} label={t('migration-new-address')} type="email" required />
+      </Form>
+    </Card>
+  );
+}

@@ -1,0 +1,60 @@
+// A migration over IMAP from another account of the same server, an export, a move and a renaming.
+
+import { expect, test } from 'vitest';
+import { axe, screenshot, useSite, type Page } from './harness';
+import { append, message } from './webmail';
+
+const site = useSite({ accounts: 2, settings: { login: { allow_plaintext: true } } });
+
+const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click();
+
+test('the operator tests a login, copies an account and reads the result', async () => {
+  const [source, target] = site.accounts;
+  await append(site, source, [message({ subject: 'one' }), message({ subject: 'two' })]);
+  const page = await site.signIn('operator', `/domains/${site.domain}/migration`);
+  const field = (name: string) => page.locator(`[role=dialog] [name=${name}]`);
+  await press(page, 'New migration');
+  await field('host').fill('127.0.0.1');
+  await field('security').selectOption('none');
+  await field('port').fill(site.node.ready.listeners.imap.replace(/.*:/, ''));
+  await field('account').fill(target.address);
+  await field('login').fill(source.username);
+  await field('password').fill('wrong');
+  await press(page, 'Test');
+  await page.getByText('rejected the login').waitFor();
+  await field('password').fill(source.password);
+  await press(page, 'Test');
+  await page.getByText('The login works: 2 messages.').waitFor();
+  await axe(page);
+  await screenshot(page, 'migration-start');
+  await press(page, 'Start');
+  await page.getByText('Complete', { exact: true }).waitFor();
+  await axe(page);
+  await screenshot(page, 'migration-jobs');
+  await page.getByRole('row', { name: target.address }).getByRole('button').last().click();
+  await page.getByRole('menuitem', { name: 'Folders' }).click();
+  await page.getByRole('dialog').getByRole('row', { name: /INBOX 2 of 2/ }).waitFor();
+  await axe(page);
+});
+
+test('an owner downloads an export', async () => {
+  const page = await site.signIn('owner', `/accounts/${site.accounts[0].username}/storage`);
+  const download = page.waitForEvent('download');
+  await page.getByRole('link', { name: 'mbox files' }).click();
+  expect((await download).suggestedFilename()).toBe(`${site.accounts[0].username}.tar`);
+  expect(await (await download).failure()).toBeNull();
+});
+
+test('the operator moves an account and renames its new domain', async () => {
+  site.cli('domain', 'create', 'first.test', '--plan', 'large');
+  const { username } = await site.createAccount(`zoe@${site.domain}`, { quota: 1_000_000 });
+  const page = await site.signIn('operator', `/domains/${site.domain}/accounts/${username}`);
+  await page.getByLabel('New address').fill('zoe@first.test');
+  await press(page, 'Move');
+  await page.waitForURL(/first\.test/);
+  await page.goto('/domains/first.test/settings');
+  await page.getByLabel('New name').fill('second.test');
+  await press(page, 'Rename');
+  await page.waitForURL(/second\.test/);
+  expect(await site.api('GET', '/accounts/zoe@second.test')).toMatchObject({ username });
+});
