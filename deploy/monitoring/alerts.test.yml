@@ -197,6 +197,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_backup_last_verified_timestamp_seconds{job="estafette", instance="a"}'
+        values: 600x2300
+      - series: 'estafette_backup_last_verified_timestamp_seconds{job="estafette", instance="b"}'
+        values: 0x2300
+    alert_rule_test:
+      - {alertname: EstafetteBackupTooOld, eval_time: 37h8m, exp_alerts: []}
+      - alertname: EstafetteBackupTooOld
+        eval_time: 37h12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: The newest verified backup is older than 36 hours, or there is none.
+              runbook_url: docs/guides/monitoring.md#estafettebackuptooold
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_stored_certificate_expiry_timestamp_seconds{job="estafette", instance="a", kind="server"}'
         values: 606000x60
     alert_rule_test:

@@ -120,6 +120,15 @@ groups:
           summary: 'The certificate {{ $labels.certificate }} on {{ $labels.instance }} cannot be loaded.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecertificateloadfailed'
 
+      - alert: EstafetteBackupTooOld
+        expr: time() - max by (job) (estafette_backup_last_verified_timestamp_seconds) > 36 * 3600
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The newest verified backup is older than 36 hours, or there is none.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettebackuptooold'
+
       - alert: EstafetteStoredCertificateExpiring
         expr: min by (job, kind) (estafette_stored_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         for: 15m

@@ -60,6 +60,7 @@ const EDGES: &[(&str, &str)] = &[
         "delivery",
         "directory filter machine mailbox mailstore message mime queue msglog raft sieve srs storage types",
     ),
+    ("backup", "api-types directory mailbox mailstore mesh message net peers raft storage types"),
     ("signing", "directory dkim net peers srs storage types"),
     // Layer 5.
     (
@@ -99,7 +100,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "acme dav-server jmap-server proxy reactor web \
-        antispam api-types auth cluster delivery directory dnscheck filter limits lists mailbox \
+        antispam api-types auth backup cluster delivery directory dnscheck filter limits lists mailbox \
         mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage tickets types",
     ),
     // The program.
@@ -108,7 +109,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "server",
         "acme dav-server jmap-server web \
-        access antispam api api-types auth cli cluster delivery directory \
+        access antispam api api-types auth backup cli cluster delivery directory \
         filter-cli inbound limits mailstore net notify outbound peers msglog raft reactor reports signing storage types",
     ),
 ];

@@ -27,6 +27,7 @@ mod acl;
 mod activity;
 mod alias;
 mod audit;
+mod backup;
 pub mod batch;
 mod certificate;
 mod cluster;
@@ -79,6 +80,10 @@ pub use activity::{
 };
 pub use alias::{Alias, AliasOptions, AliasUpdate, NewAlias};
 pub use audit::{AuditEntry, AuditField, AuditQuery};
+pub use backup::{
+    Backup, BackupBrowse, BackupFolder, BackupJob, BackupJobKind, BackupJobState, BackupList, BackupLocation,
+    BackupProblem, BackupPrune, BackupRestore, BackupResult, BackupState, BackupVerify,
+};
 pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
 pub use cluster::{
     AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, GroupComparison,

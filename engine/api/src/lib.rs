@@ -32,6 +32,7 @@ mod aliases;
 mod attachments;
 mod audit;
 mod authentication;
+mod backups;
 mod caller;
 mod certificates;
 mod cluster;
@@ -146,6 +147,8 @@ pub struct Services {
     pub auth: Arc<Authenticator>,
     /// The web sessions and the sign-in histories.
     pub sign_ins: Arc<estafette_auth::SignIns>,
+    /// Takes, verifies and restores backups.
+    pub backups: Arc<estafette_backup::Backups>,
     /// The DKIM keys and the SRS secret.
     pub keyring: Arc<estafette_signing::Keyring>,
     /// The spam filter.
@@ -322,6 +325,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(deleted::routes())
         .merge(warnings::routes())
         .merge(audit::routes())
+        .merge(backups::account_routes())
         .merge(certificates::routes())
         .merge(credentials::routes())
         .merge(domain_dns::routes())
@@ -358,6 +362,7 @@ fn mailbox_paths() -> OpenApiRouter<Api> {
 /// The endpoints without a read barrier, so that an operator can inspect a node that has no quorum.
 fn node_paths() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
+        .merge(backups::routes())
         .merge(cluster::routes())
         .merge(login_blocks::routes())
         .merge(migrations::routes())

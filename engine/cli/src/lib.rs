@@ -23,6 +23,7 @@ mod acl;
 mod activity;
 mod alias;
 mod audit;
+mod backup;
 mod certificate;
 mod client;
 mod cluster;
@@ -62,6 +63,7 @@ mod trace;
 mod units;
 mod user_rules;
 
+pub use backup::{BackupArguments, BackupOutcome, OfflineRequest};
 pub use cluster::ClusterCommand;
 pub use error::CliError;
 pub use filter::{ExplainArguments, FilterCommand};

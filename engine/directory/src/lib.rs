@@ -114,7 +114,7 @@ pub use resolve::explain::{ROUTE_STEPS_MAX, RouteMatch, RouteOutcome, RouteReaso
 pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
-pub use rows::{RowSource, Rows, Visit, key_range};
+pub use rows::{RowSource, Rows, Visit, is_membership_key, key_range};
 pub use scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};
 pub use scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptChange, SieveScripts};
 pub use send_as::SenderPattern;

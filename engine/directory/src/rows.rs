@@ -70,6 +70,14 @@ pub fn key_range() -> Range<Vec<u8>> {
     vec![SPACE]..vec![SPACE + 1]
 }
 
+/// Whether a row describes the nodes of a cluster or their work. Without these rows, a directory is
+/// that of a standalone node.
+pub fn is_membership_key(key: &[u8]) -> bool {
+    use Kind::{Cluster, FormerNode, JoinToken, Migration, Node, Placement};
+    let kinds = [Cluster, Node, FormerNode, JoinToken, Placement, Migration];
+    kinds.into_iter().any(|kind| key.starts_with(&[SPACE, kind as u8]))
+}
+
 #[derive(Clone, Copy)]
 #[repr(u8)]
 enum Kind {

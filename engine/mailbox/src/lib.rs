@@ -35,6 +35,7 @@
 #![forbid(unsafe_code)]
 
 mod apply;
+pub mod backup;
 mod block;
 mod cache;
 mod check;

@@ -12,6 +12,7 @@ use rustls_pki_types::ServerName;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::{TlsConnector, rustls};
@@ -71,17 +72,23 @@ pub enum HttpError {
 pub struct Http {
     net: Net,
     is_guarded: bool,
+    allows_plaintext: bool,
 }
 
 impl Http {
     pub(crate) fn new(net: Net) -> Http {
-        Http { net, is_guarded: true }
+        Http { net, is_guarded: true, allows_plaintext: false }
     }
 
     /// Returns a client for hosts that the operator names. It connects to any address, and falls
     /// back to the system's name service, which includes `/etc/hosts`.
     pub fn unguarded(&self) -> Http {
-        Http { net: Net { guard: Guard::unrestricted(), ..self.net.clone() }, is_guarded: false }
+        Http { net: Net { guard: Guard::unrestricted(), ..self.net.clone() }, is_guarded: false, ..*self }
+    }
+
+    /// Returns a client whose [`Http::send`] also accepts `http` URLs.
+    pub fn with_plaintext(self) -> Http {
+        Http { allows_plaintext: true, ..self }
     }
 
     /// Sends a GET request.
@@ -117,10 +124,15 @@ impl Http {
         request: Request<Bytes>,
         limits: HttpLimits,
     ) -> Result<Response<Bytes>, HttpError> {
-        let url = parse(&request.uri().to_string())?;
+        let text = request.uri().to_string();
+        let is_plain = self.allows_plaintext && request.uri().scheme_str() == Some("http");
+        let url = if is_plain { Url::parse(&text).map_err(|_| HttpError::Url(text))? } else { parse(&text)? };
         let request = in_origin_form(request, &url).ok_or_else(|| HttpError::Url(url.to_string()))?;
         let response = Box::pin(async {
             let stream = self.connect(&url, limits.timeout).await?;
+            if is_plain {
+                return exchange(stream, request, limits.max_bytes).await;
+            }
             exchange(self.handshake(&url, stream).await?, request, limits.max_bytes).await
         });
         tokio::time::timeout(limits.timeout, response)
@@ -152,7 +164,7 @@ impl Http {
             *rank
         });
         let timeout = if addresses.len() > 1 { CONNECT_TIMEOUT.min(timeout / 3) } else { timeout };
-        let (port, mut first_error) = (url.port().unwrap_or(HTTPS_PORT), None);
+        let (port, mut first_error) = (url.port_or_known_default().unwrap_or(HTTPS_PORT), None);
         for address in addresses.into_iter().take(ADDRESSES_MAX) {
             match self.net.guard.connect((address, port).into(), None, timeout).await {
                 Ok(stream) => return Ok(stream),
@@ -198,7 +210,7 @@ fn in_origin_form(mut request: Request<Bytes>, url: &Url) -> Option<Request<Full
 }
 
 async fn exchange(
-    stream: TlsStream<TcpStream>,
+    stream: impl AsyncRead + AsyncWrite + Unpin,
     request: Request<Full<Bytes>>,
     max_bytes: usize,
 ) -> Result<Response<Bytes>, HttpError> {

@@ -39,6 +39,8 @@ pub enum Service {
     Reports = 12,
     /// The version, disk and recent load of the node.
     Activity = 20,
+    /// The rows of a shard for a backup, and the backup jobs of the node.
+    Backup = 21,
 }
 
 /// The first byte of a stream's head. The values are part of the wire format.

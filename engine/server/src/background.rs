@@ -56,16 +56,20 @@ pub(crate) fn start(
     tasks.spawn(Arc::clone(mail).clean_up_tickets());
     tasks.spawn(Arc::clone(mail).run_indexer());
     tasks.spawn(estafette_api::watch_overcommitted(Arc::clone(services)));
-    tasks.spawn(collect_garbage(mail.store().clone()));
+    services.backups.start(tasks);
+    tasks.spawn(collect_garbage(mail.store().clone(), Arc::clone(&services.backups)));
     estafette_api::sample_metrics(services, tasks);
     estafette_api::refresh_lists(services, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));
     Ok(sender)
 }
 
-async fn collect_garbage(store: Store) {
+async fn collect_garbage(store: Store, backups: Arc<estafette_backup::Backups>) {
     loop {
         tokio::time::sleep(GC_INTERVAL).await;
+        if backups.is_reading() {
+            continue;
+        }
         let store = store.clone();
         let round = tokio::task::spawn_blocking(move || store.collect_garbage(GC_BLOBS_MAX)).await;
         if let Ok(Err(error)) = round {

@@ -79,6 +79,7 @@ pub(crate) async fn open(
         certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
         notifier: estafette_notify::Notifier::new(&mail, public.hostname(), public.ports().https),
         public,
+        backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
         lists: estafette_api::Lists::new(peers.directory().clone()),
         keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         reports: Reports::new(

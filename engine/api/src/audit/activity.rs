@@ -57,6 +57,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
     let area = match segments {
         ["accounts", _, "access" | "permissions" | "preferences" | "send-as" | "credentials"] => return None,
         ["accounts", _, "mailboxes", "acl", _] => return None,
+        ["accounts", _, "storage", "backups", "browse"] => return Some(Kind::Opens("mail")),
         ["accounts", _, "quarantine", ..] => "quarantine",
         ["accounts", _, "mailboxes" | "messages" | "storage", ..] => "mail",
         ["accounts", _, "rules", "preview"] => return Some(Kind::Opens("mail")),
@@ -67,7 +68,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         ["accounts", _, _, ..] if is_read => "settings",
         ["traces"] => "log",
         ["sessions" | "login-blocks" | "search-index", ..]
-        | ["queue", ..]
+        | ["queue" | "backups", ..]
         | ["filter", "training"]
         | ["reports", "send"]
         | ["senders", _, "purge"]

@@ -51,6 +51,7 @@ pub(super) const SECTIONS: &[(&str, &[Metric])] = &[
     ("Spam filter", FILTER),
     ("Cluster and Raft", CLUSTER),
     ("Storage", STORAGE),
+    ("Backups", BACKUPS),
 ];
 
 pub(super) fn all() -> impl Iterator<Item = &'static Metric> {
@@ -507,6 +508,30 @@ const CLUSTER: &[Metric] = &[
         &[],
         "Time during which a migrating account accepted no writes.",
     ),
+];
+
+const BACKUPS: &[Metric] = &[
+    gauge(
+        "estafette_backup_last_timestamp_seconds",
+        &[],
+        "Unix time of the newest backup in the configured repository; 0 if there is none. Only nodes with `backup.repository` report the gauges.",
+    ),
+    gauge(
+        "estafette_backup_last_verified_timestamp_seconds",
+        &[],
+        "Unix time of the newest backup that passed its verification; 0 if there is none.",
+    ),
+    gauge(
+        "estafette_backup_last_size_bytes",
+        &[],
+        "Size of the messages and documents in the newest backup, before compression.",
+    ),
+    counter(
+        "estafette_backup_jobs_total",
+        &[("kind", &["create", "verify", "prune", "restore", "scheduled"]), ("result", &["done", "failed"])],
+        "Backup jobs that have ended.",
+    ),
+    counter("estafette_backup_written_bytes_total", &[], "Bytes written to backup repositories."),
 ];
 
 const STORAGE: &[Metric] = &[

@@ -4,6 +4,7 @@
 //! The exit status is 0 on success, 1 on failure, 2 for invalid usage, and 3 if the server finds its
 //! data damaged.
 
+mod backup;
 mod check;
 mod cluster;
 mod config;
@@ -49,6 +50,8 @@ enum Command {
     /// Manage the cluster
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
+    /// Take, verify, prune and restore backups
+    Backup(estafette_cli::BackupArguments),
     /// Verify the stored data of a server that is not running
     Check,
     /// Manage, train and test the spam filter
@@ -134,6 +137,9 @@ fn run(cli: Cli) -> Result<(), CommandError> {
         }
         Command::Client(command) => Ok(command.run(&context)?),
         Command::Cluster(command) => command.run(&context),
+        Command::Backup(command) => {
+            Ok(command.run(&context, |config, request| backup::offline(&context.data, config, request))?)
+        }
         Command::Check => check::run(&context),
         Command::Filter(command) => Ok(command.run(&context)?),
         Command::Config(command) => command.run(&context),

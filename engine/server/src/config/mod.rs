@@ -47,6 +47,7 @@ pub(crate) struct Config {
     pub(crate) limits: estafette_limits::Settings,
     pub(crate) message_log: estafette_msglog::Settings,
     pub(crate) storage: estafette_mailstore::Settings,
+    pub(crate) backup: estafette_backup::Settings,
     pub(crate) raft: RaftConfig,
     pub(crate) cluster: estafette_peers::Settings,
     pub(crate) log: LogConfig,
@@ -321,6 +322,7 @@ impl Config {
         self.limits.validate()?;
         self.message_log.validate()?;
         self.storage.validate()?;
+        self.backup.validate()?;
         let largest = self.smtp.max_message_size.max(self.imap.max_append_size);
         check_range(
             "storage.max_spool_size",

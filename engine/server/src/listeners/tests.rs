@@ -185,6 +185,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             net.clone(),
             group.clone(),
         ),
+        backups: estafette_backup::Backups::new(&config.backup, mail.store().dir(), &mail, &net),
         lists: estafette_api::Lists::new(peers.directory().clone()),
         notifier: estafette_notify::Notifier::new(&mail, "mail.example.org", None),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),

@@ -4,6 +4,7 @@
 
 mod account_csv;
 mod autodiscover_request;
+mod backup_object;
 mod dane_chain;
 mod dav_object;
 mod dav_request;
@@ -100,6 +101,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mailfile_mbox", mailfile_mbox::run),
     ("managesieve_session", managesieve_session::run),
     ("mesh_frame", mesh_frame::run),
+    ("backup_object", backup_object::run),
     ("dane_chain", dane_chain::run),
     ("mta_sts_policy", mta_sts_policy::run),
     ("mime_convert", mime_convert::run),

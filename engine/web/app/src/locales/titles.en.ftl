@@ -3,6 +3,7 @@
 accounts-title = Accounts
 import-title = Import from CSV
 aliases-title = Aliases
+backups-title = Backups
 certificates-title = Certificates
 cluster-title = Cluster
 domains-title = Domains

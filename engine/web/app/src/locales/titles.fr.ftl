@@ -3,6 +3,7 @@
 accounts-title = Comptes
 import-title = Importer un CSV
 aliases-title = Alias
+backups-title = Sauvegardes
 certificates-title = Certificats
 cluster-title = Cluster
 domains-title = Domaines

@@ -1,0 +1,226 @@
+//! The contents of the objects of a repository, after decryption and decompression.
+//!
+//! | object | content, after the version byte |
+//! | --- | --- |
+//! | `packs/ID` | items, each a flag (1 for a node, 0 for a blob) and a field |
+//! | `index/ID` | postcard: the pack's ID, and the ID and length of each of its items |
+//! | `backups/NAME` | postcard: a [`Manifest`] |
+//! | `checks/NAME` | postcard: a [`Check`] |
+//!
+//! A *field* is a length (u32 LE) and that many bytes. A node is a tag and then IDs, rows or parts. A
+//! row is three fields: its key, its value, and the ID of its blob or nothing.
+
+use bytes::Bytes;
+use estafette_storage::Family;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::ops::Range;
+
+pub(crate) const VERSION: u8 = 1;
+/// The maximum size of an item.
+pub(crate) const ITEM_MAX_BYTES: u64 = 1 << 30;
+pub(crate) const LIST: u8 = 1;
+pub(crate) const ROWS: u8 = 2;
+pub(crate) const PARTS: u8 = 3;
+/// Nodes have a hash function of their own, so that no message can have the ID of a node.
+const NODE_KEY: &[u8; 32] = b"estafette backup node, version 1";
+
+/// The BLAKE3 hash of an item. That of a blob is its hash in the store.
+pub(crate) type Id = [u8; 32];
+/// The random name of a pack.
+pub(crate) type PackId = [u8; 16];
+/// The IDs and lengths of the items of a pack.
+pub(crate) type Entries = Vec<(Id, u32)>;
+
+/// The root of one backup.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Manifest {
+    pub(crate) id: String,
+    pub(crate) time_ms: u64,
+    pub(crate) duration_ms: u64,
+    pub(crate) scheduled: bool,
+    pub(crate) accounts: u64,
+    pub(crate) messages: u64,
+    pub(crate) bytes: u64,
+    pub(crate) written_bytes: u64,
+    /// The format of the store from which the rows come.
+    pub(crate) store_format: u64,
+    /// The node that lists the parts. The first part is the directory.
+    pub(crate) parts: Id,
+}
+
+/// The outcome of the latest verification of a backup.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Check {
+    pub(crate) id: String,
+    pub(crate) time_ms: u64,
+    pub(crate) is_intact: bool,
+}
+
+/// The rows of one key range.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Part {
+    /// The account's address, or a description.
+    pub(crate) name: String,
+    /// The name of the column family.
+    pub(crate) family: String,
+    pub(crate) range: Range<Vec<u8>>,
+    /// The ID and creation time of the account. Its keys are stored without the start of the range,
+    /// so that a migration to another shard changes no chunk.
+    pub(crate) account: Option<(u64, u64)>,
+    pub(crate) root: Id,
+}
+
+impl Part {
+    pub(crate) fn family(&self) -> Option<Family> {
+        Family::ALL.into_iter().find(|family| family.name() == self.family)
+    }
+
+    /// The bytes that the stored keys lack.
+    pub(crate) fn prefix(&self) -> &[u8] {
+        if self.account.is_some() { &self.range.start } else { &[] }
+    }
+}
+
+/// One row of a chunk.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Record<'a> {
+    pub(crate) key: &'a [u8],
+    pub(crate) value: &'a [u8],
+    pub(crate) blob: Option<Id>,
+}
+
+impl<'a> Record<'a> {
+    pub(crate) fn write(&self, out: &mut Vec<u8>) {
+        put_field(out, self.key);
+        put_field(out, self.value);
+        put_field(out, self.blob.as_ref().map_or(&[], |id| id.as_slice()));
+    }
+
+    pub(crate) fn read_all(mut bytes: &'a [u8]) -> Option<Vec<Record<'a>>> {
+        let mut records = Vec::new();
+        while !bytes.is_empty() {
+            let (key, value, blob) = (field(&mut bytes)?, field(&mut bytes)?, field(&mut bytes)?);
+            let blob = if blob.is_empty() { None } else { Some(blob.try_into().ok()?) };
+            records.push(Record { key, value, blob });
+        }
+        Some(records)
+    }
+}
+
+/// An item that is not a blob.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Node<'a> {
+    List(&'a [Id]),
+    Rows(Vec<Record<'a>>),
+    Parts(Vec<Part>),
+}
+
+impl Node<'_> {
+    pub(crate) fn parse(bytes: &[u8]) -> Option<Node<'_>> {
+        match bytes.split_first()? {
+            (&LIST, ids) => {
+                Some(ids.as_chunks()).filter(|(_, rest)| rest.is_empty()).map(|(ids, _)| Node::List(ids))
+            }
+            (&ROWS, rows) => Record::read_all(rows).map(Node::Rows),
+            (&PARTS, parts) => postcard::from_bytes(parts).ok().map(Node::Parts),
+            _ => None,
+        }
+    }
+}
+
+pub(crate) fn node_id(bytes: &[u8]) -> Id {
+    blake3::keyed_hash(NODE_KEY, bytes).into()
+}
+
+/// Appends an item of at most [`ITEM_MAX_BYTES`] to a pack, and returns its length.
+pub(crate) fn put_item(pack: &mut Vec<u8>, is_node: bool, pieces: &[impl AsRef<[u8]>]) -> u32 {
+    let len = u32::try_from(pieces.iter().map(|piece| piece.as_ref().len()).sum::<usize>()).unwrap_or(0);
+    pack.push(is_node.into());
+    pack.extend_from_slice(&len.to_le_bytes());
+    pieces.iter().for_each(|piece| pack.extend_from_slice(piece.as_ref()));
+    len
+}
+
+/// The items of a pack by their computed IDs, each with whether it is a node.
+pub(crate) type Items = HashMap<Id, (bool, Bytes)>;
+
+pub(crate) fn items(pack: &Bytes) -> Option<Items> {
+    let (mut rest, mut items) = (pack.strip_prefix(&[VERSION])?, Items::new());
+    while let Some((flag, tail)) = rest.split_first() {
+        rest = tail;
+        let (is_node, item) = (*flag == 1, field(&mut rest)?);
+        let id = if is_node { node_id(item) } else { blake3::hash(item).into() };
+        items.insert(id, (is_node, pack.slice_ref(item)));
+    }
+    Some(items)
+}
+
+fn put_field(out: &mut Vec<u8>, bytes: &[u8]) {
+    // RocksDB has no longer keys or values.
+    out.extend_from_slice(&u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes());
+    out.extend_from_slice(bytes);
+}
+
+fn field<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let (len, rest) = bytes.split_first_chunk::<4>()?;
+    let (field, rest) = rest.split_at_checked(u32::from_le_bytes(*len) as usize)?;
+    *bytes = rest;
+    Some(field)
+}
+
+/// Encodes a value after a version or a tag.
+pub(crate) fn encode(first: u8, value: &impl Serialize) -> Vec<u8> {
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
+    postcard::to_extend(value, vec![first]).unwrap_or_default()
+}
+
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    postcard::from_bytes(bytes.strip_prefix(&[VERSION])?).ok()
+}
+
+/// Parses bytes as each kind of object and node, and returns the number of kinds that they fit. This
+/// is the entry point of the fuzzer.
+pub fn parse_any(bytes: &[u8]) -> usize {
+    let pack = items(&Bytes::copy_from_slice(bytes));
+    let nodes = pack.iter().flatten().filter(|(_, (_, item))| Node::parse(item).is_some()).count();
+    let fits = [
+        pack.is_some(),
+        nodes > 0 || Node::parse(bytes).is_some(),
+        decode::<Manifest>(bytes).is_some(),
+        decode::<Check>(bytes).is_some(),
+        decode::<(PackId, Entries)>(bytes).is_some(),
+    ];
+    fits.into_iter().filter(|fits| *fits).count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Repositories outlive versions of the program: never change these bytes.
+    #[test]
+    fn objects_of_version_one() {
+        let record = Record { key: b"k", value: b"vv", blob: Some([7; 32]) };
+        let mut chunk = vec![ROWS];
+        record.write(&mut chunk);
+        assert_eq!(chunk, [&b"\x02\x01\0\0\0k\x02\0\0\0vv\x20\0\0\0"[..], &[7; 32]].concat());
+        assert_eq!(Node::parse(&chunk), Some(Node::Rows(vec![record])));
+        (2..chunk.len()).for_each(|cut| assert_eq!(Node::parse(&chunk[..cut]), None));
+
+        let mut pack = vec![VERSION];
+        put_item(&mut pack, false, &[b"ma", b"il"]);
+        assert_eq!(pack, b"\x01\0\x04\0\0\0mail");
+        put_item(&mut pack, true, &[b"mail"]);
+        let found = items(&pack.into()).unwrap();
+        assert!(!found[blake3::hash(b"mail").as_bytes()].0 && found[&node_id(b"mail")].0);
+
+        let bytes = [&b"\x01\x01b\x02\x03\x01\x04\x05\x06\x07\x08"[..], &[9; 32]].concat();
+        let manifest: Manifest = decode(&bytes).unwrap();
+        assert_eq!((manifest.time_ms, manifest.messages, manifest.store_format), (2, 5, 8));
+        let parts = [&b"\x03\x01\x01n\x03row\x01a\x01b\x01\x05\x06"[..], &[9; 32]].concat();
+        let Some(Node::Parts(parts)) = Node::parse(&parts) else { panic!("no parts") };
+        assert_eq!((parts[0].family(), parts[0].prefix()), (Some(Family::Row), &b"a"[..]));
+    }
+}

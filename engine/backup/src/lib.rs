@@ -1,0 +1,45 @@
+//! Backups of a whole cluster to a folder or to S3, and restores from them (decision 070).
+//!
+//! A backup is a tree of content-addressed *items*: blobs, chunks of rows, and lists of items. Items
+//! are stored in *packs*, which are compressed with zstd and encrypted with age. The crate does not
+//! interpret rows to save them, so it covers every kind of row that a shard holds.
+//!
+//! Invariants:
+//! - Objects are written whole and under new names, and the manifest of a backup is written last.
+//!   An interruption leaves only objects that nothing refers to.
+//! - A pack is deleted only under the exclusive lock, after all of its needed items are in others.
+//! - An item is identified by hashing it when it is read, so damage never yields other bytes.
+//! - Sets that grow with the mail are on disk. Memory grows only with the number of accounts and of
+//!   packs, and with the size of the largest message.
+//!
+//! [`Backups`] runs the jobs of a node. [`Offline`] works without a server.
+#![forbid(unsafe_code)]
+
+mod cache;
+mod create;
+mod error;
+mod format;
+mod key;
+mod offline;
+mod prune;
+mod rebuild;
+mod repository;
+mod restore;
+mod run;
+mod s3;
+mod schedule;
+mod service;
+mod settings;
+mod source;
+mod target;
+mod verify;
+mod walk;
+mod writer;
+
+pub use error::Error;
+pub use format::parse_any;
+pub use key::generate_key;
+pub use offline::Offline;
+pub use rebuild::Rebuild;
+pub use service::{Backups, Requester, Task};
+pub use settings::Settings;

@@ -1,0 +1,205 @@
+//! Deletes the backups that the retention does not keep, and then the data that no backup needs.
+//!
+//! Each step leaves all kept backups complete: manifests go first, then unused packs, and a mostly
+//! unused pack goes only after its needed items are durable in a new one.
+
+use crate::Error;
+use crate::cache::{Buffer, SCRATCH};
+use crate::format::{Id, Node, PackId};
+use crate::repository::{BACKUPS, CHECKS, DAMAGED, Found, INDEX, PACKS, object};
+use crate::run::Run;
+use crate::walk::Walk;
+use crate::writer::Writer;
+use estafette_api_types as wire;
+use estafette_storage::{Key, Read};
+use std::collections::BTreeSet;
+
+pub(crate) const DAY_MS: u64 = 24 * 3600 * 1000;
+/// A pack is rewritten if less than this percentage of it is needed.
+const USED_PERCENT_MIN: u64 = 60;
+/// The number of packs that are rewritten before they are deleted, which bounds the extra space.
+const REPACK_PACKS: usize = 16;
+
+/// The backups to keep.
+pub(crate) enum Retention<'a> {
+    Periods { daily: u32, weekly: u32 },
+    AllBut(&'a [String]),
+}
+
+/// Selects the last backup of each of the latest days and weeks that have one, in UTC, and the newest
+/// verified backup. `backups` is sorted newest first.
+fn kept(backups: &[&wire::Backup], daily: u32, weekly: u32) -> BTreeSet<String> {
+    let verified = backups.iter().find(|backup| backup.state == wire::BackupState::Verified);
+    let mut kept: BTreeSet<String> = verified.map(|backup| backup.id.clone()).into_iter().collect();
+    // The epoch was on a Thursday, and weeks begin on Monday.
+    for (count, days, shift) in [(daily, 1, 0), (weekly, 7, 3)] {
+        let mut last = backups.to_vec();
+        last.dedup_by_key(|backup| (backup.time_ms / DAY_MS + shift) / days);
+        kept.extend(last.into_iter().take(count as usize).map(|backup| backup.id.clone()));
+    }
+    kept
+}
+
+pub(crate) fn prune(run: &mut Run, retention: &Retention<'_>) -> Result<(), Error> {
+    let _lock = run.lock(true)?;
+    let backups = expire(run, retention)?;
+    run.repository.delete_unfinished()?;
+    let marks = mark(run, backups)?;
+    let mut sparse = Vec::new();
+    for pack in Vec::from_iter(run.cache.known.keys().copied()) {
+        let (needed, percent) = needed(run, marks, &pack)?;
+        if needed.is_empty() {
+            delete(run, &pack)?;
+        } else if percent < USED_PERCENT_MIN && run.cache.is_usable(&pack) {
+            sparse.push(pack);
+        }
+    }
+    for packs in sparse.chunks(REPACK_PACKS) {
+        repack(run, marks, packs)?;
+    }
+    run.conclude("some packs are damaged and were left as they are")
+}
+
+/// Deletes manifests, and returns the remaining backups.
+fn expire(run: &Run, retention: &Retention<'_>) -> Result<Vec<Found>, Error> {
+    let backups = run.repository.backups()?;
+    let ids = || backups.iter().map(|found| &found.summary.id);
+    let expired: Vec<String> = match *retention {
+        Retention::AllBut(named) => match named.iter().find(|name| ids().all(|id| id != *name)) {
+            Some(name) => return Err(Error::NotFound(format!("the repository has no backup '{name}'"))),
+            None => named.to_vec(),
+        },
+        Retention::Periods { daily: 0, .. } => {
+            return Err(Error::Invalid("keep_daily must be at least 1".to_owned()));
+        }
+        Retention::Periods { daily, weekly } => {
+            // The time of an unreadable manifest is unknown, so it neither expires nor displaces another.
+            let readable = backups.iter().filter(|found| found.manifest.is_ok());
+            let readable: Vec<_> = readable.map(|found| &found.summary).collect();
+            let kept = kept(&readable, daily, weekly);
+            readable.into_iter().map(|backup| backup.id.clone()).filter(|id| !kept.contains(id)).collect()
+        }
+    };
+    for id in &expired {
+        run.repository.delete(&format!("{CHECKS}/{id}"))?;
+        run.repository.delete(&format!("{BACKUPS}/{id}"))?;
+        run.progress.lock().removed.push(id.clone());
+    }
+    Ok(backups.into_iter().filter(|found| !expired.contains(&found.summary.id)).collect())
+}
+
+fn mark_key(marks: u32, id: &Id) -> Vec<u8> {
+    Key::new().u32(marks).bytes(id).build()
+}
+
+/// Marks the items of the backups in the scratch space, and returns the number of the marks.
+fn mark(run: &Run, backups: Vec<Found>) -> Result<u32, Error> {
+    let (marks, mut buffer, mut walk) = (run.next_number(), Buffer::new(&run.cache.store), Walk::new(run));
+    let mut unreadable = Vec::new();
+    for Found { summary, manifest } in backups {
+        match manifest.and_then(|manifest| Ok((run.parts(&manifest)?, manifest.parts))) {
+            Ok((parts, id)) => {
+                buffer.batch()?.put(SCRATCH, mark_key(marks, &id), []);
+                parts.iter().try_for_each(|part| walk.want_tree(0, &part.root))?;
+            }
+            Err(error) if error.is_damage() => unreadable.push((summary.id, error)),
+            Err(error) => return Err(error),
+        }
+    }
+    walk.nodes(|_, _, id, node| {
+        let rows = if let Node::Rows(rows) = node { rows.as_slice() } else { &[] };
+        let batch = buffer.batch()?;
+        rows.iter()
+            .filter_map(|row| row.blob)
+            .chain([*id])
+            .for_each(|id| batch.put(SCRATCH, mark_key(marks, &id), []));
+        Ok(())
+    })?;
+    buffer.flush()?;
+    if unreadable.is_empty() && walk.broken.is_empty() {
+        return Ok(marks);
+    }
+    unreadable.into_iter().for_each(|(id, error)| run.problem(id, error));
+    walk.report(&[]);
+    Err(Error::Problems(
+        "no data was deleted, because it is unknown what a damaged backup needs; find it with \
+         `estafette backup verify`, and delete it with `estafette backup prune --forget ID`"
+            .to_owned(),
+    ))
+}
+
+/// The marked items that would be read from this pack, and their percentage of its bytes.
+fn needed(run: &Run, marks: u32, pack: &PackId) -> Result<(Vec<Id>, u64), Error> {
+    run.repository.tick()?;
+    let (mut needed, mut used, mut total) = (Vec::new(), 0, 1);
+    for (id, len) in run.cache.entries(pack)? {
+        total += u64::from(len);
+        if run.cache.store.read(SCRATCH, &mark_key(marks, &id))?.is_some()
+            && run.cache.locate(&id)? == Some(*pack)
+        {
+            used += u64::from(len);
+            needed.push(id);
+        }
+    }
+    Ok((needed, used * 100 / total))
+}
+
+fn delete(run: &mut Run, pack: &PackId) -> Result<(), Error> {
+    run.repository.delete(&object(PACKS, pack))?;
+    run.repository.delete(&object(INDEX, pack))?;
+    if run.cache.damaged.remove(pack) {
+        run.repository.delete(&object(DAMAGED, pack))?;
+    }
+    run.progress.lock().deleted_bytes += run.cache.listed.remove(pack).unwrap_or(0);
+    run.cache.forget(pack)
+}
+
+fn repack(run: &mut Run, marks: u32, packs: &[PackId]) -> Result<(), Error> {
+    let wanted = packs.iter().map(|pack| Ok((pack, needed(run, marks, pack)?.0)));
+    let wanted = wanted.collect::<Result<Vec<_>, Error>>()?;
+    let (mut writer, mut copied) = (Writer::new(&run.repository, &mut run.cache), Vec::new());
+    for (pack, ids) in wanted {
+        let items = match run.repository.pack(pack) {
+            Err(error) if !error.is_damage() => return Err(error),
+            items => items.unwrap_or_default(),
+        };
+        let found: Option<Vec<_>> = ids.iter().map(|id| items.get_key_value(id)).collect();
+        for (id, (is_node, item)) in found.iter().flatten() {
+            writer.add(**id, *is_node, &[item])?;
+        }
+        copied.push((pack, found.is_some()));
+    }
+    writer.finish()?;
+    for (pack, is_copied) in copied {
+        match is_copied {
+            true => delete(run, pack)?,
+            false => run.problem(object(PACKS, pack), "corrupt or missing"),
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seven_days_four_weeks_and_the_newest_verified_backup_are_kept() {
+        // Day 4 was a Monday. There are two backups a day, and day 52 is a Sunday.
+        let backup = |half: u64| wire::Backup {
+            id: format!("{}{}", half / 2, if half.is_multiple_of(2) { "am" } else { "pm" }),
+            time_ms: half * DAY_MS / 2,
+            duration_ms: 0,
+            scheduled: true,
+            accounts: 0,
+            messages: 0,
+            bytes: 0,
+            written_bytes: 0,
+            state: if half <= 20 { wire::BackupState::Verified } else { wire::BackupState::Unverified },
+            checked_ms: None,
+        };
+        let all: Vec<_> = (0..110).rev().map(backup).collect();
+        let kept = Vec::from_iter(kept(&Vec::from_iter(&all), 7, 4)).join(" ");
+        assert_eq!(kept, "10am 38pm 45pm 48pm 49pm 50pm 51pm 52pm 53pm 54pm");
+    }
+}

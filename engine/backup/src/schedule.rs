@@ -1,0 +1,86 @@
+//! The nightly backup, and the gauges that describe the configured repository.
+//!
+//! The schedule keeps no state of its own. A backup is due while the repository has no scheduled and
+//! checked backup since the latest scheduled time, so a run that was missed or interrupted is made up,
+//! and another node can take over.
+
+use crate::prune::DAY_MS;
+use crate::{Backups, Requester, Settings, Task};
+use estafette_api_types as wire;
+use estafette_directory::{Actor, Origin};
+use estafette_storage::now_ms;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The delay after the start, in which the node connects to the others, and between looks at the clock.
+const TICK: Duration = Duration::from_secs(5);
+/// The interval between listings of the repository.
+const LISTING_INTERVAL: Duration = Duration::from_secs(600);
+/// The interval between attempts at the same night's backup.
+const RETRY_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// The first scheduled time after `now_ms`.
+pub(crate) fn next_ms(settings: &Settings, now_ms: u64) -> Option<u64> {
+    let today = now_ms / DAY_MS * DAY_MS + settings.time_of_day_ms()?;
+    Some(if today > now_ms { today } else { today + DAY_MS })
+}
+
+/// Lists the configured repository, and updates the gauges.
+pub(crate) async fn observe(backups: &Backups) -> Option<Vec<wire::Backup>> {
+    let newest = metrics::gauge!("estafette_backup_last_timestamp_seconds");
+    let verified = metrics::gauge!("estafette_backup_last_verified_timestamp_seconds");
+    let size = metrics::gauge!("estafette_backup_last_size_bytes");
+    let listed = backups.describe(wire::BackupLocation::default()).await;
+    let items = listed.inspect_err(|error| tracing::error!(%error, "cannot list the backups")).ok()?.items;
+    let seconds = |backup: Option<&wire::Backup>| backup.map_or(0, |backup| backup.time_ms / 1000) as f64;
+    newest.set(seconds(items.first()));
+    verified.set(seconds(items.iter().find(|backup| backup.state == wire::BackupState::Verified)));
+    size.set(items.first().map_or(0, |backup| backup.bytes) as f64);
+    Some(items)
+}
+
+pub(crate) async fn run(backups: Arc<Backups>) {
+    let peers = Arc::clone(backups.live.mail.peers());
+    let (mut listed, mut attempted) = (None, None);
+    loop {
+        tokio::time::sleep(TICK).await;
+        let next = next_ms(&backups.environment.settings, now_ms());
+        let is_recent = |last: Option<(Option<u64>, Instant)>, interval| {
+            last.is_some_and(|(night, at)| night == next && at.elapsed() < interval)
+        };
+        if is_recent(listed, LISTING_INTERVAL) {
+            continue;
+        }
+        listed = Some((next, Instant::now()));
+        // If the repository cannot be listed, the job fails too, and shows the reason.
+        let items = observe(&backups).await.unwrap_or_default();
+        let Some(since_ms) = next.map(|next| next - DAY_MS) else { continue };
+        let is_done =
+            items.iter().any(|one| one.scheduled && one.time_ms >= since_ms && one.checked_ms.is_some());
+        if is_done || is_recent(attempted, RETRY_INTERVAL) || peers.directory_barrier().await.is_err() {
+            continue;
+        }
+        let by = Requester { actor: Actor::System, origin: Origin::Internal, only: None };
+        if backups.node_for(&wire::BackupLocation::default()).await == peers.id()
+            && backups.submit_here(Task::Scheduled, by).is_ok()
+        {
+            attempted = Some((next, Instant::now()));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_next_time_is_always_ahead() {
+        let at =
+            |time: &str, now_ms| next_ms(&Settings { time: time.to_owned(), ..Settings::default() }, now_ms);
+        let two = 2 * 3_600_000;
+        assert_eq!(at("02:00", DAY_MS + two - 1), Some(DAY_MS + two));
+        assert_eq!(at("02:00", DAY_MS + two), Some(2 * DAY_MS + two));
+        assert_eq!([at("", 0), at("24:00", 0), at("2", 0)], [None; 3]);
+    }
+}

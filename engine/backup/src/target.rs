@@ -1,0 +1,109 @@
+//! The place that stores the objects of a repository: a folder or an S3 bucket.
+//!
+//! An object has a name of the form `KIND/NAME`. It appears whole or not at all, and is durable when
+//! [`Target::put`] returns. All calls block.
+
+use crate::s3::Bucket;
+use bytes::Bytes;
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
+
+/// The end of the name of a file that is still being written.
+pub(crate) const UNFINISHED: &str = ".unfinished";
+
+pub(crate) enum Target {
+    Folder(PathBuf),
+    Bucket(Box<Bucket>),
+}
+
+/// An object in a listing.
+pub(crate) struct Listed {
+    /// Its name, without the kind.
+    pub(crate) name: String,
+    pub(crate) bytes: u64,
+    /// The time of its last write by the target's clock, in ms since 1970.
+    pub(crate) modified_ms: u64,
+}
+
+impl Target {
+    /// Fails with [`ErrorKind::NotFound`] if the object does not exist.
+    pub(crate) fn get(&self, object: &str) -> io::Result<Bytes> {
+        match self {
+            Target::Folder(root) => fs::read(root.join(object)).map(Bytes::from),
+            Target::Bucket(bucket) => bucket.get(object),
+        }
+    }
+
+    pub(crate) fn put(&self, object: &str, bytes: Vec<u8>) -> io::Result<()> {
+        match self {
+            Target::Folder(root) => put_file(root, object, &bytes),
+            Target::Bucket(bucket) => bucket.put(object, bytes),
+        }
+    }
+
+    /// Succeeds if the object does not exist.
+    pub(crate) fn delete(&self, object: &str) -> io::Result<()> {
+        let deleted = match self {
+            Target::Folder(root) => {
+                let path = root.join(object);
+                fs::remove_file(&path).and_then(|()| sync_parent(&path))
+            }
+            Target::Bucket(bucket) => bucket.delete(object),
+        };
+        unless(ErrorKind::NotFound, deleted).map(drop)
+    }
+
+    /// Lists the objects of a kind, in any order.
+    pub(crate) fn list(&self, kind: &str) -> io::Result<Vec<Listed>> {
+        let root = match self {
+            Target::Folder(root) => root,
+            Target::Bucket(bucket) => return bucket.list(kind),
+        };
+        let mut listed = Vec::new();
+        for entry in unless(ErrorKind::NotFound, fs::read_dir(root.join(kind)))?.into_iter().flatten() {
+            let entry = entry?;
+            let Some(metadata) = unless(ErrorKind::NotFound, entry.metadata())? else { continue };
+            let modified = metadata.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
+            listed.push(Listed {
+                name: entry.file_name().to_string_lossy().into_owned(),
+                bytes: metadata.len(),
+                modified_ms: u64::try_from(modified.as_millis()).unwrap_or(u64::MAX),
+            });
+        }
+        Ok(listed)
+    }
+}
+
+/// Turns one kind of error into `None`.
+pub(crate) fn unless<T>(kind: ErrorKind, result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == kind => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+pub(crate) fn sync_parent(path: &Path) -> io::Result<()> {
+    path.parent().map_or(Ok(()), |parent| File::open(parent)?.sync_all())
+}
+
+fn put_file(root: &Path, object: &str, bytes: &[u8]) -> io::Result<()> {
+    let (path, unfinished) = (root.join(object), root.join(format!("{object}{UNFINISHED}")));
+    // The parent of the root is not created, because its absence may mean an unmounted disk.
+    for folder in [root, path.parent().unwrap_or(root)] {
+        if unless(ErrorKind::AlreadyExists, DirBuilder::new().mode(0o700).create(folder))?.is_some() {
+            sync_parent(folder)?;
+        }
+    }
+    let write = || {
+        let mut file =
+            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished)?;
+        file.write_all(bytes)?;
+        file.sync_all()?;
+        fs::rename(&unfinished, &path)?;
+        sync_parent(&path)
+    };
+    write().inspect_err(|_| drop(fs::remove_file(&unfinished)))
+}

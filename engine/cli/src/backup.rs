@@ -1,0 +1,348 @@
+//! `estafette backup`: runs the backup jobs of a server, and waits for them.
+//!
+//! The commands that must work after a server is lost are passed to the program as [`OfflineRequest`]s.
+
+use crate::client::{Client, escape, with_query};
+use crate::output::{Column, bytes, optional, timestamp};
+use crate::{CliError, Context, block_on};
+use clap::{ArgGroup, Args, Subcommand};
+use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as State};
+use serde::Serialize;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// The bounds of the interval at which a job is polled. It grows with the age of the job.
+const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
+
+/// The arguments of `estafette backup`.
+#[derive(Args, Debug)]
+pub struct BackupArguments {
+    /// A folder on the server, or s3://BUCKET/PREFIX [default: the setting backup.repository]
+    #[arg(long, global = true, value_name = "PATH_OR_URL")]
+    repository: Option<String>,
+    /// The age key of the repository [default: the setting backup.key_file]
+    #[arg(long, global = true, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Use a repository that is not encrypted
+    #[arg(long, global = true, conflicts_with = "key_file")]
+    no_encryption: bool,
+    #[command(subcommand)]
+    command: BackupCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum BackupCommand {
+    /// Write a new key to a file. Without a copy of it elsewhere, the backups are useless
+    Key {
+        /// The file, which must not exist
+        file: PathBuf,
+    },
+    /// Take a backup of the whole cluster
+    Create,
+    /// List the backups. This also works without a server
+    List(Settings),
+    /// Read a backup and check it against its hashes. This also works without a server
+    Verify {
+        #[command(flatten)]
+        backup: Choice,
+        #[command(flatten)]
+        settings: Settings,
+    },
+    /// Delete old backups, and the data that only they need
+    Prune {
+        /// Keep the last backup of this many days [default: the setting backup.keep_daily]
+        #[arg(long, value_name = "DAYS")]
+        keep_daily: Option<u32>,
+        /// Keep the last backup of this many weeks [default: the setting backup.keep_weekly]
+        #[arg(long, value_name = "WEEKS")]
+        keep_weekly: Option<u32>,
+        /// Delete this backup and keep all others; may be repeated
+        #[arg(long, value_name = "ID", conflicts_with_all = ["keep_daily", "keep_weekly"])]
+        forget: Vec<String>,
+    },
+    /// List the folders of an account in a backup, or the messages of a folder
+    Browse {
+        /// The username or an address of the account
+        account: String,
+        /// List the newest 100 messages of this folder
+        #[arg(long)]
+        folder: Option<String>,
+        /// List only messages with a lower UID
+        #[arg(long, value_name = "UID", requires = "folder")]
+        before: Option<u32>,
+        #[command(flatten)]
+        backup: Choice,
+    },
+    /// Bring back messages, a folder, an account, a domain, or everything
+    ///
+    /// Except with --all, a restore only adds what the destination lacks, and can be repeated.
+    Restore(Box<Restore>),
+}
+
+#[derive(Args, Debug)]
+struct Choice {
+    /// The backup [default: the newest]
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+}
+
+#[derive(Args, Debug)]
+struct Settings {
+    /// Work without a server, and take the repository, the key and S3 access from this settings file
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+#[derive(Args, Debug)]
+#[command(group(ArgGroup::new("what").required(true).args(["account", "domain", "all"])))]
+struct Restore {
+    /// Restore this account (a username or an address)
+    #[arg(long)]
+    account: Option<String>,
+    /// Restore all accounts of this domain
+    #[arg(long)]
+    domain: Option<String>,
+    /// Restore everything into the empty data directory that --data names, without a server
+    #[arg(long)]
+    all: bool,
+    /// Restore only this folder and its subfolders
+    #[arg(long, conflicts_with_all = ["domain", "all"])]
+    folder: Option<String>,
+    /// Restore only the message that has this UID in the backup; may be repeated
+    #[arg(long, requires = "folder", conflicts_with_all = ["domain", "all"])]
+    uid: Vec<u32>,
+    /// Restore below this folder instead of in place
+    #[arg(long, value_name = "FOLDER", conflicts_with = "all")]
+    beside: Option<String>,
+    /// Restore into this other account
+    #[arg(long, value_name = "ACCOUNT", conflicts_with_all = ["domain", "all"])]
+    into: Option<String>,
+    /// With --all: give every folder a new UIDVALIDITY, so that clients download all mail again
+    #[arg(long, conflicts_with_all = ["account", "domain"])]
+    new_uidvalidity: bool,
+    /// With --all: leave out the messages and accounts that are damaged in the backup
+    #[arg(long, conflicts_with_all = ["account", "domain"])]
+    allow_missing: bool,
+    /// With --all: take the repository, the key and S3 access from this settings file
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["account", "domain"])]
+    config: Option<PathBuf>,
+    #[command(flatten)]
+    backup: Choice,
+}
+
+/// Work that the program does itself.
+#[derive(Debug)]
+pub enum OfflineRequest {
+    /// Writes a new key to this file.
+    Key(PathBuf),
+    /// Lists the backups.
+    List(wire::BackupLocation),
+    /// Verifies a backup.
+    Verify(wire::BackupVerify),
+    /// Restores everything into the data directory.
+    RestoreAll {
+        /// The repository.
+        location: wire::BackupLocation,
+        /// The ID of the backup; `None` for the newest.
+        backup: Option<String>,
+        /// Whether all mailboxes get a new UIDVALIDITY.
+        new_uid_validity: bool,
+        /// Whether damaged items are left out.
+        allow_missing: bool,
+    },
+}
+
+/// The result of a backup command.
+#[derive(Debug)]
+pub enum BackupOutcome {
+    /// A key was written to this file.
+    Key(PathBuf),
+    /// The backups.
+    List(wire::BackupList),
+    /// A job that has ended.
+    Job(Box<wire::BackupJob>),
+}
+
+const BACKUPS: [Column<wire::Backup>; 7] = [
+    ("id", |v| v.id.clone()),
+    ("time", |v| timestamp(v.time_ms)),
+    ("accounts", |v| v.accounts.to_string()),
+    ("messages", |v| v.messages.to_string()),
+    ("size", |v| bytes(v.bytes)),
+    ("written", |v| bytes(v.written_bytes)),
+    ("state", |v| format!("{:?}", v.state).to_lowercase()),
+];
+
+const FOLDERS: [Column<wire::BackupFolder>; 3] =
+    [("folder", |v| v.name.clone()), ("messages", |v| v.messages.to_string()), ("size", |v| bytes(v.bytes))];
+
+const MESSAGES: [Column<wire::MessageSummary>; 5] = [
+    ("uid", |v| v.uid.to_string()),
+    ("received", |v| timestamp(v.time_ms)),
+    ("size", |v| bytes(v.size)),
+    ("from", |v| printable(v.from.as_deref())),
+    ("subject", |v| printable(v.subject.as_deref())),
+];
+
+fn printable(header: Option<&str>) -> String {
+    optional(header).replace(char::is_control, " ")
+}
+
+/// The server has another working directory.
+fn absolute(path: &Path) -> Result<String, CliError> {
+    let absolute =
+        std::path::absolute(path).map_err(|source| CliError::File { path: path.to_owned(), source })?;
+    Ok(absolute.to_string_lossy().into_owned())
+}
+
+impl BackupArguments {
+    /// Runs the command. `offline` gets the path of the settings file, if one was given.
+    ///
+    /// # Errors
+    /// Fails if the job cannot be started, fails, or has problems.
+    pub fn run(
+        self,
+        context: &Context,
+        offline: impl FnOnce(Option<PathBuf>, OfflineRequest) -> Result<BackupOutcome, CliError>,
+    ) -> Result<(), CliError> {
+        let resolve = |name: String| if name.contains("://") { Ok(name) } else { absolute(Path::new(&name)) };
+        let location = wire::BackupLocation {
+            repository: self.repository.map(resolve).transpose()?,
+            key_file: self.key_file.as_deref().map(absolute).transpose()?,
+            no_encryption: self.no_encryption,
+        };
+        let is_offline = |config: &Option<PathBuf>| config.is_some() || block_on(context.client()).is_err();
+        let mut columns_of_messages = false;
+        let outcome = match self.command {
+            BackupCommand::Key { file } => offline(None, OfflineRequest::Key(file)),
+            BackupCommand::Create => job(context, "/backups", &location),
+            BackupCommand::List(Settings { config }) if is_offline(&config) => {
+                offline(config, OfflineRequest::List(location))
+            }
+            BackupCommand::List(_) => {
+                let url = with_query("/backups", &location)?;
+                block_on(async { context.client().await?.get(&url).await }).map(BackupOutcome::List)
+            }
+            BackupCommand::Verify { backup: Choice { backup }, settings: Settings { config } } => {
+                let request = wire::BackupVerify { location, backup };
+                match is_offline(&config) {
+                    true => offline(config, OfflineRequest::Verify(request)),
+                    false => job(context, "/backups/verify", &request),
+                }
+            }
+            BackupCommand::Prune { keep_daily, keep_weekly, forget } => job(
+                context,
+                "/backups/prune",
+                &wire::BackupPrune { location, keep_daily, keep_weekly, forget },
+            ),
+            BackupCommand::Browse { account, folder, before, backup: Choice { backup } } => {
+                columns_of_messages = folder.is_some();
+                job(
+                    context,
+                    "/backups/browse",
+                    &wire::BackupBrowse { location, backup, account: Some(account), folder, before },
+                )
+            }
+            BackupCommand::Restore(restore) if restore.all => {
+                let Restore { backup: Choice { backup }, new_uidvalidity, allow_missing, config, .. } =
+                    *restore;
+                offline(
+                    config,
+                    OfflineRequest::RestoreAll {
+                        location,
+                        backup,
+                        new_uid_validity: new_uidvalidity,
+                        allow_missing,
+                    },
+                )
+            }
+            BackupCommand::Restore(restore) => {
+                let Restore {
+                    backup: Choice { backup },
+                    account,
+                    domain,
+                    folder,
+                    uid: uids,
+                    into,
+                    beside,
+                    ..
+                } = *restore;
+                job(
+                    context,
+                    "/backups/restore",
+                    &wire::BackupRestore { location, backup, account, domain, folder, uids, into, beside },
+                )
+            }
+        };
+        match outcome? {
+            BackupOutcome::Key(file) => {
+                let sentence = format!("wrote {}; keep a copy away from this server", file.display());
+                context.output.done(&serde_json::json!({"key_file": file}), &sentence)
+            }
+            BackupOutcome::List(list) => print_list(context, &list),
+            BackupOutcome::Job(job) => print_job(context, &job, columns_of_messages),
+        }
+    }
+}
+
+fn job(context: &Context, path: &str, request: &impl Serialize) -> Result<BackupOutcome, CliError> {
+    block_on(async {
+        let (mut api, began): (Client, _) = (context.client().await?, Instant::now());
+        let mut job: wire::BackupJob = api.post(path, request).await?;
+        while matches!(job.state, State::Queued | State::Running) {
+            tokio::time::sleep((began.elapsed() / 20).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1)).await;
+            job = api.get(&format!("/backups/jobs/{}", escape(&job.id))).await?;
+        }
+        Ok(BackupOutcome::Job(Box::new(job)))
+    })
+}
+
+fn print_list(context: &Context, list: &wire::BackupList) -> Result<(), CliError> {
+    match (&list.repository, &list.error) {
+        (_, Some(error)) => {
+            Err(CliError::Refused { code: "backup-failed".to_owned(), message: error.clone() })
+        }
+        (None, _) => Err(CliError::argument("--repository", "name a repository, or set backup.repository")),
+        _ => context.output.list(&list.items, &BACKUPS),
+    }
+}
+
+fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> Result<(), CliError> {
+    let wire::BackupResult { accounts, messages, present, documents, .. } = job.result;
+    let (result, output, backup) = (&job.result, context.output, optional(job.result.backup.as_ref()));
+    let counts = format!("{accounts} accounts, {messages} messages");
+    let sentence = match job.kind {
+        _ if job.state == State::Failed => format!("failed after {counts}"),
+        Kind::Create | Kind::Scheduled => {
+            format!("saved {backup}: {counts}; wrote {}", bytes(result.written_bytes))
+        }
+        Kind::Verify => format!("verified {backup}: {counts}"),
+        Kind::Prune => {
+            format!("deleted {} backups and {} of data", result.removed.len(), bytes(result.deleted_bytes))
+        }
+        Kind::Restore if present + documents == 0 => format!("restored from {backup}: {counts}"),
+        Kind::Restore => format!(
+            "restored from {backup}: {counts}, {documents} contacts and events; {present} messages were already there"
+        ),
+        Kind::Browse => format!("backup {backup}"),
+    };
+    if output.is_json() || job.state == State::Done || job.kind == Kind::Restore {
+        output.done(result, &sentence)?;
+    }
+    if job.kind == Kind::Browse && job.state == State::Done && !output.is_json() {
+        if lists_messages {
+            output.list(&result.items, &MESSAGES)
+        } else {
+            output.list(&result.folders, &FOLDERS)
+        }?;
+    }
+    for wire::BackupProblem { object, reason } in &result.problems {
+        output.line(&format!("{object}: {reason}"))?;
+    }
+    match (&job.code, &job.error) {
+        (Some(code), Some(message)) => {
+            Err(CliError::Refused { code: code.clone(), message: message.clone() })
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,132 @@
+//! The rows of an account as a backup sees them, and their return to service after a restore.
+//!
+//! A restored account has forgotten the identifiers that it assigned after the backup, but clients
+//! remember them. [`reopen`] therefore moves every counter past the values that may have been used.
+
+use crate::command::referenced_blob;
+use crate::documents::{self, Keys};
+use crate::error::Error;
+use crate::key::{ACCOUNT_HEAD, AccountRef, Kind, MailboxRef, Parsed, after};
+use crate::log::{Change, LogRow};
+use crate::read;
+use crate::rows::{AccountRow, AccountState, DATA_TYPES, LogHead, MailboxRow};
+use estafette_storage::{BlobHash, Family, Transaction};
+use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
+use std::num::NonZeroU32;
+use std::ops::Range;
+
+/// The part of the UID margin that does not depend on the age of the backup.
+pub const UID_MARGIN: u64 = 1_000_000;
+/// The margin grows by one UID in this time, so that a second restore of the same backup begins
+/// above the UIDs of the first.
+const MS_PER_UID: u64 = 100;
+/// Some clients keep UIDs in signed integers. A mailbox that would pass this gets a new UIDVALIDITY.
+const UID_NEXT_MAX: u64 = i32::MAX as u64;
+/// The margin of the 64-bit counters, as a multiple of that of UIDs.
+const WIDE_FACTOR: u64 = 1000;
+/// The margin of mailbox IDs, as a fraction of that of UIDs.
+const UIDS_PER_MAILBOX: u64 = 100;
+/// How far the UIDVALIDITY of new mailboxes may have run ahead of the clock, in seconds.
+const VALIDITY_MARGIN: u32 = 10_000;
+
+/// The keys of all rows of an account. They all begin with the start of the range.
+pub fn account_range(at: AccountRef) -> Range<Vec<u8>> {
+    at.full_key(&[])..after(at.full_key(&[]))
+}
+
+/// The account to which a key belongs.
+pub fn account_of(key: &[u8]) -> Option<AccountRef> {
+    let (shard, account) = key.get(..ACCOUNT_HEAD)?.split_first_chunk::<4>()?;
+    let account = AccountId(u64::from_be_bytes(account.try_into().ok()?));
+    Some(AccountRef { shard: ShardId(u32::from_be_bytes(*shard)), account })
+}
+
+/// Decodes the first row of an account; `None` unless its shard has all of the account.
+pub fn complete_account(key: &[u8], value: &[u8]) -> Option<AccountRow> {
+    Parsed::of(key).filter(|key| key.kind == Kind::Account)?;
+    AccountRow::decode(value).filter(|row| row.state.is_complete())
+}
+
+/// The blob that a row keeps alive.
+pub fn blob_of(key: &[u8], value: &[u8]) -> Option<BlobHash> {
+    referenced_blob(Parsed::of(key)?.kind, value).flatten().map(|(hash, _)| hash)
+}
+
+/// The circumstances of a restore.
+#[derive(Clone, Copy, Debug)]
+pub struct Reopening {
+    /// The time of the backup, in ms since 1970.
+    pub backup_ms: u64,
+    /// The time of the restore, in ms since 1970.
+    pub now_ms: u64,
+    /// Whether every mailbox gets a new UIDVALIDITY instead of a margin in its UIDs.
+    pub new_uid_validity: bool,
+}
+
+impl Reopening {
+    fn margin(self) -> u64 {
+        UID_MARGIN + self.now_ms.saturating_sub(self.backup_ms) / MS_PER_UID
+    }
+
+    fn past(self, counter: u64) -> u64 {
+        counter.saturating_add(self.margin().saturating_mul(WIDE_FACTOR))
+    }
+}
+
+/// Makes a restored account live. The skipped UIDs count as expunged, and all JMAP states and DAV
+/// sync tokens become invalid. No Raft group may be open on the store.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn reopen(tx: &mut Transaction, at: AccountRef, how: Reopening) -> Result<(), Error> {
+    let Some(mut account) = read::account(&*tx, at)? else { return Ok(()) };
+    let seconds = u32::try_from(how.now_ms / 1000).unwrap_or(u32::MAX);
+    account.last_uid_validity = account.last_uid_validity.max(seconds).saturating_add(VALIDITY_MARGIN);
+    for (mailbox, row) in read::mailboxes(&*tx, at)?.into_iter().filter_map(|listed| listed.mailbox) {
+        let row = reopen_mailbox(tx, mailbox, row, how, &mut account.last_uid_validity);
+        tx.put(Family::Row, mailbox.key(Kind::Mailbox, &[]), row.encode());
+    }
+    for (name, mut collection) in documents::collections(&*tx, at)? {
+        collection.change = how.past(collection.change);
+        collection.floor = collection.change;
+        tx.put(Family::Row, Keys(at, &name).own(), documents::encode(&collection));
+    }
+    // The log has no gaps and is never empty, so it starts anew with one change.
+    let (floor, change) = (how.past(account.log.last), Change::Counts { id: MailboxId(1) });
+    let (last, floors) = (floor.saturating_add(1), [floor; DATA_TYPES]);
+    account.log = LogHead { last, floor, oldest_ms: how.now_ms, states: floors, floors };
+    change.mark(last, &mut account.log.states);
+    tx.delete_range(Family::Row, at.index().kind_range(Kind::Log));
+    tx.put(Family::Row, at.indexed(Kind::Log, last), LogRow::encode(how.now_ms, &[change]));
+    let mailboxes = u32::try_from(how.margin() / UIDS_PER_MAILBOX).unwrap_or(0);
+    account.next_mailbox = MailboxId(account.next_mailbox.0.saturating_add(mailboxes));
+    account.next_email = EmailId(account.next_email.0.saturating_add(how.margin()));
+    let account = AccountRow { state: AccountState::Live, installed: 0, ..account };
+    tx.put(Family::Row, at.key(Kind::Account, &[]), account.encode());
+    Ok(())
+}
+
+fn reopen_mailbox(
+    tx: &mut Transaction,
+    at: MailboxRef,
+    row: MailboxRow,
+    how: Reopening,
+    last_validity: &mut u32,
+) -> MailboxRow {
+    let modseq = ModSeq(how.past(row.highest_modseq.0));
+    let next = u64::from(row.uid_next.value()).saturating_add(how.margin());
+    let uid = |value: u64| Uid::new(u32::try_from(value).ok()?);
+    match uid(next - 1).zip(uid(next)).filter(|_| next <= UID_NEXT_MAX && !how.new_uid_validity) {
+        Some((skipped, uid_next)) => {
+            let gap = UidSet::range(row.uid_next, skipped);
+            tx.put(Family::Row, at.expunged(modseq), read::encode_expunged(&gap));
+            let expunge_rows = row.expunge_rows.saturating_add(1);
+            MailboxRow { uid_next, highest_modseq: modseq, expunged_modseq: modseq, expunge_rows, ..row }
+        }
+        None => {
+            *last_validity = last_validity.saturating_add(1);
+            let uid_validity = UidValidity(NonZeroU32::new(*last_validity).unwrap_or(NonZeroU32::MAX));
+            MailboxRow { uid_validity, ..row }
+        }
+    }
+}

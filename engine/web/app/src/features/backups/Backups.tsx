@@ -1,0 +1,162 @@
+import { api, call, useGet, type Schemas } from '@/api';
+import { useFormat, useT } from '@/i18n';
+import {
+  Alert,
+  Button,
+  Card,
+  confirm,
+  Details,
+  Empty,
+  Loaded,
+  Page,
+  Table,
+  Time,
+  toast,
+  type Column,
+} from '@/ui';
+import { ArchiveRestore, Play, Scissors, ShieldCheck, Trash2 } from 'lucide-react';
+import { useEffect, useState } from 'react';
+import { Jobs, refreshMs, State, type Backup } from './jobs';
+import { RestoreDialog } from './RestoreDialog';
+
+/** The age at which the alert rule fires too. */
+const TOO_OLD_MS = 36 * 3600 * 1000;
+
+export default function Backups() {
+  const [t, f] = [useT(), useFormat()];
+  const [restored, setRestored] = useState<Backup>();
+  const [refetchInterval, setRefetchInterval] = useState(refreshMs());
+  const query = useGet('/backups', {}, { refetchInterval });
+  useEffect(() => setRefetchInterval(refreshMs(query.data)), [query.data]);
+  const started = () => toast(t('backups-started'));
+  const prune = async (title: string, body: string, forget: string[]) =>
+    (await confirm({ title, body, action: t('delete'), danger: true })) &&
+    call(api.POST('/backups/prune', { body: { forget } })).then(started);
+  const columns: Column<Backup>[] = [
+    { id: 'time', header: t('backups-time'), cell: (row) => <Time value={row.time_ms} /> },
+    { id: 'state', header: t('state'), cell: (row) => <State state={row.state} /> },
+    {
+      id: 'messages',
+      header: t('backups-messages'),
+      align: 'end',
+      cell: (row) => f.number(row.messages),
+    },
+    { id: 'size', header: t('size'), align: 'end', cell: (row) => f.size(row.bytes) },
+    {
+      id: 'written',
+      header: t('backups-written'),
+      align: 'end',
+      cell: (row) => f.size(row.written_bytes),
+    },
+    {
+      id: 'duration',
+      header: t('backups-duration'),
+      align: 'end',
+      cell: (row) => f.duration(row.duration_ms / 1000),
+    },
+  ];
+  const rowActions = (row: Backup) => [
+    { label: t('backups-restore'), icon: ArchiveRestore, onAction: () => setRestored(row) },
+    {
+      label: t('backups-verify'),
+      icon: ShieldCheck,
+      onAction: () => call(api.POST('/backups/verify', { body: { backup: row.id } })).then(started),
+    },
+    {
+      label: t('delete'),
+      icon: Trash2,
+      danger: true,
+      onAction: () =>
+        prune(
+          t('backups-delete-title'),
+          t('backups-delete-body', { time: f.dateTime(row.time_ms) }),
+          [row.id],
+        ),
+    },
+  ];
+  const actions = query.data?.repository && (
+    <>
+      <Button
+        icon={Scissors}
+        onPress={() => prune(t('backups-prune'), t('backups-prune-body'), [])}
+      >
+        {t('backups-prune')}
+      </Button>
+      <Button
+        variant="primary"
+        icon={Play}
+        onPress={() => call(api.POST('/backups', { body: {} })).then(started)}
+      >
+        {t('backups-create')}
+      </Button>
+    </>
+  );
+  return (
+    <Page title={t('backups-title')} help={t('backups-help')} actions={actions}>
+      <Loaded query={query}>
+        {(list) =>
+          list.repository ? (
+            <>
+              <Summary list={list} />
+              {list.items.length > 0 && (
+                <Card flush>
+                  <Table
+                    label={t('backups-title')}
+                    rows={list.items}
+                    rowKey={(row) => row.id}
+                    rowName={(row) => f.dateTime(row.time_ms)}
+                    columns={columns}
+                    rowActions={rowActions}
+                  />
+                </Card>
+              )}
+              <Jobs title={t('backups-jobs')} jobs={list.jobs} />
+            </>
+          ) : (
+            <Card>
+              <Empty icon={ArchiveRestore} title={t('backups-unset')}>
+                {t('backups-unset-help')}
+              </Empty>
+            </Card>
+          )
+        }
+      </Loaded>
+      {restored && <RestoreDialog backup={restored} onClose={() => setRestored(undefined)} />}
+    </Page>
+  );
+}
+
+function Summary({ list }: { list: Schemas['BackupList'] }) {
+  const t = useT();
+  const verified = list.items.find((backup) => backup.state === 'verified');
+  if (list.error) {
+    return (
+      <Alert tone="danger" title={t('backups-unreadable')}>
+        <span lang="en">{list.error}</span>
+      </Alert>
+    );
+  }
+  return (
+    <>
+      {Date.now() - (verified?.time_ms ?? 0) > TOO_OLD_MS && (
+        <Alert tone="warning">{t('backups-too-old')}</Alert>
+      )}
+      <Card>
+        <Details
+          items={[
+            [
+              t('backups-repository'),
+              t('backups-on-node', { repository: list.repository ?? '', node: String(list.node) }),
+            ],
+            [
+              t('backups-encryption'),
+              t(list.encrypted ? 'backups-encrypted' : 'backups-unencrypted'),
+            ],
+            [t('backups-last-verified'), <Time relative value={verified?.time_ms} />],
+            [t('backups-next'), <Time value={list.next_ms} />],
+          ]}
+        />
+      </Card>
+    </>
+  );
+}

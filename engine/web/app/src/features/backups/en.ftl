@@ -1,0 +1,83 @@
+backups-help = Backups of the whole cluster. Each one is complete, and stores only what has changed.
+backups-own-help = Bring back messages, a folder or everything from one of the server’s backups.
+backups-unset = Backups are not set up
+backups-unset-help = Replication does not protect against deletion. Make a key with “estafette backup key”, set backup.repository and backup.key_file in the settings, and restart the node.
+backups-none = No backups
+backups-none-help = The server has no backup from which you can restore mail.
+backups-unreadable = The repository cannot be read
+backups-too-old = No backup of the last 36 hours has been verified.
+backups-repository = Repository
+backups-on-node = { $repository }, through node { $node }
+backups-encryption = Encryption
+backups-encrypted = On (age)
+backups-unencrypted = Off
+backups-last-verified = Newest verified backup
+backups-next = Next scheduled backup
+backups-time = Date
+backups-messages = Messages
+backups-written = Written
+backups-duration = Duration
+backups-create = Back up now
+backups-verify = Verify
+backups-restore = Restore
+backups-prune = Delete old backups
+backups-prune-body = All backups are deleted except the last one of each recent day and week, and the newest verified one.
+backups-delete-title = Delete this backup?
+backups-delete-body = What only the backup of { $time } holds can no longer be restored.
+backups-started = Started. The result will appear on this page.
+backups-jobs = Jobs
+backups-own-jobs = Recent restores
+backups-job = Job
+backups-result = Result
+backups-kind-create = Backup
+backups-kind-scheduled = Nightly backup
+backups-kind-verify = Verification
+backups-kind-prune = Deletion
+backups-kind-restore = Restore
+backups-result-create = { $messages ->
+    [one] { $messages } message
+   *[other] { $messages } messages
+}; { $size } written
+backups-result-scheduled = { $messages ->
+    [one] { $messages } message
+   *[other] { $messages } messages
+}; { $size } written
+backups-result-verify = { $messages ->
+    [one] { $messages } message
+   *[other] { $messages } messages
+}
+backups-result-prune = Backups deleted: { $removed }; data deleted: { $size }
+backups-result-restore = Messages restored: { $messages }; already there: { $present }
+backups-more-problems = Further problems: { $count }
+backups-state-queued = Waiting
+backups-state-running = Running
+backups-state-done = Done
+backups-state-failed = Failed
+backups-state-unverified = Not verified
+backups-state-verified = Verified
+backups-state-damaged = Damaged
+backups-restore-from = Restore from { $time }
+backups-restore-help = A restore only adds mail. Nothing is deleted or replaced.
+backups-restore-selected = { $count ->
+    [one] Restore { $count } message
+   *[other] Restore { $count } messages
+}
+backups-scope = What to restore
+backups-scope-account = An account, or a part of it
+backups-scope-domain = All accounts of a domain
+backups-name-account = Address or username
+backups-name-domain = Domain name
+backups-choose = Choose a folder or messages
+backups-not-found = This backup does not hold that account or folder.
+backups-folder = Folder in the backup
+backups-all-folders = All folders
+backups-select-help = Select messages, or none to restore the whole folder with its subfolders.
+backups-subject = Subject
+backups-from = From
+backups-older = Show older messages
+backups-place = Destination
+backups-place-beside = A separate folder
+backups-place-original = The original folders
+backups-place-original-help = Messages that are still there are skipped. For a whole account, missing contacts and events return too.
+backups-new-folder = Name of the folder
+backups-default-folder = Restored { $day }

@@ -1,0 +1,19 @@
+import { hasAddress, isOperator, mayInAccount, type Screen } from '@/app';
+import { ArchiveRestore } from 'lucide-react';
+
+export default [
+  {
+    path: '/operator/backups',
+    title: 'backups-title',
+    load: () => import('./Backups'),
+    allow: isOperator,
+    nav: { icon: ArchiveRestore, order: 65 },
+  },
+  {
+    path: '/accounts/$account/backups',
+    title: 'backups-title',
+    load: () => import('./AccountBackups'),
+    allow: mayInAccount(),
+    nav: { icon: ArchiveRestore, order: 283, show: hasAddress },
+  },
+] satisfies Screen[];

@@ -1,0 +1,62 @@
+// The operator's backups, and an owner's restore from one.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { axe, changeView, overflow, screenshot, useSite, type Page } from './harness';
+import { append, imap, message } from './webmail';
+
+const repository = mkdtempSync(join(tmpdir(), 'backups-'));
+const site = useSite({ settings: { backup: { repository, encrypt: false, time: '' } } });
+afterAll(() => rmSync(repository, { recursive: true }));
+
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+async function choose(page: Page, action: string) {
+  await page.getByRole('button', { name: 'Actions for' }).click();
+  await page.getByRole('menuitem', { name: action }).click();
+}
+
+test('the operator backs up, verifies and restores, and an owner picks one message', async () => {
+  const [ann] = site.accounts;
+  const subjects = ['Contract', '<b>Offer</b>'];
+  await append(site, ann, await Promise.all(subjects.map((subject) => message({ subject }))));
+  const page = await site.signIn('operator', '/operator/backups');
+  await page.getByText('No backup of the last 36 hours').waitFor();
+  await button(page, 'Back up now').click();
+  await page.getByText('Not verified').waitFor();
+  await choose(page, 'Verify');
+  await page.getByText('Verified', { exact: true }).waitFor();
+  await imap(site, ann, async (client) => {
+    await client.mailboxOpen('INBOX');
+    await client.messageDelete('1:*');
+  });
+
+  await choose(page, 'Restore');
+  await page.getByLabel('Address or username').fill('nobody@example.net');
+  await button(page, 'Choose a folder or messages').click();
+  await page.getByText('This backup does not hold').waitFor();
+  await page.getByLabel('Address or username').fill(ann.username);
+  await page.getByLabel('Name of the folder').fill('Back');
+  await page.getByRole('dialog').locator('[type=submit]').click();
+  await page.getByText('Messages restored: 2').waitFor();
+  expect(await site.messages(ann, 'Back/INBOX')).toHaveLength(2);
+  await axe(page);
+  await screenshot(page, 'backups');
+  await changeView(page, { phone: true, dark: true });
+  expect(await overflow(page)).toBeLessThanOrEqual(0);
+
+  const own = await site.signIn(ann, `/accounts/${ann.username}/backups`);
+  await own.getByRole('button', { name: 'Restore from' }).click();
+  await button(own, 'Choose a folder or messages').click();
+  await own.getByLabel('Folder in the backup').selectOption('INBOX');
+  await own.getByLabel('Select <b>Offer</b>').check();
+  await own.getByLabel('The original folders').check();
+  await axe(own);
+  await screenshot(own, 'backups-restore');
+  await button(own, 'Restore 1 message').click();
+  await own.getByText('Messages restored: 1').waitFor();
+  const restored = await site.messages(ann);
+  expect(restored).toHaveLength(1);
+  expect(JSON.stringify(restored)).toContain('Offer');
+}, 120_000);
