@@ -41,6 +41,12 @@ test('the operator backs up, verifies and restores, and an owner picks one messa
   await page.getByRole('dialog').locator('[type=submit]').click();
   await page.getByText('Messages restored: 2').waitFor();
   expect(await site.messages(ann, 'Back/INBOX')).toHaveLength(2);
+  const times = await page
+    .locator('time')
+    .evaluateAll((all) => all.map((time) => (time as HTMLTimeElement).dateTime));
+  expect(new Set(times.map((time) => Math.abs(Date.parse(time) - Date.now()) < 3_600_000))).toEqual(
+    new Set([true]),
+  );
   await axe(page);
   await screenshot(page, 'backups');
   await changeView(page, { phone: true, dark: true });

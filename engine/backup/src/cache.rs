@@ -205,7 +205,7 @@ impl Cache {
 
     pub(crate) fn entries(&self, pack: &PackId) -> Result<Entries, Error> {
         let lost =
-            || Error::Invalid(format!("the cache in {} is damaged; delete it", self.store.dir().display()));
+            || Error::file(self.store.dir())(std::io::Error::other("this cache is damaged: delete it"));
         self.store.read(CACHE, &key(ENTRIES, pack))?.and_then(|row| format::decode(&row)).ok_or_else(lost)
     }
 

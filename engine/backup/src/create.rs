@@ -224,7 +224,7 @@ impl Saver<'_> {
                 wanted.push(*id);
             }
         }
-        let lost = from.blobs(wanted, &mut |id, pieces| self.writer.add(id, false, pieces))?;
+        let lost = from.blobs(wanted, |id, pieces| self.writer.add(id, false, pieces))?;
         self.progress.lock().written_bytes = self.repository.written_bytes();
         let room = LOST_MAX.saturating_sub(self.lost.len());
         self.lost.extend(lost.iter().take(room).map(|hash| (tree.part.name.clone(), *hash)));

@@ -37,9 +37,8 @@ impl Key {
         let mut text = String::new();
         let file = std::fs::File::open(path).map_err(Error::file(path))?;
         file.take(KEY_FILE_MAX_BYTES).read_to_string(&mut text).map_err(Error::file(path))?;
-        let invalid = || {
-            Error::Invalid(format!("{} holds no post-quantum age key (AGE-SECRET-KEY-PQ-1…)", path.display()))
-        };
+        let invalid =
+            || Error::file(path)(io::Error::other("not a post-quantum age key (AGE-SECRET-KEY-PQ-1…)"));
         Ok(Key(Some(text.lines().find_map(|line| line.trim().parse().ok()).ok_or_else(invalid)?)))
     }
 

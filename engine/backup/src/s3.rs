@@ -51,7 +51,11 @@ impl Bucket {
             builder =
                 builder.with_access_key_id(&settings.s3_access_key_id).with_secret_access_key(secret.trim());
         }
-        let store = builder.build().map_err(|error| Error::Invalid(format!("s3://{place}: {error}")))?;
+        let store = builder.build().map_err(|error| Error::Access {
+            repository: format!("s3://{place}"),
+            object: "the bucket".to_owned(),
+            reason: error.to_string(),
+        })?;
         Ok(Bucket { store, prefix: prefix.to_owned(), runtime })
     }
 

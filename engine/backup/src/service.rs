@@ -213,6 +213,10 @@ impl Backups {
     /// [`Error::UnknownJob`] or [`Error::Remote`].
     pub async fn job(&self, id: &str, only: Option<AccountId>) -> Result<wire::BackupJob, Error> {
         let node = id.split_once('-').and_then(|(node, _)| node.parse().ok()).ok_or(Error::UnknownJob)?;
+        let peers = self.live.mail.peers();
+        if NodeId(node) != peers.id() && peers.directory().read().node(NodeId(node)).is_none() {
+            return Err(Error::UnknownJob);
+        }
         self.call(NodeId(node), Call::Job(id.to_owned(), only)).await
     }
 

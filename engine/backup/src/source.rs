@@ -217,7 +217,7 @@ impl Snapshot {
     pub(crate) fn blobs(
         &self,
         wanted: Vec<Id>,
-        visit: &mut dyn FnMut(Id, &[Bytes]) -> Result<(), Error>,
+        mut visit: impl FnMut(Id, &[Bytes]) -> Result<(), Error>,
     ) -> Result<Vec<BlobHash>, Error> {
         let (mail, mut absent) = (&self.live.mail, Vec::new());
         for hash in wanted.into_iter().map(BlobHash) {

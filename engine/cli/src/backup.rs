@@ -243,36 +243,7 @@ impl BackupArguments {
                     &wire::BackupBrowse { location, backup, account: Some(account), folder, before },
                 )
             }
-            BackupCommand::Restore(restore) if restore.all => {
-                let Restore { backup: Choice { backup }, new_uidvalidity, allow_missing, config, .. } =
-                    *restore;
-                offline(
-                    config,
-                    OfflineRequest::RestoreAll {
-                        location,
-                        backup,
-                        new_uid_validity: new_uidvalidity,
-                        allow_missing,
-                    },
-                )
-            }
-            BackupCommand::Restore(restore) => {
-                let Restore {
-                    backup: Choice { backup },
-                    account,
-                    domain,
-                    folder,
-                    uid: uids,
-                    into,
-                    beside,
-                    ..
-                } = *restore;
-                job(
-                    context,
-                    "/backups/restore",
-                    &wire::BackupRestore { location, backup, account, domain, folder, uids, into, beside },
-                )
-            }
+            BackupCommand::Restore(restore) => restore.run(context, location, offline),
         };
         match outcome? {
             BackupOutcome::Key(file) => {
@@ -282,6 +253,27 @@ impl BackupArguments {
             BackupOutcome::List(list) => print_list(context, &list),
             BackupOutcome::Job(job) => print_job(context, &job, columns_of_messages),
         }
+    }
+}
+
+impl Restore {
+    fn run(
+        self,
+        context: &Context,
+        location: wire::BackupLocation,
+        offline: impl FnOnce(Option<PathBuf>, OfflineRequest) -> Result<BackupOutcome, CliError>,
+    ) -> Result<BackupOutcome, CliError> {
+        let Restore { backup: Choice { backup }, account, domain, folder, uid: uids, into, beside, .. } =
+            self;
+        if self.all {
+            let (new_uid_validity, allow_missing) = (self.new_uidvalidity, self.allow_missing);
+            return offline(
+                self.config,
+                OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing },
+            );
+        }
+        let request = wire::BackupRestore { location, backup, account, domain, folder, uids, into, beside };
+        job(context, "/backups/restore", &request)
     }
 }
 
@@ -310,23 +302,27 @@ fn print_list(context: &Context, list: &wire::BackupList) -> Result<(), CliError
 fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> Result<(), CliError> {
     let wire::BackupResult { accounts, messages, present, documents, .. } = job.result;
     let (result, output, backup) = (&job.result, context.output, optional(job.result.backup.as_ref()));
-    let counts = format!("{accounts} accounts, {messages} messages");
+    let counts = format!("accounts: {accounts}, messages: {messages}");
     let sentence = match job.kind {
-        _ if job.state == State::Failed => format!("failed after {counts}"),
+        _ if job.state == State::Failed => format!("restored in part ({counts})"),
         Kind::Create | Kind::Scheduled => {
-            format!("saved {backup}: {counts}; wrote {}", bytes(result.written_bytes))
+            format!("saved {backup} ({counts}, written: {})", bytes(result.written_bytes))
         }
-        Kind::Verify => format!("verified {backup}: {counts}"),
+        Kind::Verify => format!("verified {backup} ({counts})"),
         Kind::Prune => {
-            format!("deleted {} backups and {} of data", result.removed.len(), bytes(result.deleted_bytes))
+            format!(
+                "pruned (backups deleted: {}, data deleted: {})",
+                result.removed.len(),
+                bytes(result.deleted_bytes)
+            )
         }
-        Kind::Restore if present + documents == 0 => format!("restored from {backup}: {counts}"),
+        Kind::Restore if present + documents == 0 => format!("restored from {backup} ({counts})"),
         Kind::Restore => format!(
-            "restored from {backup}: {counts}, {documents} contacts and events; {present} messages were already there"
+            "restored from {backup} ({counts}, already there: {present}, contacts and events: {documents})"
         ),
         Kind::Browse => format!("backup {backup}"),
     };
-    if output.is_json() || job.state == State::Done || job.kind == Kind::Restore {
+    if output.is_json() || job.state == State::Done || (job.kind == Kind::Restore && messages > 0) {
         output.done(result, &sentence)?;
     }
     if job.kind == Kind::Browse && job.state == State::Done && !output.is_json() {

@@ -17,7 +17,7 @@ export default function AccountBackups() {
   const open = (row: Backup) => (
     <Button
       small
-      label={t('backups-restore-from', { time: f.dateTime(row.time_ms) })}
+      label={t('backups-restore-from', { time: f.dateTime(new Date(row.time_ms)) })}
       onPress={() => setRestored(row)}
     >
       {t('backups-restore')}
@@ -45,7 +45,7 @@ export default function AccountBackups() {
                       {
                         id: 'time',
                         header: t('backups-time'),
-                        cell: (row) => <Time value={row.time_ms} />,
+                        cell: (row) => <Time value={new Date(row.time_ms)} />,
                       },
                       { id: 'restore', header: t('actions'), align: 'end', cell: open },
                     ]}

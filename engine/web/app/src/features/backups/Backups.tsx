@@ -33,7 +33,11 @@ export default function Backups() {
     (await confirm({ title, body, action: t('delete'), danger: true })) &&
     call(api.POST('/backups/prune', { body: { forget } })).then(started);
   const columns: Column<Backup>[] = [
-    { id: 'time', header: t('backups-time'), cell: (row) => <Time value={row.time_ms} /> },
+    {
+      id: 'time',
+      header: t('backups-time'),
+      cell: (row) => <Time value={new Date(row.time_ms)} />,
+    },
     { id: 'state', header: t('state'), cell: (row) => <State state={row.state} /> },
     {
       id: 'messages',
@@ -69,7 +73,7 @@ export default function Backups() {
       onAction: () =>
         prune(
           t('backups-delete-title'),
-          t('backups-delete-body', { time: f.dateTime(row.time_ms) }),
+          t('backups-delete-body', { time: f.dateTime(new Date(row.time_ms)) }),
           [row.id],
         ),
     },
@@ -104,7 +108,7 @@ export default function Backups() {
                     label={t('backups-title')}
                     rows={list.items}
                     rowKey={(row) => row.id}
-                    rowName={(row) => f.dateTime(row.time_ms)}
+                    rowName={(row) => f.dateTime(new Date(row.time_ms))}
                     columns={columns}
                     rowActions={rowActions}
                   />
@@ -152,8 +156,11 @@ function Summary({ list }: { list: Schemas['BackupList'] }) {
               t('backups-encryption'),
               t(list.encrypted ? 'backups-encrypted' : 'backups-unencrypted'),
             ],
-            [t('backups-last-verified'), <Time relative value={verified?.time_ms} />],
-            [t('backups-next'), <Time value={list.next_ms} />],
+            [
+              t('backups-last-verified'),
+              <Time relative value={verified && new Date(verified.time_ms)} />,
+            ],
+            [t('backups-next'), <Time value={list.next_ms ? new Date(list.next_ms) : null} />],
           ]}
         />
       </Card>

@@ -113,7 +113,7 @@ export function RestoreDialog(props: { backup: Backup; own?: string; onClose: ()
   return (
     <Dialog
       wide
-      title={t('backups-restore-from', { time: f.dateTime(backup.time_ms) })}
+      title={t('backups-restore-from', { time: f.dateTime(new Date(backup.time_ms)) })}
       onClose={onClose}
     >
       <Form form={form} submit={submit} disabled={busy} onCancel={onClose}>
@@ -175,7 +175,7 @@ export function RestoreDialog(props: { backup: Backup; own?: string; onClose: ()
                 {
                   id: 'time',
                   header: t('backups-time'),
-                  cell: (message) => <Time value={message.time_ms} />,
+                  cell: (message) => <Time value={new Date(message.time_ms)} />,
                 },
               ]}
             />

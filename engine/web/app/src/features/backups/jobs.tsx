@@ -63,7 +63,11 @@ export function Jobs({ title, jobs }: { title: string; jobs: Job[] }) {
         rowKey={(job) => job.id}
         columns={[
           { id: 'kind', header: t('backups-job'), cell: (job) => t(`backups-kind-${job.kind}`) },
-          { id: 'time', header: t('backups-time'), cell: (job) => <Time value={job.created_ms} /> },
+          {
+            id: 'time',
+            header: t('backups-time'),
+            cell: (job) => <Time value={new Date(job.created_ms)} />,
+          },
           { id: 'state', header: t('state'), cell: (job) => <State state={job.state} /> },
           { id: 'result', header: t('backups-result'), cell: (job) => <Outcome job={job} /> },
         ]}

@@ -1,5 +1,5 @@
 import { hasAddress, isOperator, mayInAccount, type Screen } from '@/app';
-import { ArchiveRestore } from 'lucide-react';
+import { DatabaseBackup } from 'lucide-react';
 
 export default [
   {
@@ -7,13 +7,13 @@ export default [
     title: 'backups-title',
     load: () => import('./Backups'),
     allow: isOperator,
-    nav: { icon: ArchiveRestore, order: 65 },
+    nav: { icon: DatabaseBackup, order: 65 },
   },
   {
     path: '/accounts/$account/backups',
     title: 'backups-title',
     load: () => import('./AccountBackups'),
     allow: mayInAccount(),
-    nav: { icon: ArchiveRestore, order: 283, show: hasAddress },
+    nav: { icon: DatabaseBackup, order: 283, show: hasAddress },
   },
 ] satisfies Screen[];
