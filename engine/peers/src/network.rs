@@ -41,6 +41,8 @@ pub enum Service {
     Activity = 20,
     /// A request for the key that encrypts the password of an IMAP import.
     ImportKey = 31,
+    /// The rows of a shard for a backup, and the backup jobs of the node.
+    Backup = 21,
 }
 
 /// The first byte of a stream's head. The values are part of the wire format.

@@ -77,6 +77,7 @@ pub(crate) async fn open(
         notifier: estafette_notify::Notifier::new(&mail, public.hostname(), public.ports().https),
         importer: Importer::new(&mail, net.clone(), data.join("import-keys"), message_max_bytes),
         public,
+        backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
         lists: estafette_api::Lists::new(peers.directory().clone()),
         keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         reports: Reports::new(

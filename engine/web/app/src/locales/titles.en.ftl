@@ -4,6 +4,7 @@ accounts-title = Accounts
 migration-title = Migration
 import-title = Import from CSV
 aliases-title = Aliases
+backups-title = Backups
 certificates-title = Certificates
 cluster-title = Cluster
 domains-title = Domains

@@ -4,6 +4,7 @@ accounts-title = Comptes
 migration-title = Migration
 import-title = Importer un CSV
 aliases-title = Alias
+backups-title = Sauvegardes
 certificates-title = Certificats
 cluster-title = Cluster
 domains-title = Domaines
