@@ -95,6 +95,7 @@ impl World {
         let batch_delay = self.random.pick(&[0, 1, 20]).copied().unwrap_or(1);
         let collect = self.random.pick(&[5, 3600]).copied().unwrap_or(3600);
         let mut storage = vec![format!("gc_grace = \"{collect}s\"")];
+        storage.push(format!("history_retention = \"{collect}s\""));
         // Make the largest messages of the load go through the spool.
         storage.push(format!("spool_threshold = {STAGE_FROM_BYTES}"));
         storage.extend(self.settings.min_free_bytes.map(|bytes| format!("min_free_space = {bytes}")));

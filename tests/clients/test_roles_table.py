@@ -17,7 +17,7 @@ RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
 UNPREFIXED = ("/health/", "/metrics", "/release/")
 PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")
 CREDENTIALS = re.compile("password|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in")
-MAIL = re.compile("/(mailboxes|messages|files|storage|rules/preview|rules/apply)")
+MAIL = re.compile("/(mailboxes|messages|files|storage|mail-history/restore|rules/preview|rules/apply)")
 # An answer with one of these codes says nothing about the caller's rights.
 MALFORMED = {"invalid-json", "invalid-query", "invalid-path", "no-such-path", "method-not-allowed"}
 NUMBERS = itertools.count()

@@ -41,10 +41,9 @@ const FLOOD_MAX: Duration = Duration::from_millis(800);
 /// The inverse probabilities that a session fills a mailbox, and that it empties one.
 const FILL_ODDS: usize = 60;
 const TIDY_ODDS: usize = 200;
-/// A short garbage collection grace period keeps the disk from filling. Small caches fill early, so
-/// that later growth cannot be due to them.
-const SETTINGS: &str =
-    "[storage]\ngc_grace = \"30s\"\ncache_size = \"32MiB\"\nstructure_cache_size = \"8MiB\"\n";
+/// A short history and garbage collection grace period keep the disk from filling. Small caches fill
+/// early, so that later growth cannot be due to them.
+const SETTINGS: &str = "[storage]\ngc_grace = \"30s\"\nhistory_retention = \"30s\"\ncache_size = \"32MiB\"\nstructure_cache_size = \"8MiB\"\n";
 
 /// Repeatedly open sessions and end them in every state. Fails if the server leaks resources.
 #[derive(Args, Clone, Debug)]

@@ -94,8 +94,10 @@ impl Member {
     fn plan(&mut self, random: &mut Random) -> Plan {
         self.starts += 1;
         let mut pick = |from: &[u64]| random.pick(from).copied().unwrap_or(1);
+        let collect = pick(&[5, 3600]);
         let storage = vec![
-            format!("gc_grace = \"{}s\"", pick(&[5, 3600])),
+            format!("gc_grace = \"{collect}s\""),
+            format!("history_retention = \"{collect}s\""),
             format!("spool_threshold = {STAGE_FROM_BYTES}"),
             format!("min_free_space = {MIN_FREE_BYTES}"),
         ];

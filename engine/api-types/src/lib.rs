@@ -36,6 +36,7 @@ mod dns;
 mod domain;
 mod error;
 mod filter;
+mod history;
 mod import;
 mod list;
 mod mailbox;
@@ -102,6 +103,10 @@ pub use filter::{
     Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterCheck, FilterPolicy,
     FilterPolicyUpdate, InheritedEntry, PolicySource, PolicySources, SpamAction, StageResult, StageScore,
     Verdict, WhatIf,
+};
+pub use history::{
+    HistoryErased, HistoryErasure, HistoryRestore, HistoryRestored, MailHistory, MomentQuery, PastMailbox,
+    PastMessage, PastMessagePreview, PastMessageQuery, PastMessageState,
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
 pub use list::{ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};

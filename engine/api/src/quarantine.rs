@@ -1,7 +1,7 @@
 //! Handlers for one quarantined message, which run on a node that hosts its account. Releasing a
 //! message moves it to the inbox and trains the classifier with it as ham.
 
-mod describe;
+pub(crate) mod describe;
 mod list;
 
 pub(super) use list::routes as list_routes;

@@ -33,6 +33,7 @@ mod domain;
 mod domain_dns;
 mod error;
 mod filter;
+mod history;
 mod import;
 mod lists;
 mod login_block;
@@ -118,6 +119,9 @@ pub enum Command {
     /// Inspect and empty the mailboxes of an account
     #[command(subcommand)]
     Mailbox(mailbox::MailboxCommand),
+    /// List and restore the deleted mail of an account, or its mailboxes as they were at a moment
+    #[command(subcommand)]
+    History(history::HistoryCommand),
     /// Show and rebuild this node's index for searches in mailboxes
     #[command(subcommand)]
     SearchIndex(search_index::SearchIndexCommand),
@@ -184,6 +188,7 @@ impl Command {
                 Command::Operator(command) => command.run(context).await,
                 Command::Certificate(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,
+                Command::History(command) => command.run(context).await,
                 Command::SearchIndex(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,

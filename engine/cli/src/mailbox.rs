@@ -16,7 +16,7 @@ pub enum MailboxCommand {
     },
     /// List the largest messages of an account
     Largest(AccountArgument),
-    /// Permanently delete the messages in Trash or Junk, or all messages
+    /// Delete the messages in Trash or Junk, or all messages
     Empty(own_account::Empty),
 }
 

@@ -7,6 +7,7 @@
 use crate::edit::{Edit, Edited};
 use crate::email::ThreadLinks;
 use crate::flags::Flags;
+use crate::history::{self, Deleted, HistoryAction, HistoryOutcome, Retention};
 use crate::key::Kind;
 use crate::log::DataType;
 use crate::objects::Object;
@@ -43,6 +44,8 @@ pub const INSTALL_BYTES_MAX: usize = 1 << 20;
 const COMMAND_VERSION: u8 = 3;
 /// The encoding in which a request ID precedes the command.
 const REQUEST_ID_COMMAND_VERSION: u8 = 4;
+/// The encoding in which an optional request ID and a retention precede the command.
+const RETENTION_COMMAND_VERSION: u8 = 5;
 const RESPONSE_VERSION: u8 = 1;
 
 /// The metadata of the log entry that carries a command.
@@ -122,6 +125,9 @@ pub struct Command {
     /// not stored, because they change nothing.
     #[serde(skip)]
     pub request: Option<RequestId>,
+    /// The limits of the account's history. Without them, the command records none.
+    #[serde(skip)]
+    pub retention: Option<Retention>,
     /// The account.
     pub account: AccountId,
     /// The operation.
@@ -378,6 +384,8 @@ pub enum Action {
         /// The account's quota in bytes. It applies to the usage afterwards, if that is higher.
         quota: Option<u64>,
     },
+    /// Restores or drops a part of the account's history. → [`Response::History`].
+    History(HistoryAction),
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -424,11 +432,29 @@ pub(crate) fn referenced_blob(kind: Kind, value: &[u8]) -> Option<Option<(BlobHa
     match kind {
         Kind::Message => MessageRow::decode(value).map(|row| Some((row.blob, row.size))),
         Kind::Object => Object::decode(value).map(|object| object.blob.map(|blob| (blob.hash, blob.size))),
+        Kind::DeletedEmail => history::decode::<Deleted>(value).map(|deleted| deleted.blob()),
         _ => Some(None),
     }
 }
 
 impl Action {
+    /// Whether the action needs a [`Command::retention`]. Actions that never change or remove a
+    /// message or a mailbox do not, which keeps their log entries short.
+    pub fn concerns_history(&self) -> bool {
+        !matches!(
+            self,
+            Action::Ensure
+                | Action::Deliver { .. }
+                | Action::Append { .. }
+                | Action::Import { .. }
+                | Action::ClaimRecent { .. }
+                | Action::AutoReply { .. }
+                | Action::RecordSignIns { .. }
+                | Action::RecordDuplicates { .. }
+                | Action::Documents { .. }
+        )
+    }
+
     /// Whether an immediate retry is safe: it has no further effect and returns no misleading
     /// response. Other actions need a [`Command::request`] to be retried.
     pub fn is_idempotent(&self) -> bool {
@@ -446,6 +472,7 @@ impl Action {
             // store a row for every new message.
             Action::ClaimRecent { .. } => true,
             Action::SetAnnotations { .. } => true,
+            Action::History(action) => *action == HistoryAction::Expire,
             Action::CopyAll { .. } | Action::MoveAll { .. } => false,
             Action::Replace { .. } | Action::Edit { .. } | Action::Documents { .. } => false,
             // A retry would fail the UNCHANGEDSINCE test.
@@ -562,6 +589,8 @@ pub enum Response {
     },
     /// The edits were attempted.
     Edited(Box<Edited>),
+    /// A part of the history was restored or dropped.
+    History(HistoryOutcome),
 }
 
 /// The result for one message of an import.
@@ -670,13 +699,16 @@ fn decode<'a, T: Deserialize<'a>>(version: u8, bytes: &'a [u8]) -> Result<T, cra
 }
 
 impl Command {
-    /// Creates a command without a request ID.
+    /// Creates a command without a request ID and without a retention.
     pub fn new(account: AccountId, action: Action) -> Command {
-        Command { request: None, account, action }
+        Command { request: None, retention: None, account, action }
     }
 
     /// Encodes the command for the Raft log.
     pub fn encode(&self) -> Vec<u8> {
+        if let Some(retention) = self.retention {
+            return encode(RETENTION_COMMAND_VERSION, &(self.request.map(|id| id.0), retention, self));
+        }
         let Some(RequestId(id)) = self.request else { return encode(COMMAND_VERSION, self) };
         let mut bytes = vec![REQUEST_ID_COMMAND_VERSION];
         bytes.extend_from_slice(&id);
@@ -688,6 +720,11 @@ impl Command {
     /// # Errors
     /// [`crate::Error::Version`] if it is corrupt or was written by a newer version.
     pub fn decode(bytes: &[u8]) -> Result<Command, crate::Error> {
+        if bytes.first() == Some(&RETENTION_COMMAND_VERSION) {
+            let (request, retention, command): (Option<[u8; 16]>, Retention, Command) =
+                decode(RETENTION_COMMAND_VERSION, bytes)?;
+            return Ok(Command { request: request.map(RequestId), retention: Some(retention), ..command });
+        }
         let Some((&REQUEST_ID_COMMAND_VERSION, rest)) = bytes.split_first() else {
             return decode(COMMAND_VERSION, bytes);
         };

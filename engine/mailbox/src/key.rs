@@ -2,7 +2,7 @@
 //!
 //! Numbers are big-endian, so each shard, account, mailbox and row kind is one contiguous key
 //! range. Account-level rows use mailbox 0; mailbox IDs start at 1. The rows that span all mailboxes
-//! and grow with the mail use [`INDEX`].
+//! and grow with the mail use [`INDEX`], and those of the history use [`HISTORY`].
 
 use crate::email::Received;
 use crate::error::HexKey;
@@ -11,6 +11,8 @@ use std::ops::Range;
 
 /// The place of emails, threads, links and the change log. No mailbox has this ID.
 pub(crate) const INDEX: MailboxId = MailboxId(u32::MAX);
+/// The place of deleted emails and of former flags and names. No mailbox has this ID.
+pub(crate) const HISTORY: MailboxId = MailboxId(u32::MAX - 1);
 
 /// An account and the shard that holds it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -86,6 +88,14 @@ pub(crate) enum Kind {
     Link = 34,
     /// The number of a change → that change and those just before it.
     Log = 35,
+    /// Counters of the history.
+    History = 48,
+    /// Queue and sequence number → records of the history, in the order in which they expire.
+    HistoryQueue = 49,
+    /// Mailbox, UID and sequence number → a former state of a message.
+    Version = 50,
+    /// An email that has lost its last copy.
+    DeletedEmail = 51,
 }
 
 impl Kind {
@@ -116,6 +126,10 @@ impl Kind {
             Kind::Thread,
             Kind::Link,
             Kind::Log,
+            Kind::History,
+            Kind::HistoryQueue,
+            Kind::Version,
+            Kind::DeletedEmail,
         ]
         .into_iter()
         .find(|kind| *kind as u8 == byte)
@@ -148,6 +162,10 @@ impl Kind {
             Kind::Thread => "thread",
             Kind::Link => "thread link",
             Kind::Log => "change log",
+            Kind::History => "history",
+            Kind::HistoryQueue => "history queue",
+            Kind::Version => "message version",
+            Kind::DeletedEmail => "deleted email",
         }
     }
 }
@@ -157,7 +175,8 @@ impl Kind {
     pub(crate) fn belongs_in(self, mailbox: MailboxId) -> bool {
         match mailbox {
             MailboxId(0) => self < Kind::Mailbox,
-            INDEX => self >= Kind::Email,
+            INDEX => (Kind::Email..Kind::History).contains(&self),
+            HISTORY => self >= Kind::History,
             _ => (Kind::Mailbox..Kind::Email).contains(&self),
         }
     }
@@ -186,6 +205,10 @@ impl AccountRef {
         self.mailbox(INDEX)
     }
 
+    pub(crate) fn history(self) -> MailboxRef {
+        self.mailbox(HISTORY)
+    }
+
     /// The key of an email, a thread, a link or a row of the log.
     pub(crate) fn indexed(self, kind: Kind, number: u64) -> Vec<u8> {
         self.index().key(kind, &number.to_be_bytes())
@@ -210,7 +233,7 @@ impl AccountRef {
         key
     }
 
-    /// Every row of the account's mailboxes and of [`INDEX`], without those of the account itself.
+    /// Every row of the account's mailboxes, of [`HISTORY`] and of [`INDEX`].
     pub(crate) fn mailboxes_range(self) -> Range<Vec<u8>> {
         let prefix = self.prefix();
         let mut start = prefix.clone();

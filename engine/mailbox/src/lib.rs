@@ -13,6 +13,7 @@
 //! - Usage, EXISTS, UNSEEN and DELETED are exact after each command. [`check`] verifies this.
 //! - An email keeps its ID and its thread in every mailbox that it is copied or moved to. Every
 //!   change of mail appears in the account's change log, in the same write ([`AccountView`]).
+//! - A command with a [`Retention`] keeps what it deletes or overwrites in the [`History`].
 //! - A delivery writes a few small rows, regardless of the mailbox size.
 //!
 //! This crate must not read a clock, use randomness, open sockets or depend on a protocol.
@@ -46,6 +47,7 @@ mod edit;
 mod email;
 mod error;
 mod flags;
+mod history;
 mod key;
 mod links;
 mod log;
@@ -83,6 +85,10 @@ pub use estafette_types::{
     NameError, SEPARATOR,
 };
 pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};
+pub use history::{
+    HISTORY_ITEMS_MAX, History, HistoryAction, HistoryOutcome, HistoryPage, HistoryUsage, PastMailbox,
+    PastMessage, Retention, Source, Whereabouts,
+};
 pub use key::{AccountRef, MailboxRef, shard_range};
 pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged, States};
 pub use lookup::Lookup;

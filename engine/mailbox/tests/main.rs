@@ -4,6 +4,7 @@ mod curve;
 mod documents;
 mod emails;
 mod fixtures;
+mod history;
 mod migration;
 mod model;
 mod request_ids;

@@ -3,9 +3,9 @@
 
 use estafette_mailbox::{
     AccountRef, AccountState, Action, CHANGE_RETENTION_MS, Command, Context, DeliveryId, Edit, FlagChange,
-    Flags, HeldBlob, Keyword, Listener, MailboxName, MigratedRow, MigrationId, NewMessage, Notification,
-    Object, ObjectKind, Patch, Refusal, RequestId, Response, SystemFlags, Target, Topic, Transfer, Watchers,
-    apply, check, read,
+    Flags, HeldBlob, HistoryAction, Keyword, Listener, MailboxName, MigratedRow, MigrationId, NewMessage,
+    Notification, Object, ObjectKind, Patch, Refusal, RequestId, Response, Retention, SystemFlags, Target,
+    Topic, Transfer, Watchers, apply, check, read,
 };
 use estafette_storage::{Batch, BlobHash, Direction, Family, Read, Settings, Store, View};
 use estafette_types::{AccountId, EmailId, MailboxId, ShardId, Uid, UidSet};
@@ -18,6 +18,8 @@ const ONE: AccountRef = AccountRef { shard: ShardId(1), account: ACCOUNT };
 const TWO: AccountRef = AccountRef { shard: ShardId(2), account: ACCOUNT };
 const INBOX: MailboxId = MailboxId(1);
 const OF: MigrationId = MigrationId(10);
+/// Small enough that the history loses records during a migration.
+const RETENTION: Retention = Retention { keep_ms: 30_000, max_bytes: 1500, max_records: 40 };
 const DONE: Response = Response::Done;
 
 struct Node {
@@ -53,7 +55,7 @@ impl Node {
     fn named(&mut self, at: AccountRef, request: Option<u8>, action: Action) -> Response {
         self.time_ms += 1000;
         let request = request.map(|number| RequestId([number; 16]));
-        let command = Command { request, ..Command::new(at.account, action) };
+        let command = Command { request, retention: Some(RETENTION), ..Command::new(at.account, action) };
         let command = Command::decode(&command.encode()).unwrap();
         let mut tx = self.store.transaction();
         let context = Context { shard: at.shard, time_ms: self.time_ms };
@@ -183,7 +185,7 @@ impl Rng {
             keywords: vec![Keyword::parse(["work", "home"][usize::from(self.below(2))]).unwrap()],
         };
         let id = DeliveryId { message: [self.below(40); 16], recipient: 0 };
-        match self.below(15) {
+        match self.below(16) {
             0 | 1 => Action::Deliver { id, target: Target::Inbox, message, quota },
             2 => Action::Append { mailbox, messages: vec![message; 3], quota },
             3 => Action::Import { name: name(self), messages: vec![(id, message)], quota },
@@ -218,6 +220,14 @@ impl Rng {
                 };
                 Action::Documents { edits: vec![edit], quota }
             }
+            14 => Action::History(match (self.below(3), EmailId(self.below(20).into())) {
+                (0, _) => HistoryAction::Expire,
+                (1, email) => HistoryAction::Erase(vec![email]),
+                (_, email) => {
+                    let mailboxes = vec![(name(self), vec![(email, flags)])];
+                    HistoryAction::Restore { mailboxes, reset_flags: true, quota }
+                }
+            }),
             _ => Action::Rename { from: name(self), to: name(self) },
         }
     }

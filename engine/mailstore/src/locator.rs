@@ -13,12 +13,12 @@
 //! - The shard's row is read before the directory, because a migration appears in the directory
 //!   before it appears in a row.
 
-use crate::{Error, Shards};
+use crate::{Error, Settings, Shards};
 use estafette_directory::{Migration, View};
-use estafette_mailbox::{AccountRef, AccountState, Action, MigrationId, Refusal, Response, read};
+use estafette_mailbox::{AccountRef, AccountState, Action, MigrationId, Refusal, Response, Retention, read};
 use estafette_raft::{Deadline, GroupClient, NewBlob};
 use estafette_storage::Store;
-use estafette_types::AccountId;
+use estafette_types::{AccountId, Size, TimeSpan};
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -30,6 +30,9 @@ const BACKOFF_MAX: Duration = Duration::from_millis(160);
 /// How long the source keeps its rows after this node learns of the cutover, so that reads in
 /// progress can finish.
 const CLEAR_AFTER: Duration = Duration::from_secs(3);
+
+/// The most deleted messages in the history of an account, and the most moves and changes of flags.
+const HISTORY_RECORDS_MAX: u64 = 1_000_000;
 
 /// Returns the ID under which shards know a migration.
 pub fn migration_id(migration: &Migration) -> MigrationId {
@@ -50,6 +53,8 @@ pub struct AccountLocator {
     directory: View,
     control: GroupClient,
     shards: Shards,
+    history_retention: TimeSpan,
+    history_max_size: Size,
 }
 
 /// The work that brings a shard in line with the directory.
@@ -67,8 +72,29 @@ enum Fixup {
 
 impl AccountLocator {
     /// Creates a locator. `control` is the client of the directory's Raft group.
-    pub fn new(store: Store, directory: View, control: GroupClient, shards: Shards) -> AccountLocator {
-        AccountLocator { store, directory, control, shards }
+    pub fn new(
+        settings: &Settings,
+        store: Store,
+        directory: View,
+        control: GroupClient,
+        shards: Shards,
+    ) -> AccountLocator {
+        let Settings { history_retention, history_max_size, .. } = *settings;
+        AccountLocator { store, directory, control, shards, history_retention, history_max_size }
+    }
+
+    pub(crate) fn history_retention(&self) -> Duration {
+        self.history_retention.get()
+    }
+
+    /// The limits of an account's history, which this node adds to its commands.
+    pub fn retention(&self, account: AccountId) -> Retention {
+        let quota = self.directory.read().kept_account(account).and_then(|account| account.quota_bytes);
+        Retention {
+            keep_ms: self.history_retention.millis(),
+            max_bytes: quota.unwrap_or(self.history_max_size.bytes()),
+            max_records: HISTORY_RECORDS_MAX,
+        }
     }
 
     /// The database.
@@ -181,7 +207,8 @@ impl AccountLocator {
         deadline: Deadline,
     ) -> Result<(AccountRef, Response), Error> {
         let (mut at, mut backoff) = (self.of(at.account).unwrap_or(at), BACKOFF);
-        let command = self.shards.command(at, action)?;
+        let mut command = self.shards.command(at, action)?;
+        command.retention = command.action.concerns_history().then(|| self.retention(at.account));
         loop {
             // Avoid a proposal that the local rows show would be rejected.
             if !self.is_closed(at)? || backoff >= BACKOFF_MAX {

@@ -28,6 +28,13 @@ pub struct Settings {
     /// The grace period before an unreferenced blob (the stored content of a message) is
     /// garbage-collected. Minimum: 5s.
     pub gc_grace: TimeSpan,
+    /// How long deleted mail, and the former flags and mailbox names, are kept for their owner to
+    /// restore. 0 keeps nothing, and erases what is kept. Use the same value on all nodes.
+    /// Maximum: 365d.
+    pub history_retention: TimeSpan,
+    /// The most deleted mail that is kept for an account without a quota. For other accounts, the limit
+    /// is the size of their quota. Beyond it, the mail that was deleted first is dropped early.
+    pub history_max_size: Size,
     /// The size from which an incoming message is spooled to disk instead of buffered in memory.
     /// Range: 256KiB to 64MiB.
     pub spool_threshold: Size,
@@ -52,6 +59,8 @@ impl Default for Settings {
             sort_cache_size: Size::from_bytes(crate::session::LISTINGS_BYTES),
             min_free_space: Size::mib(256),
             gc_grace: TimeSpan::hours(1),
+            history_retention: TimeSpan::days(7),
+            history_max_size: Size::gib(16),
             spool_threshold: Size::mib(1),
             max_spool_size: Size::gib(16),
             scrub_rate: Size::mib(1),
@@ -75,6 +84,11 @@ impl Settings {
             "storage.gc_grace",
             self.gc_grace >= GC_GRACE_MIN,
             "at least 5s, because a write in progress may still refer to a blob that was just released",
+        )?;
+        check_range(
+            "storage.history_retention",
+            self.history_retention <= TimeSpan::days(365),
+            "at most 365d",
         )?;
         let threshold = Size::kib(256)..=Size::mib(64);
         check_range(

@@ -80,7 +80,7 @@ impl MailStore {
         let shards = Shards::new(timeouts);
         let (directory, control) = (peers.directory().clone(), peers.control().clone());
         let mail = Arc::new(MailStore {
-            locator: AccountLocator::new(store.clone(), directory, control, shards.clone()),
+            locator: AccountLocator::new(settings, store.clone(), directory, control, shards.clone()),
             store,
             peers,
             shards,

@@ -55,6 +55,7 @@ pub(crate) fn start(
     tasks.spawn(Arc::clone(&services.notifier).run());
     tasks.spawn(Arc::clone(mail).clean_up_tickets());
     tasks.spawn(Arc::clone(mail).run_indexer());
+    tasks.spawn(Arc::clone(mail).expire_histories());
     tasks.spawn(estafette_api::watch_overcommitted(Arc::clone(services)));
     tasks.spawn(collect_garbage(mail.store().clone()));
     estafette_api::sample_metrics(services, tasks);

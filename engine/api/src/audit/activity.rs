@@ -58,7 +58,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         ["accounts", _, "access" | "permissions" | "preferences" | "send-as" | "credentials"] => return None,
         ["accounts", _, "mailboxes", "acl", _] => return None,
         ["accounts", _, "quarantine", ..] => "quarantine",
-        ["accounts", _, "mailboxes" | "messages" | "storage", ..] => "mail",
+        ["accounts", _, "mailboxes" | "messages" | "storage" | "mail-history", ..] => "mail",
         ["accounts", _, "rules", "preview"] => return Some(Kind::Opens("mail")),
         ["accounts", _, "rules", "apply"] => "mail",
         ["accounts", _, "files", ..] => "files",

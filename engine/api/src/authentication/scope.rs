@@ -36,7 +36,7 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Domains, &["domains", "plans", "srs"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
-    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage"]),
+    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "mail-history"]),
     (TokenArea::Queue, &["queue", "senders", "sending"]),
     (
         TokenArea::Cluster,

@@ -6,7 +6,7 @@ use estafette_api_types as wire;
 use estafette_directory::Refusal;
 use estafette_filter::{Message, READ_MAX_BYTES};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MessageRow, Response, SpecialUse, read};
-use estafette_storage::Store;
+use estafette_storage::{BlobHash, Store};
 use tokio::sync::Semaphore;
 
 /// The first read of a message, which nearly always covers its header.
@@ -57,15 +57,25 @@ pub(super) fn special_name(api: &Api, at: AccountRef, wanted: SpecialUse) -> Res
 
 /// Reads the header of a message, or as much of the message as delivery examines.
 pub(super) fn prefix(store: &Store, row: &MessageRow, with_body: bool) -> Result<Vec<u8>, ApiError> {
-    let blob = store.blob_with_len(row.blob, row.size);
+    blob_prefix(store, row.blob, row.size, with_body)
+}
+
+/// Like [`prefix`], for a message that may have no row.
+pub(super) fn blob_prefix(
+    store: &Store,
+    hash: BlobHash,
+    size: u64,
+    with_body: bool,
+) -> Result<Vec<u8>, ApiError> {
+    let blob = store.blob_with_len(hash, size);
     if !with_body {
-        let mut bytes = blob.read(0..HEADER_BYTES.min(row.size))?.concat();
+        let mut bytes = blob.read(0..HEADER_BYTES.min(size))?.concat();
         if let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
             bytes.truncate(end + 4);
             return Ok(bytes);
         }
     }
-    Ok(blob.read(0..row.size.min(READ_MAX_BYTES as u64))?.concat())
+    Ok(blob.read(0..size.min(READ_MAX_BYTES as u64))?.concat())
 }
 
 pub(super) fn summary(

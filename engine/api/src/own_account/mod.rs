@@ -4,6 +4,7 @@
 //! any node can answer.
 
 mod disposables;
+mod history;
 mod messages;
 mod rule_runs;
 mod rules;
@@ -27,7 +28,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 
 /// The endpoints that run on a node with the account's shard.
 pub(super) fn mailbox_routes() -> OpenApiRouter<Api> {
-    rule_runs::routes().merge(storage::routes())
+    rule_runs::routes().merge(storage::routes()).merge(history::routes())
 }
 
 async fn commit(

@@ -77,8 +77,8 @@ fn confirm_all(api: &Api, caller: Caller, name: &str, confirm: String) -> Result
     extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())
 }
 
-/// Permanently deletes the messages in Trash or Junk, or all messages of an account whose mailbox
-/// is switched off. The mailboxes stay. Repeat the request while `more` is true.
+/// Deletes the messages in Trash or Junk, or all messages of an account whose mailbox is switched off.
+/// The mailboxes stay, and `…/mail-history` keeps the messages. Repeat the request while `more` is true.
 #[utoipa::path(
     post, path = "/accounts/{account}/storage/empty", operation_id = "empty_mailboxes", tag = "mailboxes",
     params(("account" = String, Path, description = "The username or an address of the account.")),

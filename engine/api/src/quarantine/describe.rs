@@ -24,7 +24,7 @@ fn plain(text: &str, max_chars: usize) -> String {
     text.chars().filter(is_kept).take(max_chars).collect()
 }
 
-fn line(text: &str) -> String {
+pub(crate) fn line(text: &str) -> String {
     plain(text, FIELD_MAX_CHARS).replace(['\n', '\t'], " ")
 }
 
@@ -86,9 +86,20 @@ pub(super) fn summary(
     }
 }
 
-pub(super) fn preview(summary: wire::QuarantinedMessage, message: &Message<'_>) -> wire::QuarantinePreview {
+/// The text that a mail client would display, and whether it had to be truncated.
+pub(crate) fn text(message: &Message<'_>) -> (String, bool) {
     let whole = message.shown().map(str::trim).collect::<Vec<_>>().join("\n\n");
-    let files = message.files().iter().map(|file| line(file.names.first().unwrap_or(&file.media_type)));
+    (plain(&whole, TEXT_MAX_CHARS), whole.chars().count() > TEXT_MAX_CHARS)
+}
+
+/// The names of the first attachments, or else their media types.
+pub(crate) fn attachments(message: &Message<'_>) -> Vec<String> {
+    let files = message.files().iter().take(NAMES_MAX);
+    files.map(|file| line(file.names.first().unwrap_or(&file.media_type))).collect()
+}
+
+pub(super) fn preview(summary: wire::QuarantinedMessage, message: &Message<'_>) -> wire::QuarantinePreview {
+    let (text, is_truncated) = text(message);
     let mut link_hosts: Vec<String> = Vec::new();
     for host in message.links().iter().map(|link| line(link.host())) {
         if !host.is_empty() && !link_hosts.contains(&host) && link_hosts.len() < NAMES_MAX {
@@ -98,11 +109,9 @@ pub(super) fn preview(summary: wire::QuarantinedMessage, message: &Message<'_>) 
     wire::QuarantinePreview {
         message: summary,
         to: message.field("to").map(|to| line(&to)),
-        text: plain(&whole, TEXT_MAX_CHARS),
-        truncated: message.is_cut()
-            || whole.chars().count() > TEXT_MAX_CHARS
-            || message.files().len() > NAMES_MAX,
-        attachments: files.take(NAMES_MAX).collect(),
+        text,
+        truncated: message.is_cut() || is_truncated || message.files().len() > NAMES_MAX,
+        attachments: attachments(message),
         link_hosts,
     }
 }

@@ -4,7 +4,7 @@
 
 use super::{Abort, Applier};
 use crate::command::{COMMAND_MESSAGES_MAX, MAILBOXES_MAX, Refusal, Response, SUBSCRIPTIONS_MAX};
-use crate::key::{INDEX, Kind, MailboxRef, after};
+use crate::key::{HISTORY, Kind, MailboxRef, after};
 use crate::read;
 use crate::rows::{MailboxRow, NameRow, SpecialUse};
 use crate::watch::Notification;
@@ -66,6 +66,7 @@ impl Applier<'_> {
             return Ok(Response::Purged { more: false });
         };
         let open = self.open(id)?;
+        self.deleted_mailboxes.insert(id, (open.row.created_ms, read::keywords(&*self.tx, open.at)?));
         self.account.bytes = self.account.bytes.saturating_sub(open.row.bytes);
         self.account.messages = self.account.messages.saturating_sub(u64::from(open.row.exists));
         if has_children {
@@ -246,7 +247,7 @@ impl Applier<'_> {
     }
 
     fn check_mailbox_limit(&self) -> Result<(), Abort> {
-        let full = self.account.mailboxes >= MAILBOXES_MAX || self.account.next_mailbox == INDEX;
+        let full = self.account.mailboxes >= MAILBOXES_MAX || self.account.next_mailbox >= HISTORY;
         if full { Err(Refusal::TooManyMailboxes.into()) } else { Ok(()) }
     }
 

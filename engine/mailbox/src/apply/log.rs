@@ -25,6 +25,7 @@ impl Applier<'_> {
         if changes.is_empty() {
             return Ok(());
         }
+        self.record_history(&changes)?;
         let (mut head, now_ms) = (self.account.log, self.context.time_ms);
         if head.last == 0 {
             head.oldest_ms = now_ms;

@@ -87,9 +87,10 @@ fn install_one(at: AccountRef, moved: &MigratedRow, tx: &mut Transaction) -> Res
     if parsed.kind == Kind::Account || !parsed.kind.belongs_in(parsed.at.mailbox) {
         return Err(Refusal::BadRow.into());
     }
-    if matches!(parsed.kind, Kind::Message | Kind::Object) {
+    if matches!(parsed.kind, Kind::Message | Kind::Object | Kind::DeletedEmail) {
         let is_valid = match parsed.kind {
             Kind::Message => parsed.uid().is_some(),
+            Kind::DeletedEmail => parsed.long().is_some(),
             _ => ObjectKind::parse(parsed.tail).is_some(),
         };
         let decode =

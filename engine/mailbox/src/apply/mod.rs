@@ -7,7 +7,8 @@
 //! `purge` removes deleted data. `delivery` and `request` deduplicate retries, `auto_reply` limits
 //! auto-replies, and `migration` transfers accounts between shards. `edit` addresses emails and
 //! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`,
-//! which updates emails and threads, and in `log`, which records its changes.
+//! which updates emails and threads, and in `log`, which records its changes. `history` keeps what
+//! they overwrite.
 
 mod add;
 pub(crate) mod auto_reply;
@@ -16,6 +17,7 @@ mod delivery;
 mod documents;
 mod edit;
 mod folders;
+mod history;
 mod index;
 mod log;
 mod migration;
@@ -27,6 +29,7 @@ use crate::block;
 use crate::command::{Action, COMMAND_MESSAGES_MAX, Command, Context, Refusal, Response};
 use crate::error::{Error, HexKey};
 use crate::flags::{KeywordSet, KeywordTable};
+use crate::history::Retention;
 use crate::key::{AccountRef, Kind, MailboxRef};
 use crate::log::Change;
 use crate::read::{self, Message};
@@ -34,6 +37,7 @@ use crate::rows::{AccountRow, AccountState, MailboxRow};
 use crate::watch::Notification;
 use delivery::period_of;
 use estafette_types::Keyword;
+use std::collections::BTreeMap;
 
 pub use change::EXPUNGE_ROWS_MAX;
 pub(crate) use delivery::PERMANENT;
@@ -90,6 +94,7 @@ fn run(
         (Action::Clear { of }, row) => return migration::clear(at, row, *of, context.time_ms, tx),
         (_, row) => Applier::begin(*context, at, row, tx, notifications)?,
     };
+    applier.retention = command.retention;
     if let Some(id) = command.request {
         if let Some(before) = applier.stored_response(id)? {
             return Ok(before);
@@ -144,6 +149,9 @@ pub(crate) struct Applier<'a> {
     changes: Vec<Change>,
     /// The number of messages that the command may still purge.
     purge_budget: usize,
+    retention: Option<Retention>,
+    /// The creation time and the keywords of the mailboxes that the command has deleted.
+    deleted_mailboxes: BTreeMap<MailboxId, (u64, KeywordTable)>,
 }
 
 /// A mailbox that the command modifies. [`Applier::close`] writes its row.
@@ -188,6 +196,8 @@ impl<'a> Applier<'a> {
             pending: index::Pending::default(),
             changes: Vec::new(),
             purge_budget: COMMAND_MESSAGES_MAX,
+            retention: None,
+            deleted_mailboxes: BTreeMap::new(),
         };
         if row.is_none() {
             applier.create_default_mailboxes()?;
@@ -248,6 +258,7 @@ impl<'a> Applier<'a> {
             Action::SetAnnotations { mailbox, entries } => self.set_annotations(*mailbox, entries),
             Action::Edit { if_state, edits, quota } => self.edit(*if_state, edits, *quota),
             Action::Documents { edits, quota } => self.documents(edits, *quota),
+            Action::History(action) => self.history(action),
         }
     }
 

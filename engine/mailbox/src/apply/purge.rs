@@ -1,9 +1,9 @@
 //! Removes deleted mailboxes and accounts in bounded steps. Blob references are released message by
 //! message, and rows are removed by range deletions.
 
-use super::{Abort, Applier};
+use super::{Abort, Applier, history};
 use crate::command::{COMMAND_MESSAGES_MAX, Context, Response};
-use crate::key::{AccountRef, Kind, MailboxRef, after, parse};
+use crate::key::{AccountRef, HISTORY, Kind, MailboxRef, after, parse};
 use crate::objects::ObjectKind;
 use crate::read::{self, Message};
 use crate::rows::{AccountRow, AccountState};
@@ -120,7 +120,11 @@ pub(super) fn account(at: AccountRef, row: AccountRow, tx: &mut Transaction) -> 
             break false;
         };
         let mailbox = parse(&next.key)?.at;
-        match limit.checked_sub(remove_messages(tx, mailbox, limit)?.len() + 1) {
+        let removed = match mailbox.mailbox {
+            HISTORY => history::purge(tx, at, limit)?,
+            _ => remove_messages(tx, mailbox, limit)?.len(),
+        };
+        match limit.checked_sub(removed + 1) {
             Some(left) => limit = left,
             None => break true,
         }

@@ -1,5 +1,6 @@
 //! The consistency check of one account. Its account-level rows are scanned before its mailboxes.
 
+use super::history::HistoryCheck;
 use super::index::IndexCheck;
 use super::mailbox::MailboxCheck;
 use super::{Report, prefix};
@@ -7,7 +8,7 @@ use crate::apply::PERMANENT;
 use crate::command::Response;
 use crate::documents;
 use crate::error::Error;
-use crate::key::{AccountRef, INDEX, Kind, Parsed};
+use crate::key::{AccountRef, HISTORY, INDEX, Kind, Parsed};
 use crate::objects::{Object, ObjectKind};
 use crate::rows::{AccountRow, AccountState, Delivered, NameRow};
 use estafette_storage::{BlobHash, Read};
@@ -29,6 +30,7 @@ pub(super) struct AccountCheck {
     messages: u64,
     mailbox: Option<MailboxCheck>,
     index: IndexCheck,
+    history: HistoryCheck,
 }
 
 impl AccountCheck {
@@ -45,6 +47,7 @@ impl AccountCheck {
             messages: 0,
             mailbox: None,
             index: IndexCheck::default(),
+            history: HistoryCheck::default(),
         }
     }
 
@@ -64,9 +67,10 @@ impl AccountCheck {
         // A partly migrated account is inconsistent by design, but its blob references are exact.
         let mut passed_over = Report::default();
         let report = if self.is_partial() { &mut passed_over } else { report };
-        if matches!(parsed.at.mailbox, MailboxId(0) | INDEX) {
+        if matches!(parsed.at.mailbox, MailboxId(0) | HISTORY | INDEX) {
             let read = match (parsed.at.mailbox, parsed.kind) {
                 (INDEX, _) => self.index.row(parsed, value),
+                (HISTORY, _) => self.history.row(parsed, value, reference),
                 (_, Kind::Object) => self.object(parsed, value, reference),
                 _ => self.own_row(key, parsed, value, report),
             };
@@ -210,6 +214,7 @@ impl AccountCheck {
             return;
         }
         self.index.finish(&key, &row, report);
+        self.history.finish(&key, report);
         report.accounts += 1;
         report.messages = report.messages.saturating_add(self.messages);
         report.bytes = report.bytes.saturating_add(self.bytes);

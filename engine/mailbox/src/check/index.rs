@@ -14,7 +14,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The difference between two multisets of facts. It is zero if they are equal.
 #[derive(Default)]
-struct Balance(u64);
+pub(super) struct Balance(pub(super) u64);
 
 impl Balance {
     fn hash(fact: impl Hash, times: u64) -> u64 {
@@ -23,11 +23,11 @@ impl Balance {
         hasher.finish().wrapping_mul(times)
     }
 
-    fn expect(&mut self, fact: impl Hash, times: u64) {
+    pub(super) fn expect(&mut self, fact: impl Hash, times: u64) {
         self.0 = self.0.wrapping_add(Balance::hash(fact, times));
     }
 
-    fn found(&mut self, fact: impl Hash, times: u64) {
+    pub(super) fn found(&mut self, fact: impl Hash, times: u64) {
         self.0 = self.0.wrapping_sub(Balance::hash(fact, times));
     }
 }

@@ -4,6 +4,7 @@
 //! memory. It reports problems and never repairs them.
 
 mod account;
+mod history;
 mod index;
 mod mailbox;
 

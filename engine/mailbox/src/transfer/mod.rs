@@ -8,14 +8,14 @@
 //! - Each call reads one snapshot, and later calls may use newer ones. The mailbox row is sent as
 //!   it was when the comparison of that mailbox began, so the next pass detects later changes.
 //!
-//! The rows that span all mailboxes come last; see `index`. This module neither writes nor transports
-//! batches.
+//! The history is treated like a mailbox. The rows that span all mailboxes come last; see `index`. This
+//! module neither writes nor transports batches.
 
 mod index;
 
 use crate::command::MigratedRow;
 use crate::error::Error;
-use crate::key::{ACCOUNT_HEAD, AccountRef, INDEX, Kind, after};
+use crate::key::{ACCOUNT_HEAD, AccountRef, HISTORY, INDEX, Kind, after};
 use crate::read;
 use bytes::Bytes;
 use estafette_storage::{Family, Read, Row, Scan};
@@ -141,7 +141,7 @@ impl Transfer {
             };
             let own = (own(self.sides.from)?, own(self.sides.to)?);
             if own.0.is_none() || own.0 != own.1 {
-                let next = [&mailbox.to_be_bytes()[..], &[Kind::Mailbox as u8 + 1]].concat();
+                let next = [&mailbox.to_be_bytes()[..], &[own_kind(mailbox) as u8 + 1]].concat();
                 return Ok(Some(Section { mailbox, next, own }));
             }
             self.next_mailbox = mailbox.checked_add(1);
@@ -189,8 +189,13 @@ impl Sides {
     }
 }
 
+/// The kind of the first row of a section, which changes whenever another row of it does.
+fn own_kind(mailbox: u32) -> Kind {
+    if mailbox == HISTORY.0 { Kind::History } else { Kind::Mailbox }
+}
+
 fn own_tail(mailbox: u32) -> Tail {
-    [&mailbox.to_be_bytes()[..], &[Kind::Mailbox as u8]].concat()
+    [&mailbox.to_be_bytes()[..], &[own_kind(mailbox) as u8]].concat()
 }
 
 fn tail_of(row: &Row) -> &[u8] {

@@ -37,7 +37,7 @@ fn edit() -> impl Strategy<Value = Edit> {
     ]
 }
 
-fn action() -> impl Strategy<Value = Action> {
+pub(super) fn action() -> impl Strategy<Value = Action> {
     let edits = (proptest::collection::vec(edit(), 1..4), quota());
     let replace = (mailbox(), 1..6u32, mailbox(), message(), quota());
     prop_oneof![
@@ -55,7 +55,7 @@ fn open(at: AccountRef) -> AccountView {
     AccountView::new(store().view(), at).unwrap().unwrap()
 }
 
-fn words(flags: &Flags) -> BTreeSet<String> {
+pub(super) fn words(flags: &Flags) -> BTreeSet<String> {
     flags.keywords.iter().map(|keyword| keyword.as_str().to_lowercase()).collect()
 }
 

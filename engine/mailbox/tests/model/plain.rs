@@ -138,6 +138,8 @@ impl Account {
             }
             // Tested in `tests/documents.rs`.
             Action::Documents { .. } => Err(Refusal::StateMismatch),
+            // Tested in `tests/model/history.rs` and `tests/history.rs`.
+            Action::History(_) => Err(Refusal::NotFound),
             // Tested in `src/sign_ins.rs` and `src/duplicates.rs`.
             Action::RecordSignIns { .. } | Action::RecordDuplicates { .. } => Ok(Response::Done),
             // Tested in `src/apply/auto_reply.rs`.

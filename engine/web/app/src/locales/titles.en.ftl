@@ -22,6 +22,7 @@ own-replies = Automatic replies
 own-rules = Rules
 own-addresses = Addresses
 own-storage = Storage
+past-title = Restore mail
 own-devices = Set up a device
 own-preferences = Preferences
 queue-title = Queue

@@ -22,6 +22,7 @@ own-replies = Réponses automatiques
 own-rules = Règles
 own-addresses = Adresses
 own-storage = Stockage
+past-title = Restaurer du courrier
 own-devices = Configurer un appareil
 own-preferences = Préférences
 queue-title = File d’attente

@@ -31,8 +31,8 @@ wm-empty-title = Empty { $folder }?
 wm-delete-folder-title = Delete the folder { $folder }?
 wm-loses = { $count ->
     [0] It holds no messages.
-    [one] Its { $count } message will be deleted for good.
-   *[other] Its { $count } messages will be deleted for good.
+    [one] Its { $count } message will be deleted.
+   *[other] Its { $count } messages will be deleted.
 }
 wm-nearly-full = Your mailbox is nearly full. Make room before mail is refused.
 wm-full = Your mailbox is full, and new mail is refused. Make room.
@@ -111,8 +111,8 @@ wm-destroy-title = { $count ->
     [one] Delete this message for good?
    *[other] Delete { $count } messages for good?
 }
-wm-destroy-body = This cannot be undone.
-wm-destroy-full = The Trash has no room. Deleting for good cannot be undone.
+wm-destroy-body = While the server keeps deleted mail, you can bring it back or erase it under “Restore mail” in your account.
+wm-destroy-full = The Trash has no room. While the server keeps deleted mail, you can bring it back or erase it under “Restore mail” in your account.
 wm-spam = Report as spam
 wm-not-spam = Not spam
 wm-keep = This is not spam

@@ -31,8 +31,8 @@ wm-empty-title = Vider { $folder } ?
 wm-delete-folder-title = Supprimer le dossier { $folder } ?
 wm-loses = { $count ->
     [0] Il ne contient aucun message.
-    [one] { $count } message sera supprimé définitivement.
-   *[other] Ses { $count } messages seront supprimés définitivement.
+    [one] { $count } message sera supprimé.
+   *[other] Ses { $count } messages seront supprimés.
 }
 wm-nearly-full = Votre boîte est presque pleine. Faites de la place avant que du courrier soit refusé.
 wm-full = Votre boîte est pleine et le nouveau courrier est refusé. Faites de la place.
@@ -111,8 +111,8 @@ wm-destroy-title = { $count ->
     [one] Supprimer définitivement ce message ?
    *[other] Supprimer définitivement { $count } messages ?
 }
-wm-destroy-body = Cette action est irréversible.
-wm-destroy-full = La corbeille n’a plus de place. La suppression définitive est irréversible.
+wm-destroy-body = Tant que le serveur conserve le courrier supprimé, vous pouvez le récupérer ou l’effacer dans « Restaurer du courrier », dans votre compte.
+wm-destroy-full = La corbeille n’a plus de place. Tant que le serveur conserve le courrier supprimé, vous pouvez le récupérer ou l’effacer dans « Restaurer du courrier », dans votre compte.
 wm-spam = Signaler comme spam
 wm-not-spam = Pas un spam
 wm-keep = Ce n’est pas un spam

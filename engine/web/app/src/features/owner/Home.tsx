@@ -226,7 +226,7 @@ function MailboxOff({ data, onClose }: { data: Account; onClose: () => void }) {
                 label: t('own-mailbox-off-keep'),
                 help: t('own-mailbox-off-keep-help'),
               },
-              { value: 'delete', label: t('own-mailbox-off-delete'), help: t('own-irreversible') },
+              { value: 'delete', label: t('own-mailbox-off-delete'), help: t('own-restorable') },
             ]}
           />
           {form.values.mail === 'delete' && (

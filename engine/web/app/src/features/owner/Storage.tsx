@@ -100,7 +100,7 @@ function EmptyButton({
     t(`own-empty-${target}`),
   ];
   const empty = async () => {
-    const body = `${t('own-empty-help', { count, size })} ${t('own-irreversible')}`;
+    const body = `${t('own-empty-help', { count, size })} ${t('own-restorable')}`;
     if (await confirm({ title, body, action: t('delete'), danger: true })) {
       toast(t('own-emptied', { count: await emptyMail(account, { target }) }));
     }

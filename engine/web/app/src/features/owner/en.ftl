@@ -5,6 +5,7 @@ own-switched-on = Switched on: { $name }.
 own-switched-off = Switched off: { $name }.
 own-forbidden = Only your administrator can switch this.
 own-irreversible = This cannot be undone.
+own-restorable = While the server keeps deleted mail, its owner can bring it back or erase it under “Restore mail”.
 own-delete-title = Delete { $name }?
 own-preview = Preview
 own-every-message = Every message

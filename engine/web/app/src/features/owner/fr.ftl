@@ -5,6 +5,7 @@ own-switched-on = Activé : { $name }.
 own-switched-off = Désactivé : { $name }.
 own-forbidden = Seul votre administrateur peut modifier ce réglage.
 own-irreversible = Cette action est irréversible.
+own-restorable = Tant que le serveur conserve le courrier supprimé, son titulaire peut le récupérer ou l’effacer dans « Restaurer du courrier ».
 own-delete-title = Supprimer { $name } ?
 own-preview = Aperçu
 own-every-message = Tous les messages

@@ -1,0 +1,225 @@
+//! `estafette history`: lists, restores and erases the deleted mail and the past mailboxes of an account.
+
+use crate::client::{Client, PAGE, escape, with_query};
+use crate::output::{Column, bytes, joined, optional, timestamp};
+use crate::trace::time_ms;
+use crate::{CliError, Context, confirm};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+use std::time::Duration;
+
+#[derive(Debug, Subcommand)]
+pub enum HistoryCommand {
+    /// Show how far back the history of an account reaches, and how much deleted mail it holds
+    Show {
+        /// Username or address
+        account: String,
+    },
+    /// List the mailboxes as they were at a moment
+    Mailboxes {
+        /// Username or address
+        account: String,
+        /// The moment: an age such as 2h, or a UTC time such as "2027-01-31 09:00"
+        #[arg(long, value_name = "TIME", value_parser = time_ms)]
+        at: u64,
+    },
+    /// List the deleted messages, or with --at all messages as they were at a moment
+    List {
+        #[command(flatten)]
+        selection: Selection,
+        /// List only messages with this text in their sender or subject
+        #[arg(long, value_name = "TEXT", default_value = "")]
+        search: String,
+    },
+    /// Bring back the deleted messages, or with --at all that were there at a moment
+    ///
+    /// Messages get new UIDs and the flags that they had. Nothing is removed, and no message is added
+    /// to a mailbox that has it, so the command can be repeated.
+    Restore(Restore),
+    /// Erase deleted messages, or the whole history, for good
+    Erase {
+        /// Username or address
+        account: String,
+        /// The IDs of deleted messages, from `estafette history list` without --at
+        #[arg(required_unless_present = "all")]
+        ids: Vec<String>,
+        /// Erase all deleted mail, and all former flags and names
+        #[arg(long, conflicts_with = "ids")]
+        all: bool,
+        /// Skip the prompt
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct Selection {
+    /// Username or address
+    account: String,
+    /// The moment: an age such as 2h, or a UTC time such as "2027-01-31 09:00"
+    #[arg(long, value_name = "TIME", value_parser = time_ms)]
+    at: Option<u64>,
+    /// Only the mail that was deleted from this time on
+    #[arg(long, value_name = "TIME", value_parser = time_ms, conflicts_with = "at")]
+    since: Option<u64>,
+    /// Only the messages that were in this mailbox
+    #[arg(long, value_name = "NAME")]
+    mailbox: Option<String>,
+    /// Include deleted drafts, of which mail programs discard one at every save
+    #[arg(long, conflicts_with = "at")]
+    drafts: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct Restore {
+    #[command(flatten)]
+    selection: Selection,
+    /// Only the messages with these IDs, from `estafette history list` with or without --at
+    #[arg(conflicts_with = "mailbox")]
+    ids: Vec<String>,
+    /// Restore the mailboxes below this one, instead of in place
+    #[arg(long, value_name = "NAME")]
+    into: Option<String>,
+    /// Skip the messages that are still in a mailbox other than Trash
+    #[arg(long, requires = "at")]
+    only_deleted: bool,
+    /// Also give the messages that are still in their mailbox the flags that they had
+    #[arg(long, requires = "at")]
+    reset_flags: bool,
+}
+
+const EXTENT: [Column<wire::MailHistory>; 5] = [
+    ("retention", |v| humantime::format_duration(Duration::from_millis(v.retention_ms)).to_string()),
+    ("earliest moment", |v| timestamp(v.since_ms)),
+    ("deleted messages", |v| v.messages.to_string()),
+    ("size", |v| format!("{} of {}", bytes(v.bytes), bytes(v.max_bytes))),
+    ("incomplete until", |v| optional(v.evicted_ms.map(timestamp))),
+];
+
+const MAILBOXES: [Column<wire::PastMailbox>; 2] = [
+    ("NAME", |v| v.name.clone()),
+    ("NOW", |v| v.current_name.clone().unwrap_or_else(|| "(deleted)".to_owned())),
+];
+
+const MESSAGES: [Column<wire::PastMessage>; 8] = [
+    ("ID", |v| v.id.clone()),
+    ("MAILBOX", |v| v.mailbox.clone()),
+    ("RECEIVED", |v| timestamp(v.time_ms)),
+    ("NOW", state),
+    ("SIZE", |v| bytes(v.size)),
+    ("FLAGS", |v| joined(&v.flags)),
+    ("FROM", |v| optional(v.from.as_ref())),
+    ("SUBJECT", |v| optional(v.subject.as_ref())),
+];
+
+fn state(message: &wire::PastMessage) -> String {
+    match message.state {
+        wire::PastMessageState::Present => "present".to_owned(),
+        wire::PastMessageState::Moved => "moved".to_owned(),
+        wire::PastMessageState::Trashed => "trashed".to_owned(),
+        wire::PastMessageState::Deleted => format!("deleted {}", optional(message.deleted_ms.map(timestamp))),
+    }
+}
+
+fn path(account: &str, rest: &str) -> String {
+    format!("/accounts/{}/mail-history{rest}", escape(account))
+}
+
+impl HistoryCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let (mut client, output) = (context.client().await?, context.output);
+        match self {
+            HistoryCommand::Show { account } => {
+                let history: wire::MailHistory = client.get(&path(&account, "")).await?;
+                output.fields(&history, &EXTENT)
+            }
+            HistoryCommand::Mailboxes { account, at } => {
+                let path = with_query(&path(&account, "/mailboxes"), &wire::MomentQuery { at_ms: Some(at) })?;
+                let page: wire::Page<wire::PastMailbox> = client.get(&path).await?;
+                output.list(&page.items, &MAILBOXES)
+            }
+            HistoryCommand::List { selection, search } => list(context, &mut client, selection, search).await,
+            HistoryCommand::Restore(restore) => restore.run(context, &mut client).await,
+            HistoryCommand::Erase { account, ids, all, yes } => {
+                if !yes {
+                    confirm::ask(&format!("deleted mail of {account} would be erased"))?;
+                }
+                erase(context, &mut client, &account, Some(ids).filter(|_| !all)).await
+            }
+        }
+    }
+}
+
+async fn list(
+    context: &Context,
+    client: &mut Client,
+    selection: Selection,
+    search: String,
+) -> Result<(), CliError> {
+    let Selection { account, at: at_ms, since: deleted_since_ms, mailbox, drafts } = selection;
+    let mut query = wire::PastMessageQuery {
+        at_ms,
+        deleted_since_ms,
+        mailbox,
+        drafts,
+        search,
+        after: None,
+        limit: Some(PAGE),
+    };
+    let mut pages = context.output.pages(&MESSAGES);
+    loop {
+        let page: wire::Page<wire::PastMessage> =
+            client.get(&with_query(&path(&account, "/messages"), &query)?).await?;
+        pages.print(&page.items)?;
+        query.after = page.next;
+        if query.after.is_none() {
+            return pages.finish();
+        }
+    }
+}
+
+impl Restore {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let Restore { selection, ids, into, only_deleted, reset_flags } = self;
+        let Selection { account, at: at_ms, since: deleted_since_ms, mailbox, drafts } = selection;
+        let messages = Some(ids).filter(|ids| !ids.is_empty());
+        let mut body = wire::HistoryRestore {
+            at_ms,
+            deleted_since_ms,
+            mailbox,
+            drafts,
+            messages,
+            into,
+            only_deleted,
+            reset_flags,
+            after: None,
+        };
+        let mut total = wire::HistoryRestored::default();
+        loop {
+            let part: wire::HistoryRestored = client.post(&path(&account, "/restore"), &body).await?;
+            total.restored += part.restored;
+            body.after = part.next;
+            if body.after.is_none() {
+                return context.output.done(&total, &format!("messages restored: {}", total.restored));
+            }
+        }
+    }
+}
+
+async fn erase(
+    context: &Context,
+    client: &mut Client,
+    account: &str,
+    messages: Option<Vec<String>>,
+) -> Result<(), CliError> {
+    let details: wire::AccountDetails = client.get(&format!("/accounts/{}", escape(account))).await?;
+    let body = wire::HistoryErasure { messages, confirm: details.account.username };
+    let mut total = wire::HistoryErased::default();
+    loop {
+        let part: wire::HistoryErased = client.post(&path(account, "/erase"), &body).await?;
+        total.erased += part.erased;
+        if !part.more {
+            return context.output.done(&total, &format!("messages erased: {}", total.erased));
+        }
+    }
+}

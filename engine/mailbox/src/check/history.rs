@@ -1,0 +1,74 @@
+//! The consistency check of an account's history: its counters, and that each record is in its queue.
+
+use super::Report;
+use super::index::Balance;
+use crate::history::{Deleted, Entry, Head, Record, Version, decode};
+use crate::key::{HEAD, Kind, Parsed};
+use estafette_storage::BlobHash;
+
+#[derive(Default)]
+pub(super) struct HistoryCheck {
+    stored: Head,
+    counted: Head,
+    /// The key suffixes that the entries name, against those of the rows.
+    records: Balance,
+}
+
+impl HistoryCheck {
+    /// Returns `None` if the row is corrupt.
+    pub(super) fn row(
+        &mut self,
+        parsed: Parsed<'_>,
+        value: &[u8],
+        reference: &mut dyn FnMut(BlobHash, u64),
+    ) -> Option<()> {
+        match parsed.kind {
+            Kind::History => self.stored = decode(value)?,
+            Kind::HistoryQueue => self.entry(parsed, decode(value)?)?,
+            Kind::Version => {
+                decode::<Version>(value)?;
+                self.records.found(parsed.tail, 1);
+            }
+            Kind::DeletedEmail => {
+                if let Some((blob, size)) = decode::<Deleted>(value)?.blob() {
+                    reference(blob, size);
+                    self.counted.messages += 1;
+                    self.counted.bytes = self.counted.bytes.saturating_add(size);
+                }
+                self.records.found(parsed.tail, 1);
+            }
+            _ => return None,
+        }
+        Some(())
+    }
+
+    fn entry(&mut self, parsed: Parsed<'_>, entry: Entry) -> Option<()> {
+        let (at, (queue, count)) = (parsed.at.owner(), entry.record.place());
+        let sequence = u64::from_be_bytes(parsed.tail.strip_prefix(&[queue as u8])?.try_into().ok()?);
+        self.counted.extent_mut(queue).records += count;
+        let end = sequence.checked_add(count)?;
+        match entry.record {
+            Record::Deleted(email) => self.records.expect(Deleted::key(at, email).get(HEAD..)?, 1),
+            Record::Versions(messages) => {
+                for (sequence, (mailbox, uid)) in (sequence..end).zip(messages) {
+                    self.records.expect(Version::key(at, mailbox, uid, sequence).get(HEAD..)?, 1);
+                }
+            }
+            Record::Name { .. } => {}
+        }
+        (self.stored.extent_mut(queue).first <= sequence && end <= self.stored.next).then_some(())
+    }
+
+    /// Compares the sums of a complete account, whose rows begin with `key`.
+    pub(super) fn finish(&self, key: &[u8], report: &mut Report) {
+        let HistoryCheck { stored, counted, records } = self;
+        report.equal(key, "deleted messages of the history", stored.messages, counted.messages);
+        report.equal(key, "bytes of the history", stored.bytes, counted.bytes);
+        for (stored, counted) in stored.queues.iter().zip(&counted.queues) {
+            report.equal(key, "records of the history", stored.records, counted.records);
+        }
+        if records.0 != 0 {
+            report.problem(key, "the queues of the history disagree with its records");
+        }
+    }
+}
