@@ -180,8 +180,8 @@ def test_a_large_history_moves_with_its_account(server, tenant):
     client.create("Big")
     count = 2100
     # MULTIAPPEND, because imaplib would wait for a commit after each message.
-    for start in range(0, count, 700):
-        client.send(b"a APPEND Big" + b"".join(b" {%d+}\r\n%s" % (len(text(n)), text(n)) for n in range(start, start + 700)) + b"\r\n")
+    for start in range(0, count, 100):
+        client.send(b"a APPEND Big" + b"".join(b" {%d+}\r\n%s" % (len(text(n)), text(n)) for n in range(start, start + 100)) + b"\r\n")
         assert client.readline().startswith(b"a OK")
     client.delete("Big")
     mail.wait_for(lambda: command(node, "show", name)["messages"] == count, "the purge of the mailbox")

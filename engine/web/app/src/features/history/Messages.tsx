@@ -127,7 +127,12 @@ export function Messages({ at }: { at?: number }) {
         rowActions={(row) => [
           { label: t('own-preview'), icon: Eye, onAction: () => show(row) },
           { label: t('past-restore'), icon: ArchiveRestore, onAction: () => restore([row]) },
-          { label: t('past-before'), icon: History, hidden: Boolean(at), onAction: () => before(row) },
+          {
+            label: t('past-before'),
+            icon: History,
+            hidden: Boolean(at),
+            onAction: () => before(row),
+          },
           {
             label: t('past-erase'),
             icon: Eraser,

@@ -98,7 +98,7 @@ function Erase({ messages: count, bytes, retention_ms }: History) {
     if (!(await confirm({ title, body, action: t('past-erase'), danger: true }))) return;
     await batch(async () => {
       const request = { params: { path: { account } }, body: { confirm: access.account ?? '' } };
-      for (let more = true; more; ) {
+      for (let more = true; more;) {
         ({ more } = await call(api.POST('/accounts/{account}/mail-history/erase', request)));
       }
     });
