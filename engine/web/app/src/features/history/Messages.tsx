@@ -37,15 +37,9 @@ function useColumns(isMoment: boolean): Column<Message>[] {
     {
       id: 'subject',
       header: t('mail-subject'),
-      cell: (row) => (
-        <>
-          <bdi>{row.subject || t('mail-no-subject')}</bdi>
-          <Muted>
-            <bdi>{row.from}</bdi>
-          </Muted>
-        </>
-      ),
+      cell: (row) => <bdi>{row.subject || t('mail-no-subject')}</bdi>,
     },
+    { id: 'from', header: t('mail-from'), cell: (row) => <bdi>{row.from}</bdi> },
     { id: 'folder', header: t('own-folder'), cell: (row) => folderName(row.mailbox) },
     { id: 'flags', header: t('past-flags'), cell: (row) => <Flags {...row} /> },
     { id: 'date', header: t('date'), cell: (row) => <Time value={new Date(row.time_ms)} /> },
