@@ -59,7 +59,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         ["accounts", _, "mailboxes", "acl", _] => return None,
         ["accounts", _, "storage", "backups", "browse"] => return Some(Kind::Opens("mail")),
         ["accounts", _, "quarantine", ..] => "quarantine",
-        ["accounts", _, "mailboxes" | "messages" | "storage", ..] => "mail",
+        ["accounts", _, "mailboxes" | "messages" | "storage" | "mail-history", ..] => "mail",
         ["accounts", _, "rules", "preview"] => return Some(Kind::Opens("mail")),
         ["accounts", _, "rules", "apply"] => "mail",
         ["accounts", _, "files", ..] => "files",
