@@ -384,10 +384,10 @@ pub enum Action {
         /// The account's quota in bytes. It applies to the usage afterwards, if that is higher.
         quota: Option<u64>,
     },
-    /// One step of copying a folder from another server. → [`Response::Mirrored`].
-    Mirror(Box<crate::Mirror>),
     /// Restores or drops a part of the account's history. → [`Response::History`].
     History(HistoryAction),
+    /// One step of copying a folder from another server. → [`Response::Mirrored`].
+    Mirror(Box<crate::Mirror>),
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -591,10 +591,10 @@ pub enum Response {
     },
     /// The edits were attempted.
     Edited(Box<Edited>),
-    /// A step of copying a folder was applied.
-    Mirrored(Box<crate::Mirrored>),
     /// A part of the history was restored or dropped.
     History(HistoryOutcome),
+    /// A step of copying a folder was applied.
+    Mirrored(Box<crate::Mirrored>),
 }
 
 /// The result for one message of an import.
