@@ -1,5 +1,6 @@
 """Migrates from a real Dovecot, and runs the commands of docs/guides/migration.md."""
 
+import contextlib
 import json
 import mailbox
 import pathlib
@@ -123,6 +124,14 @@ def change(old, account):
         ok(client.delete("Gone"))
         ok(client.rename("B&APw-ro", "Office"))
         ok(client.subscribe("Empty"))
+
+
+def write_maildir(folder, subject, uidlist):
+    for part in ("cur", "new"):
+        (folder / part).mkdir(parents=True, exist_ok=True)
+    (folder / "new/1.a").write_bytes(text(subject))
+    if uidlist:
+        (folder / "dovecot-uidlist").write_text(uidlist)
 
 
 def same(old, new, account):
@@ -408,12 +417,15 @@ def test_an_export_can_be_read_back(old, new, difficult_mail, tmp_path):
         expunge(client, "INBOX", "1")
     client = dav.Dav(new, source)
     client.put(client.book + "zoe.vcf", dav.card("zoe"), content_type="text/vcard")
+    for name in ("a:b.vcf", "a_b.vcf", "a_b"):
+        client.put(client.book + name, dav.card(name), content_type="text/vcard")
     client.put(client.calendar + "lunch.ics", dav.event("lunch"), content_type="text/calendar")
     follow(new, "Export an account", tmp_path, [("jane@example.org", source["address"])])
     for name in ("jane", "jane-mbox", "jane-eml"):
         with tarfile.open(tmp_path / f"{name}.tar") as archive:
             archive.extractall(tmp_path / name, filter="data")
         assert (tmp_path / name / "contacts/default/zoe.vcf").read_bytes() == dav.card("zoe").encode()
+        assert len(list((tmp_path / name / "contacts/default").iterdir())) == 4
         assert (tmp_path / name / "calendars/default/lunch.ics").read_bytes() == dav.event("lunch").encode()
     expected = state(new, source)
     cli(new, "import", "dovecot", tmp_path / "jane/Maildir", "--account", target["address"])
@@ -426,6 +438,44 @@ def test_an_export_can_be_read_back(old, new, difficult_mail, tmp_path):
     assert (flags, date) == expected["v1.2/B&APw-ro"][3][1][:2] and body.endswith(expected["v1.2/B&APw-ro"][3][1][2])
     assert cli(new, "export", source["address"], tmp_path / "jane.tar", status=1) and tarfile.is_tarfile(tmp_path / "jane.tar")
     assert cli(new, "export", "nobody@example.org", tmp_path / "x.tar", status=1) and not (tmp_path / "x.tar").exists()
+
+
+def test_exports_of_two_accounts_do_not_displace_each_other(new, tmp_path):
+    """Their inboxes have the same UIDVALIDITY, as those of accounts that were created together have."""
+    for name in ("one", "two", "both"):
+        cli(new, "account", "create", f"{name}@example.net", "--password-stdin", input="a new password 1")
+    for name in ("one", "two"):
+        write_maildir(tmp_path / name, name, "3 V77 N2\n1 :1.a\n")
+        cli(new, "import", "dovecot", tmp_path / name, "--account", f"{name}@example.net")
+        cli(new, "export", f"{name}@example.net", tmp_path / f"{name}.tar")
+        with tarfile.open(tmp_path / f"{name}.tar") as archive:
+            archive.extractall(tmp_path / name / "out", filter="data")
+        cli(new, "import", "dovecot", tmp_path / name / "out/Maildir", "--account", "both@example.net")
+    assert clustered.found(new, user("both", "example.net") | {"password": "a new password 1"}) == [text("one"), text("two")]
+
+
+def test_an_inbox_that_dovecot_opens_between_two_passes_is_not_doubled(new, tmp_path):
+    account = new.accounts[2]
+    for uidlist in (None, "3 V77 N6\n5 :1.a\n"):
+        write_maildir(tmp_path, "waiting", uidlist)
+        cli(new, "import", "dovecot", tmp_path, "--account", account["address"])
+    validity, _, _, messages = state(new, account)["INBOX"]
+    assert (validity, list(messages)) == (77, [5])
+
+
+def test_slow_readers_of_one_account_leave_exports_to_the_others(new):
+    slow, node = new.accounts[3], new.nodes[0]
+    with mail.imap(new, slow) as client:
+        append(client, "INBOX", *[text(n, b"0123456789\r\n" * 80_000) for n in range(12)])
+    with contextlib.ExitStack() as held:
+        def begin(account):
+            connection = held.enter_context(contextlib.closing(api.UnixConnection(node.data / "control.sock")))
+            connection.request("GET", f"/api/v1/accounts/{account['username']}/messages/export")
+            return held.enter_context(connection.getresponse()).status
+
+        assert [begin(account) for account in (slow, slow, slow, new.accounts[2])] == [200, 200, 503, 200]
+    wait_for(lambda: node.command("export", slow["username"], str(node.folder / "slow.tar"), check=False).returncode == 0,
+             "the end of the abandoned exports")
 
 
 def test_the_store_is_consistent_after_all_imports(new):

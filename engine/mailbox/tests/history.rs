@@ -3,11 +3,11 @@
 
 use estafette_mailbox::{
     AccountRef, Action, Command, Context, DeliveryId, FlagChange, Flags, History, HistoryAction,
-    HistoryOutcome, HistoryUsage, MailboxName, NewMessage, PastMessage, Refusal, Response, Retention, Source,
-    SystemFlags, Target, Whereabouts, apply, check, read,
+    HistoryOutcome, HistoryUsage, MailboxName, Mirror, MirrorFolder, MirrorMessage, MirrorStep, NewMessage,
+    PastMessage, Refusal, Response, Retention, Source, SystemFlags, Target, Whereabouts, apply, check, read,
 };
 use estafette_storage::{BlobHash, Direction, Family, Read, Settings, Store};
-use estafette_types::{AccountId, EmailId, MailboxId, ShardId, Uid, UidSet};
+use estafette_types::{AccountId, EmailId, MailboxId, ShardId, Uid, UidSet, UidValidity};
 
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
 const INBOX: MailboxId = MailboxId(1);
@@ -125,6 +125,50 @@ fn deliveries_and_hidden_mailboxes_leave_no_history() {
     assert_eq!(node.list(Source::Moment(before_ms)).len(), 1);
     node.run(Action::Withdraw { id, target: Target::Name { name, create: true } });
     assert_eq!(node.list(Source::Moment(before_ms)), []);
+}
+
+fn mirror(folder: u8, step: MirrorStep) -> Action {
+    Action::Mirror(Box::new(Mirror { folder: [folder; 16], pass: 1, step }))
+}
+
+fn open_inbox() -> MirrorStep {
+    let (name, uid_validity) = (MailboxName::inbox(), Some(UidValidity(300.try_into().unwrap())));
+    MirrorStep::Open(MirrorFolder {
+        source: [9; 16],
+        name,
+        uid_validity,
+        special_use: None,
+        subscribed: true,
+    })
+}
+
+#[test]
+fn a_mailbox_that_an_import_replaces_keeps_its_past() {
+    let mut node = Node::new(1000, 1000);
+    node.append(1, 100);
+    let before_ms = node.time_ms;
+    node.expunge(INBOX);
+    node.run(mirror(1, open_inbox()));
+    let (at, row) = read::mailbox_by_name(&node.store, AT, &MailboxName::inbox()).unwrap().unwrap();
+    assert!(at.mailbox != INBOX && row.uid_validity.0.get() == 300);
+    assert_eq!((node.list(Source::Moment(before_ms)).len(), node.references()), (1, 1));
+}
+
+#[test]
+fn mail_that_an_import_expunges_can_be_restored_and_is_then_left_alone() {
+    let mut node = Node::new(1000, 1000);
+    node.run(mirror(1, open_inbox()));
+    let one = MirrorMessage { key: [3; 16], uid: Uid::new(1 << 30), unique_id: None, message: message(100) };
+    node.run(mirror(1, MirrorStep::Add { messages: vec![one], quota: None }));
+    node.run(mirror(1, MirrorStep::Remove));
+    assert_eq!(node.run(restore(&[1], false, None)), outcome(1, false));
+    // Only UIDs that name a message are renumbered, however many lie below them.
+    node.run(mirror(2, open_inbox()));
+    let closed = node.run(mirror(2, MirrorStep::Close(Uid::new(1 << 31).unwrap())));
+    assert!(matches!(closed, Response::Mirrored(done) if done.changed == 1 && !done.more));
+    node.run(mirror(2, MirrorStep::Remove));
+    assert_eq!(read::uids(&node.store, AT.mailbox(INBOX)).unwrap(), UidSet::one(Uid::new(1 << 31).unwrap()));
+    assert_eq!(node.references(), 1);
 }
 
 #[test]

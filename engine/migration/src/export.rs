@@ -11,11 +11,12 @@ use estafette_mailbox::{AccountView, KeywordTable, MailboxRef, MailboxRow, Syste
 use estafette_mailfile::write;
 use estafette_mailstore::{Error as StoreError, MailStore};
 use estafette_types::Uid;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 /// The size of the pieces of the stream, and the number that may wait for the reader.
@@ -44,7 +45,7 @@ pub fn export(
     mail: Arc<MailStore>,
     view: AccountView,
     format: Format,
-    permit: OwnedSemaphorePermit,
+    permit: impl Send + 'static,
 ) -> mpsc::Receiver<Option<Bytes>> {
     let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
     let runtime = Handle::current();
@@ -140,6 +141,23 @@ fn safe_level(name: &str) -> String {
     if name.is_empty() || name.starts_with('.') { format!("_{name}") } else { name }
 }
 
+/// Numbers a path if it is taken. Names can become equal when they are made safe, or on a file system
+/// that ignores case.
+fn unique(taken: &mut BTreeSet<String>, path: &str) -> String {
+    let mut path = path.to_owned();
+    while !taken.insert(path.to_lowercase()) {
+        path = format!("{path}_{}", taken.len());
+    }
+    path
+}
+
+/// The GUID of a folder in `dovecot-uidlist`. Folders of two accounts can have the same name and
+/// UIDVALIDITY, and an import must not take one for a later state of the other.
+fn guid(at: MailboxRef, row: &MailboxRow) -> String {
+    let numbers = [at.account.0, at.mailbox.0.into(), row.created_ms];
+    format!("{:.32}", blake3::hash(&numbers.map(u64::to_le_bytes).concat()).to_hex().as_str())
+}
+
 fn flags<'a>(message: &Message, keywords: &'a KeywordTable) -> Vec<&'a str> {
     let system = SystemFlags::NAMES.iter().filter(|(flag, _)| message.row.flags.has(*flag));
     system
@@ -163,15 +181,11 @@ impl Source<'_> {
         let now_ms = i64::try_from(estafette_storage::now_ms()).unwrap_or(0);
         let mut folders = read::mailboxes(self.view.rows(), self.view.at())?;
         folders.retain(|folder| !folder.name.is_hidden());
-        let mut paths = std::collections::BTreeSet::new();
+        let mut paths = BTreeSet::new();
         for folder in &folders {
             let Some((at, row)) = folder.mailbox else { continue };
             let levels: Vec<String> = folder.name.as_str().split('/').map(safe_level).collect();
-            let mut path = format!("mail/{}", levels.join("/"));
-            // Names can become equal when they are made safe, or on a file system that ignores case.
-            while !paths.insert(path.to_lowercase()) {
-                path.push('_');
-            }
+            let path = unique(&mut paths, &format!("mail/{}", levels.join("/")));
             match format {
                 Format::Maildir => self.maildir(archive, folder, (at, &row), now_ms)?,
                 Format::Mbox => archive.file(&format!("{path}.mbox"), now_ms, |out| self.mbox(at, out))?,
@@ -253,7 +267,7 @@ impl Source<'_> {
             (0..26).zip(&keywords).map(|(number, name)| format!("{number} {name}\n")).collect();
         archive.file(&format!("{path}/dovecot-keywords"), now_ms, |out| out(lines.as_bytes()))?;
         archive.file(&format!("{path}/dovecot-uidlist"), now_ms, |out| {
-            out(format!("3 V{} N{}\n", row.uid_validity, row.uid_next).as_bytes())?;
+            out(format!("3 V{} N{} G{}\n", row.uid_validity, row.uid_next, guid(at, row)).as_bytes())?;
             let mut imported = unique_ids(self.view.rows(), at, Uid::MIN)?.peekable();
             for message in self.messages(at)? {
                 let (message, mut field) = (message?, String::new());
@@ -279,16 +293,19 @@ impl Source<'_> {
 
     /// Writes each card and each event as a file, as their clients have stored them.
     fn documents(&self, archive: &mut Archive) -> Result<(), Error> {
+        let mut folders = BTreeSet::new();
         for (key, _) in self.view.collections()? {
             let (home, collection, ending) = match key.split_once('/') {
                 Some(("a", name)) => ("contacts", name, ".vcf"),
                 Some(("c", name)) => ("calendars", name, ".ics"),
                 _ => continue,
             };
+            let folder = unique(&mut folders, &format!("{home}/{}", safe_level(collection)));
+            let mut stems = BTreeSet::new();
             for (name, document) in self.view.documents(&key)? {
                 let content = self.view.document_content(&key, &document)?;
-                let ending = if name.ends_with(ending) { "" } else { ending };
-                let path = format!("{home}/{}/{}{ending}", safe_level(collection), safe_level(&name));
+                let stem = unique(&mut stems, &safe_level(name.strip_suffix(ending).unwrap_or(&name)));
+                let path = format!("{folder}/{stem}{ending}");
                 archive.file(&path, i64::try_from(document.modified_ms).unwrap_or(0), |out| out(&content))?;
             }
         }

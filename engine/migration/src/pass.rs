@@ -22,6 +22,8 @@ const BATCH_BYTES: u64 = 4 << 20;
 const RETRY_DELAYS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(30)];
 /// The wait while this cluster cannot store mail.
 const STORE_DELAY: Duration = Duration::from_secs(5);
+/// The longest name of a folder in the progress, which every node keeps in memory.
+const SHOWN_MAX_CHARS: usize = 200;
 
 /// The state of a pass.
 pub(crate) struct Pass<'a> {
@@ -169,7 +171,7 @@ impl Pass<'_> {
     async fn survey(&mut self) -> Result<(MirrorKey, Vec<Folder>), Error> {
         let folders = self.client().await?.folders().await?;
         let progress = folders.iter().map(|folder| FolderProgress {
-            name: folder.shown.clone(),
+            name: folder.shown.chars().take(SHOWN_MAX_CHARS).collect(),
             total: folder.state.as_ref().map_or(0, |(_, status)| status.messages.into()),
             error: folder.state.as_ref().err().cloned(),
             ..FolderProgress::default()

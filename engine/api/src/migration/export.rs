@@ -11,16 +11,43 @@ use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
 use estafette_directory::Refusal;
 use estafette_migration::Format;
+use estafette_types::AccountId;
+use parking_lot::Mutex;
 use std::io;
-use std::sync::{Arc, LazyLock};
-use tokio::sync::Semaphore;
+use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 /// The most exports that a node runs at once. Each holds a thread and a snapshot of the store.
 const EXPORTS_MAX: usize = 8;
+/// The most exports of one account, so that a slow reader cannot keep all others from theirs.
+const ACCOUNT_EXPORTS_MAX: usize = 2;
 
-static EXPORTS: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(EXPORTS_MAX)));
+/// The account of each running export.
+static EXPORTS: Mutex<Vec<AccountId>> = Mutex::new(Vec::new());
+
+/// A place in [`EXPORTS`].
+struct Permit(AccountId);
+
+impl Permit {
+    fn acquire(account: AccountId) -> Option<Permit> {
+        let mut running = EXPORTS.lock();
+        let own = running.iter().filter(|other| **other == account).count();
+        (running.len() < EXPORTS_MAX && own < ACCOUNT_EXPORTS_MAX).then(|| {
+            running.push(account);
+            Permit(account)
+        })
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        let mut running = EXPORTS.lock();
+        if let Some(position) = running.iter().position(|other| *other == self.0) {
+            running.swap_remove(position);
+        }
+    }
+}
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(export))
@@ -47,7 +74,7 @@ async fn export(
     if let Some(at) = proxy::remote_location(&api, account.id) {
         return proxy::download(&api, caller, at, request.map(|_| Body::empty())).await;
     }
-    let permit = Arc::clone(&EXPORTS).try_acquire_owned().map_err(|_| {
+    let permit = Permit::acquire(account.id).ok_or_else(|| {
         Coded::new(
             StatusCode::SERVICE_UNAVAILABLE,
             "unavailable",

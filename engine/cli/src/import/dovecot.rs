@@ -227,10 +227,14 @@ impl Pass<'_> {
         }
         // Another Maildir that is imported into the same account must not remove these folders.
         let inbox = folders.iter().find(|(folder, ..)| folder.mailbox.is_inbox());
-        let inbox = inbox.map_or(root.as_os_str().as_bytes(), |(_, key, _)| key.as_bytes());
-        self.request.source = derive_key(&[inbox]);
-        if !self.arguments.keep_deleted && self.summary.problems.is_empty() {
-            for folder in self.step(self.request(MirrorStep::List)).await?.folders {
+        let key = inbox.map_or(root.as_os_str().as_bytes(), |(_, key, _)| key.as_bytes());
+        self.request.source = derive_key(&[key]);
+        // An earlier pass may have seen INBOX before Dovecot had opened it for the first time.
+        let unopened = inbox.map(|(folder, ..)| derive_key(&[folder_key(folder, None).as_bytes()]));
+        let removes = !self.arguments.keep_deleted && self.summary.problems.is_empty();
+        for source in unopened.into_iter().chain([self.request.source.clone()]).filter(|_| removes) {
+            let list = wire::MirrorRequest { source, ..self.request(MirrorStep::List) };
+            for folder in self.step(list).await?.folders {
                 if folders.iter().all(|(_, key, _)| *key != folder) {
                     let request = wire::MirrorRequest { folder, ..self.request(MirrorStep::Remove) };
                     self.summary.expunged += u64::from(self.step(request).await?.changed);

@@ -524,6 +524,9 @@ fn changes_of_manager() -> Vec<Change> {
             change: filter_change(),
             options: Box::default(),
         },
+        Change::ImapImport { account, change: Box::new(crate::ImapImportChange::Cancel) },
+        Change::RenameDomain { domain, name: name("example.net") },
+        Change::MoveAccount { account, domain, local: local("j") },
     ]
 }
 

@@ -14,6 +14,7 @@ mod fixtures;
 mod hosting;
 mod machine;
 mod migrations;
+mod moving_in;
 mod owner;
 mod placement;
 mod properties;

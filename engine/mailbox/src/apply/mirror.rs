@@ -160,6 +160,8 @@ impl Applier<'_> {
         }
         if open.row.uid_next > Uid::MIN {
             let special_use = self.name_row(name)?.and_then(|row| row.special_use);
+            self.deleted_mailboxes
+                .insert(mailbox, (open.row.created_ms, read::keywords(&*self.tx, open.at)?));
             self.remove_name(name)?;
             self.tx.delete_range(Family::Row, open.at.range());
             self.notify(Notification::of_mailbox(open.at, Notification::GONE));
@@ -310,7 +312,11 @@ impl Applier<'_> {
             self.close(open);
         }
         // Clients of the source know other messages under these UIDs, and would never fetch ours.
-        let local = UidSet::from_runs(row.local.iter().copied());
+        let mut local = UidSet::from_runs(row.local.iter().copied());
+        if !local.is_empty() {
+            // The runs can span billions of UIDs that name no message.
+            local = local.intersection(&read::uids(&*self.tx, at)?);
+        }
         let mut colliding = local.intersection(&UidSet::range(Uid::MIN, last));
         let now = colliding.split_off_first(RENUMBERED_MAX);
         row.local = local.difference(&now).runs().collect();

@@ -19,6 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) const WINDOW_MAX: u32 = 1024;
 /// The longest name of a folder, in bytes as the server sends it.
 const NAME_MAX_BYTES: usize = 2048;
+/// The maximum total size of a message's keywords. They are stored again for later passes, outside the quota.
+const KEYWORDS_MAX_BYTES: usize = 2048;
 /// The amount by which the messages of a batch may exceed the size limit of one.
 const BATCH_MORE_BYTES: u64 = 16 << 20;
 
@@ -70,6 +72,18 @@ fn fetched(response: &Response) -> Option<(Uid, &Value)> {
     let Response::Data(values) = response else { return None };
     let items = values.get(2).filter(|_| values.get(1).is_some_and(|name| name.is("FETCH")))?;
     Some((Uid::new(items.number("UID")?)?, items))
+}
+
+/// The flags of a message. `\Recent`, unknown system flags, and keywords beyond the limits are left out.
+fn flags_of(names: &[Value]) -> Flags {
+    let (mut flags, mut bytes) = (Flags::default(), 0);
+    for name in names.iter().filter_map(Value::text) {
+        bytes += name.len();
+        if name.starts_with('\\') || (bytes <= KEYWORDS_MAX_BYTES && flags.keywords.len() < KEYWORDS_MAX) {
+            flags.add(name).unwrap_or_default();
+        }
+    }
+    flags
 }
 
 impl Name {
@@ -214,14 +228,7 @@ impl Client {
                 fetched(&response).filter(|(uid, _)| (from..=to).contains(&uid.value()))
                 && let Some(names) = items.get("FLAGS")
             {
-                let mut flags = Flags::default();
-                // `\Recent`, and flags that this server does not know, are no valid keywords.
-                names
-                    .items()
-                    .iter()
-                    .filter_map(Value::text)
-                    .take(KEYWORDS_MAX)
-                    .for_each(|name| flags.add(name).unwrap_or_default());
+                let flags = flags_of(names.items());
                 let size = items.number("RFC822.SIZE").or(found.get(&uid).map(|known| known.size));
                 found.insert(uid, Listed { uid, flags, size: size.unwrap_or(0) });
                 if found.len() > WINDOW_MAX as usize {
@@ -250,8 +257,9 @@ impl Client {
                     let excess = Error::Protocol("messages that are far larger than it has announced");
                     room = room.checked_sub(body.len() as u64).ok_or(excess)?;
                     let date = items.get("INTERNALDATE").and_then(Value::text).and_then(DateTime::parse);
-                    found
-                        .insert(uid, (date.map(|date| date.unix_seconds.saturating_mul(1000)), body.clone()));
+                    // A slice would keep the whole response alive, whatever else the server has put in it.
+                    let body = Bytes::copy_from_slice(body);
+                    found.insert(uid, (date.map(|date| date.unix_seconds.saturating_mul(1000)), body));
                 }
                 Ok(())
             });
@@ -265,5 +273,21 @@ impl Client {
             }
         }
         Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use estafette_mailbox::SystemFlags;
+
+    #[test]
+    fn many_keywords_are_cut_off_and_displace_no_system_flag() {
+        for (width, kept) in [(4, KEYWORDS_MAX), (64, KEYWORDS_MAX_BYTES / 64)] {
+            let names = (0..200).map(|number| format!("{number:0width$}"));
+            let names = names.chain(["\\Recent".into(), "\\Seen".into()]);
+            let flags = flags_of(&names.map(|name| Value::Atom(name.into())).collect::<Vec<_>>());
+            assert_eq!((flags.system, flags.keywords.len()), (SystemFlags::SEEN, kept));
+        }
     }
 }
