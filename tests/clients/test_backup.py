@@ -24,6 +24,8 @@ from reference import ROOT
 from tenants import Tenant, call, console
 
 MIB = 1 << 20
+# Deleted mail stays in the history, and thus in new backups.
+NO_HISTORY = '[storage]\nhistory_retention = "0s"\n'
 
 
 @pytest.fixture
@@ -107,6 +109,47 @@ def test_everything_returns_and_no_identifier_is_used_twice(start, repository):
     renewed = folders(start(repository.rebuild("renewed", "--new-uidvalidity")), ann)
     for name, (old_validity, messages) in before[ann["address"]].items():
         assert renewed[name][0] > max(old_validity, lost_validity) and renewed[name][1] == messages
+
+
+def test_the_history_and_an_import_go_on_after_a_disaster(start, repository, tmp_path):
+    node, maildir = start(), tmp_path / "Maildir"
+    ann = Tenant(node).ann
+    for part in ("cur", "new", "tmp"):
+        (maildir / part).mkdir(parents=True)
+    (maildir / "dovecot-uidlist").write_text("3 V1234 N5\n")
+
+    def copy(to, *uids):
+        for uid in uids:
+            (maildir / f"cur/{uid}.host:2,S").write_bytes(message(f"old {uid}"))
+            with (maildir / "dovecot-uidlist").open("a") as listed:
+                listed.write(f"{uid} Pid-{uid} :{uid}.host\n")
+        to.command("import", "dovecot", str(maildir), "--account", ann["address"])
+
+    def unique_ids(of):
+        client = mail.pop3(of, ann)
+        ids = [line.split()[1] for line in client.uidl()[1]]
+        client.quit()
+        return ids
+
+    # The import replaces this INBOX, because it has assigned a UID.
+    append(node, ann, "INBOX", message("before the import"), flags="(Label)")
+    expunge(node, ann, "INBOX", "1")
+    copy(node, 2, 3, 4)
+    expunge(node, ann, "INBOX", "3")
+    before = folders(node, ann)
+    repository(node, "create")
+    node.stop()
+
+    restored = start(repository.rebuild("restored"))
+    assert folders(restored, ann) == before and before["INBOX"][0] == 1234
+    assert unique_ids(restored) == [b"id-2", b"id-4"]
+    copy(restored, 5)
+    assert outcome(restored.command("history", "restore", ann["username"], "--json"))["restored"] == 2
+    found = [(uid > 1_000_000, re.search(rb"Subject: (.*)\r", body)[1]) for uid, _, _, body in folders(restored, ann)["INBOX"][1]]
+    assert sorted(found) == [(False, b"old 2"), (False, b"old 4"), (True, b"before the import"), (True, b"old 3"), (True, b"old 5")]
+    assert b"id-5" in unique_ids(restored)
+    restored.stop()
+    assert restored.command("check", check=False).returncode == 0
 
 
 def items(response):
@@ -203,6 +246,21 @@ def test_an_owner_reaches_only_the_own_mail(start, repository):
     assert job["state"] == "failed" and "quota" in job["result"]["problems"][0]["reason"]
     repository.key.rename(repository.folder / "moved")
     assert str(repository.folder) not in json.dumps([finish(ann, base, "browse", {}), call(node, ann, "GET", base)])
+
+
+def test_the_audit_log_names_the_mail_that_an_operator_reaches(start, repository):
+    node = start(config=repository.settings())
+    tenant = fill(node)
+    ann, bob, cy = tenant.ann, tenant.bob, tenant.create("cy")
+    operator = {"username": "second", "password": console(node, "POST", "/operators", {"username": "second"})["password"]}
+    node.command("backup", "create")
+    for action, body in [("browse", {"account": cy["address"]}), ("browse", {"account": "purged@example.org"}),
+                         ("restore", {"account": ann["address"], "into": bob["address"]})]:
+        assert call(node, operator, "POST", f"/backups/{action}", body)[0] == 200
+    seen = lambda who: [one["action"] for one in call(node, who, "GET", f"/accounts/{who['username']}/history")[1]["items"]
+                        if one["actor"] == operator["username"]]
+    assert [seen(who) for who in (cy, ann, bob)] == [["account.open"], ["account.open"], ["account.contents"]]
+    assert "read purged@example.org" in json.dumps(console(node, "GET", "/audit"))
 
 
 def test_damage_is_named_never_restored_and_healed(start, repository):
@@ -323,7 +381,7 @@ def kill_when(node, repository, command, has_begun):
 
 
 def test_a_kill_during_a_backup_or_a_prune_damages_nothing(start, repository):
-    node = start()
+    node = start(config=NO_HISTORY)
     ann = fill(node).ann
     first = repository(node, "create")["backup"]
     append(node, ann, "Bulk", *(message(n, MIB) for n in range(36)))
@@ -395,6 +453,23 @@ def test_the_schedule_verifies_prunes_and_reports(start, repository, tmp_path):
     assert console(node, "GET", "/backups")["jobs"] == []
 
 
+def test_a_new_installation_leaves_the_old_backups_alone(start, repository):
+    """Regression: its first scheduled backup was empty, became the newest, and displaced that of the day."""
+    old = start()
+    fill(old)
+    saved = repository(old, "create")["backup"]
+    old.stop()
+    new = start(config=repository.settings('time = "00:00"'))
+    [job] = wait_for(lambda: [job for job in console(new, "GET", "/backups")["jobs"] if job["state"] in ("done", "failed")], "the job", 60)
+    assert "no account in common" in job["error"]
+    assert [one["id"] for one in repository(new, "list")] == [saved]
+    new.stop()
+    restored = repository.rebuild("restored")
+    restored.config_file.write_text(restored.config_file.read_text() + repository.settings('time = "00:00"'))
+    start(restored)
+    wait_for(lambda: metrics(restored).get('estafette_backup_jobs_total{kind="scheduled",result="done"}'), "the backup", 60)
+
+
 @needs("weed")
 def test_s3(start, tmp_path):
     names = ("master.port", "volume.port", "filer.port", "s3.port")
@@ -402,8 +477,13 @@ def test_s3(start, tmp_path):
     identity = {"name": "a", "credentials": [{"accessKey": "access", "secretKey": "secret"}], "actions": ["Admin", "Read", "Write", "List"]}
     (tmp_path / "s3.json").write_text(json.dumps({"identities": [identity]}))
     (tmp_path / "weed").mkdir()
+    secure = free_port("127.0.0.1")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "key.pem", "-out", "cert.pem", "-subj", "/CN=s3",
+                    "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE"],
+                   cwd=tmp_path, check=True, capture_output=True)
     weed = subprocess.Popen(["weed", "server", "-s3", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-dir=weed", "-s3.config=s3.json",
                              "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64", "-volume.max=20", "-volume.minFreeSpace=0",
+                             f"-s3.port.https={secure}", "-s3.cert.file=cert.pem", "-s3.key.file=key.pem",
                              *(f"-{name}={port}" for name, port in ports.items())],
                             cwd=tmp_path, stdout=subprocess.DEVNULL, stderr=(tmp_path / "weed.log").open("w"))
     try:
@@ -419,8 +499,8 @@ def test_s3(start, tmp_path):
         wait_for(has_bucket, "the bucket", 120)
         repository, secret = Repository(tmp_path, "s3://mail/site one"), tmp_path / "secret"
         secret.write_text("secret\n")
-        node = start(config=repository.settings(
-            f'time = ""\ns3_endpoint = "{endpoint}"\ns3_access_key_id = "access"\ns3_secret_key_file = "{secret}"'))
+        node = start(config=f'{NO_HISTORY}[egress]\nca = "{tmp_path}/cert.pem"\n' + repository.settings(
+            f'time = ""\ns3_endpoint = "https://127.0.0.1:{secure}"\ns3_access_key_id = "access"\ns3_secret_key_file = "{secret}"'))
         ann = fill(node).ann
         repository(node, "create")
         expunge(node, ann, "Invoices/Old", "1")
@@ -429,6 +509,11 @@ def test_s3(start, tmp_path):
         assert repository(node, "prune")["deleted_bytes"] > MIB // 2
         assert repository(node, "verify")["messages"] == 44
         assert folders(start(repository.rebuild("restored", "--config", node.config_file)), ann) == wanted
+        plain, untrusted = tmp_path / "plain.toml", tmp_path / "untrusted.toml"
+        plain.write_text(node.config_file.read_text().replace(f"https://127.0.0.1:{secure}", endpoint))
+        untrusted.write_text(node.config_file.read_text().replace(f"{tmp_path}/cert.pem", ""))
+        assert len(outcome(program("backup", "list", "--config", plain, "--json"))) == 1
+        assert "certificate" in program("backup", "list", "--config", untrusted).stderr
         assert "NoSuchBucket" in node.command("backup", "list", "--repository", "s3://none", check=False).stderr
         secret.write_text("wrong")
         assert "SignatureDoesNotMatch" in repository(node, "create", code="backup-failed")["error"]

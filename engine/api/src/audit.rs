@@ -2,7 +2,7 @@
 
 mod activity;
 
-pub(super) use activity::{Recent, record};
+pub(super) use activity::{Recent, record, write as record_activity};
 
 use super::caller::Caller;
 use super::extract::{PathParams, QueryParams};

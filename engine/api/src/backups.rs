@@ -12,10 +12,13 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_backup::{Error, Requester, Task};
-use estafette_directory::Refusal;
+use estafette_directory::{Activity, Directory, Refusal};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
+
+/// The most characters of a name in an entry of the audit log.
+const AUDITED_CHARS_MAX: usize = 320;
 
 type Job = Result<Json<wire::BackupJob>, ApiError>;
 
@@ -52,9 +55,40 @@ fn own(api: &Api, caller: Caller, name: &str) -> Result<Option<AccountId>, Refus
     account.shard.map(|_| Some(account.id)).ok_or(Refusal::NoMailbox)
 }
 
+/// Describes for the audit log whose mail an operator's job reads, and where it puts that mail.
+fn activities(directory: &Directory, task: &Task) -> Vec<Activity> {
+    let operated = |what: &str, name: &String| {
+        let name: String = name.chars().take(AUDITED_CHARS_MAX).collect();
+        Activity::Operated("backups".to_owned(), format!("{what} {name}"))
+    };
+    let live = |name: &String| directory.login(name).map(|login| login.account.id);
+    let reads = |name: &String| {
+        live(name).map_or_else(|| operated("read", name), |id| Activity::Opened(id, "mail".to_owned()))
+    };
+    match task {
+        Task::Create(location) => location.repository.iter().map(|name| operated("write to", name)).collect(),
+        Task::Browse(request) => request.account.iter().map(reads).collect(),
+        Task::Restore(request) => {
+            let source =
+                request.account.as_ref().filter(|name| request.into.is_some() || live(name).is_none());
+            let target = request.into.as_ref().or(request.account.as_ref()).and_then(live);
+            let domain = request.domain.as_ref().map(|name| operated("restore", name));
+            let changed = target.map(|id| Activity::Changed(id, "mail".to_owned()));
+            source.map(reads).into_iter().chain(changed).chain(domain).collect()
+        }
+        Task::Verify(_) | Task::Prune(_) | Task::Scheduled => Vec::new(),
+    }
+}
+
 async fn submit(api: &Api, caller: Caller, only: Option<AccountId>, task: Task) -> Job {
     match only {
-        None => caller.require_operator(&api.directory())?,
+        None => {
+            caller.require_operator(&api.directory())?;
+            let activities = activities(&api.directory(), &task);
+            for activity in activities {
+                super::audit::record_activity(api, caller, activity).await;
+            }
+        }
         Some(_) if task.is_confined() => {}
         Some(_) => return Err(Refusal::NotAllowed.into()),
     }

@@ -5,10 +5,13 @@
 //! and another node can take over.
 
 use crate::prune::DAY_MS;
-use crate::{Backups, Requester, Settings, Task};
+use crate::run::Run;
+use crate::source::Live;
+use crate::{Backups, Error, Requester, Settings, Task};
 use estafette_api_types as wire;
 use estafette_directory::{Actor, Origin};
 use estafette_storage::now_ms;
+use estafette_types::AccountId;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -40,6 +43,31 @@ pub(crate) async fn observe(backups: &Backups) -> Option<Vec<wire::Backup>> {
     Some(items)
 }
 
+/// Fails if the newest backup has accounts, and this server has none of them. A new installation
+/// that starts with the old settings would otherwise bury the backups under empty ones, and prune them.
+pub(crate) fn require_own(run: &mut Run, live: &Live) -> Result<(), Error> {
+    let Some(newest) = run.repository.backups()?.into_iter().find_map(|found| found.manifest.ok()) else {
+        return Ok(());
+    };
+    run.cache.sync(&run.repository)?;
+    let saved: Vec<(u64, u64)> = match run.parts(&newest) {
+        Err(error) if error.is_damage() => Vec::new(),
+        parts => parts?.iter().filter_map(|part| part.account).collect(),
+    };
+    let directory = live.mail.directory().read();
+    let is_here = |&(id, created_ms): &(u64, u64)| {
+        directory.kept_account(AccountId(id)).is_some_and(|account| account.created_ms == created_ms)
+    };
+    if saved.is_empty() || saved.iter().any(is_here) {
+        return Ok(());
+    }
+    Err(Error::Invalid(format!(
+        "the newest backup, {}, has no account in common with this server, so nothing was written or \
+         pruned; restore it, choose another repository, or take this one over with `estafette backup create`",
+        newest.id
+    )))
+}
+
 pub(crate) async fn run(backups: Arc<Backups>) {
     let peers = Arc::clone(backups.live.mail.peers());
     let (mut listed, mut attempted) = (None, None);
@@ -58,7 +86,12 @@ pub(crate) async fn run(backups: Arc<Backups>) {
         let Some(since_ms) = next.map(|next| next - DAY_MS) else { continue };
         let is_done =
             items.iter().any(|one| one.scheduled && one.time_ms >= since_ms && one.checked_ms.is_some());
-        if is_done || is_recent(attempted, RETRY_INTERVAL) || peers.directory_barrier().await.is_err() {
+        if is_done || is_recent(attempted, RETRY_INTERVAL) {
+            continue;
+        }
+        // An election at the scheduled time must not postpone the backup until the next listing.
+        if peers.directory_barrier().await.is_err() {
+            listed = None;
             continue;
         }
         let by = Requester { actor: Actor::System, origin: Origin::Internal, only: None };

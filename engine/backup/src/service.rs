@@ -379,6 +379,7 @@ impl Backups {
             Task::Restore(request) => restore::restore(run, live, &job.by, request),
             Task::Browse(request) => restore::browse(run, live, &job.by, request),
             Task::Scheduled => {
+                schedule::require_own(run, live)?;
                 let created = create(run, live, true);
                 let backup = run.progress.lock().backup.clone();
                 let trusted_after_ms = now_ms().saturating_sub(settings.reread_after.millis());

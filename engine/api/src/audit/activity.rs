@@ -123,7 +123,8 @@ pub(crate) async fn record(
     Ok(response)
 }
 
-async fn write(api: &Api, caller: Caller, activity: Activity) {
+/// Records an activity. Handlers call this for the accounts that only a request's body names.
+pub(crate) async fn write(api: &Api, caller: Caller, activity: Activity) {
     let Some(actor) = caller.own().filter(|id| api.directory().is_staff(*id)) else { return };
     let key = (actor, activity.clone());
     if !matches!(activity, Activity::Operated(..)) && !api.recent_activity.insert(key.clone()) {

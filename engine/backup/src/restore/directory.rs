@@ -32,6 +32,11 @@ fn still_deleted(what: &str, name: impl std::fmt::Display) -> Error {
     ))
 }
 
+/// The identity of a password, which the upgrade of an imported hash does not change.
+fn password_of(account: &Account) -> Option<&str> {
+    account.password_hash.as_ref().map(estafette_directory::PasswordHash::identity)
+}
+
 impl Restorer<'_> {
     fn change(&self, change: Change) -> Result<Reply, Error> {
         Ok(self.live.wait(self.live.mail.peers().change(self.by.actor, self.by.origin, change))?)
@@ -198,7 +203,7 @@ impl Restorer<'_> {
         match self.current(|now| now.account_at(&address).cloned()) {
             // Hashes are salted, so only an earlier restore can have made an equal one.
             Some(holder)
-                if holder.password_hash.is_some() && holder.password_hash == account.password_hash =>
+                if password_of(&holder).is_some() && password_of(&holder) == password_of(account) =>
             {
                 mapping.live.insert(account.id, holder.id);
             }

@@ -99,7 +99,9 @@ impl Node {
         }
         let queue = QueueClient::new(shards.clone());
         let control_reach = GroupClient::new(control.clone(), Timeouts::default());
-        let locator = AccountLocator::new(store.clone(), view.clone(), control_reach, shards.clone());
+        let storage = estafette_mailstore::Settings::default();
+        let locator =
+            AccountLocator::new(&storage, store.clone(), view.clone(), control_reach, shards.clone());
         let acceptor = Acceptor::new(locator);
         let node = Node { store, raft, control, view, shards, acceptor, queue, wakeup };
         if fresh {
@@ -237,7 +239,9 @@ impl Node {
     pub(crate) fn work_by_way_of(&self, shards: &Shards, settings: Settings) -> Working {
         let (wakeup, store) = (Arc::clone(&self.wakeup), self.store.clone());
         let control = GroupClient::new(self.control.clone(), Timeouts::default());
-        let locator = AccountLocator::new(store.clone(), self.view.clone(), control, shards.clone());
+        let storage = estafette_mailstore::Settings::default();
+        let locator =
+            AccountLocator::new(&storage, store.clone(), self.view.clone(), control, shards.clone());
         let acceptor = Acceptor::new(locator);
         let sender = Sender::new(store, acceptor, &wakeup, settings);
         let (stop, stopping) = watch::channel(false);
