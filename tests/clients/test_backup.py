@@ -116,7 +116,7 @@ def test_the_history_and_an_import_go_on_after_a_disaster(start, repository, tmp
     ann = Tenant(node).ann
     for part in ("cur", "new", "tmp"):
         (maildir / part).mkdir(parents=True)
-    (maildir / "dovecot-uidlist").write_text("3 V1234 N5\n")
+    (maildir / "dovecot-uidlist").write_text("3 V3000000000 N5\n")
 
     def copy(to, *uids):
         for uid in uids:
@@ -141,7 +141,7 @@ def test_the_history_and_an_import_go_on_after_a_disaster(start, repository, tmp
     node.stop()
 
     restored = start(repository.rebuild("restored"))
-    assert folders(restored, ann) == before and before["INBOX"][0] == 1234
+    assert folders(restored, ann) == before and before["INBOX"][0] == 3_000_000_000
     assert unique_ids(restored) == [b"id-2", b"id-4"]
     copy(restored, 5)
     assert outcome(restored.command("history", "restore", ann["username"], "--json"))["restored"] == 2
@@ -150,6 +150,13 @@ def test_the_history_and_an_import_go_on_after_a_disaster(start, repository, tmp
     assert b"id-5" in unique_ids(restored)
     restored.stop()
     assert restored.command("check", check=False).returncode == 0
+
+    # Regression: both restores chose the same UIDVALIDITY, because the imported one is ahead of the clock.
+    validities = [before["INBOX"][0]]
+    for name in ("first", "second"):
+        time.sleep(1)
+        validities.append(folders(start(repository.rebuild(name, "--new-uidvalidity")), ann)["INBOX"][0])
+    assert validities == sorted(set(validities))
 
 
 def items(response):

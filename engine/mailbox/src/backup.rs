@@ -80,8 +80,10 @@ impl Reopening {
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn reopen(tx: &mut Transaction, at: AccountRef, how: Reopening) -> Result<(), Error> {
     let Some(mut account) = read::account(&*tx, at)? else { return Ok(()) };
-    let seconds = u32::try_from(how.now_ms / 1000).unwrap_or(u32::MAX);
-    account.last_uid_validity = account.last_uid_validity.max(seconds).saturating_add(VALIDITY_MARGIN);
+    // An imported UIDVALIDITY can be far ahead of the clock, and must still differ between two restores.
+    let seconds = |ms: u64| u32::try_from(ms / 1000).unwrap_or(u32::MAX);
+    let margin = seconds(how.now_ms.saturating_sub(how.backup_ms)).saturating_add(VALIDITY_MARGIN);
+    account.last_uid_validity = account.last_uid_validity.max(seconds(how.backup_ms)).saturating_add(margin);
     for (mailbox, row) in read::mailboxes(&*tx, at)?.into_iter().filter_map(|listed| listed.mailbox) {
         let row = reopen_mailbox(tx, mailbox, row, how, &mut account.last_uid_validity);
         tx.put(Family::Row, mailbox.key(Kind::Mailbox, &[]), row.encode());

@@ -34,7 +34,7 @@ fn still_deleted(what: &str, name: impl std::fmt::Display) -> Error {
 
 /// The identity of a password, which the upgrade of an imported hash does not change.
 fn password_of(account: &Account) -> Option<&str> {
-    account.password_hash.as_ref().map(estafette_directory::PasswordHash::identity)
+    account.password_hash.as_ref().map(estafette_directory::password::PasswordHash::identity)
 }
 
 impl Restorer<'_> {

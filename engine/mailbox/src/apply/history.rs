@@ -46,27 +46,25 @@ impl Applier<'_> {
         let (mut hidden, mut named) = (BTreeMap::new(), BTreeSet::new());
         for change in changes {
             match *change {
-                Change::Flagged { mailbox, uid, old_flags: flags, old_keywords: keywords, .. } => {
-                    if !self.is_hidden(mailbox, &mut hidden)? {
-                        versions.push((mailbox, uid, Version::Flagged { until_ms, flags, keywords }));
-                    }
+                Change::Flagged { mailbox, uid, old_flags: flags, old_keywords: keywords, .. }
+                    if !self.is_hidden(mailbox, &mut hidden)? =>
+                {
+                    versions.push((mailbox, uid, Version::Flagged { until_ms, flags, keywords }));
                 }
-                Change::Removed { mailbox, uid, old: row } => {
-                    if !self.is_hidden(mailbox, &mut hidden)? {
-                        versions.push((mailbox, uid, Version::Removed { until_ms, row }));
-                        last_copies.insert(row.email, (mailbox, row));
-                    }
+                Change::Removed { mailbox, uid, old: row } if !self.is_hidden(mailbox, &mut hidden)? => {
+                    versions.push((mailbox, uid, Version::Removed { until_ms, row }));
+                    last_copies.insert(row.email, (mailbox, row));
                 }
                 Change::Dropped { email, ref links, .. } => {
                     if let Some((mailbox, row)) = last_copies.remove(&email) {
                         self.keep(&mut head, &retention, mailbox, row, links.clone());
                     }
                 }
-                Change::Name { ref name, old: Some(NameRow { mailbox: Some(mailbox), .. }), .. } => {
-                    // Only the name before the command matters.
-                    if !name.is_hidden() && named.insert(mailbox) {
-                        self.keep_name(&mut head, mailbox, name)?;
-                    }
+                // Only the name before the command matters.
+                Change::Name { ref name, old: Some(NameRow { mailbox: Some(mailbox), .. }), .. }
+                    if !name.is_hidden() && named.insert(mailbox) =>
+                {
+                    self.keep_name(&mut head, mailbox, name)?;
                 }
                 _ => {}
             }
