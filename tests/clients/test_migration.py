@@ -59,7 +59,7 @@ def old():
 
 
 def config(ca):
-    return f'[egress]\nca = "{ca}"\n[smtp]\nmax_message_size = "1MiB"\n{clustered.CONFIG}'
+    return f'[egress]\nca = "{ca}"\n[smtp]\nmax_message_size = "1MiB"\n{clustered.CONFIG}max_failure_delay = "10ms"\n'
 
 
 def cli(server, *arguments, status=0, input=None):
@@ -180,6 +180,8 @@ def test_clients_of_dovecot_download_nothing_after_a_migration(old, new, difficu
     jane, near, maildir = user("jane"), tmp_path / "near", old.maildir("jane")
     copy = lambda: follow(new, "Mail from a Maildir of Dovecot", tmp_path, [("/var/vmail/jane/Maildir", maildir)])
     fill(old, jane, ordinary(difficult_mail))
+    # Dovecot creates its special-use folders only when they are opened.
+    state(old, jane)
     # A delivery by Postfix, which Dovecot has not seen yet.
     (maildir / "new/1700000000.V801I1M5.host").write_bytes(text("unlisted").replace(b"\r", b""))
     copy()
