@@ -6,7 +6,8 @@ import { append, message } from './webmail';
 
 const site = useSite({ accounts: 2, settings: { login: { allow_plaintext: true } } });
 
-const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click();
+const press = (page: Page, name: string) =>
+  page.getByRole('button', { name, exact: true }).last().click();
 
 test('the operator tests a login, copies an account and reads the result', async () => {
   const [source, target] = site.accounts;
@@ -33,7 +34,10 @@ test('the operator tests a login, copies an account and reads the result', async
   await screenshot(page, 'migration-jobs');
   await page.getByRole('row', { name: target.address }).getByRole('button').last().click();
   await page.getByRole('menuitem', { name: 'Folders' }).click();
-  await page.getByRole('dialog').getByRole('row', { name: /INBOX 2 of 2/ }).waitFor();
+  await page
+    .getByRole('dialog')
+    .getByRole('row', { name: /INBOX 2 of 2/ })
+    .waitFor();
   await axe(page);
 });
 

@@ -94,7 +94,7 @@ def state(server, account):
 
 
 class Gate:
-    """Relays connections to a port, and holds the responses back after `limit` bytes until it is opened."""
+    """Relays connections to a port, and holds back the responses of each after `limit` bytes until it is opened."""
 
     def __init__(self, port, limit):
         self.target, self.limit, self.opened = ("127.0.0.1", port), limit, threading.Event()
@@ -112,10 +112,11 @@ class Gate:
                     threading.Thread(target=self.relay, args=ends, daemon=True).start()
 
     def relay(self, source, sink, is_counted):
+        left = self.limit
         with contextlib.suppress(OSError):
             while data := source.recv(16384):
-                self.limit -= len(data) * is_counted
-                if is_counted and self.limit < 0:
+                left -= len(data) * is_counted
+                if is_counted and left < 0:
                     self.opened.wait()
                 sink.sendall(data)
         with contextlib.suppress(OSError):

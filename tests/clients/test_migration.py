@@ -310,10 +310,11 @@ def test_an_imap_job_reports_errors_and_reaches_only_what_its_author_may(old, ne
 
 
 def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path):
-    account, count = user("death"), 1300
+    account, count = user("death"), 1500
     with mail.imap(old, account) as client:
         append(client, "INBOX", *[text(n, b"x" * 76 + b"\r\n") for n in range(count)])
-    gate = Gate(old.ports["imaps"], 130_000)
+    # One connection gets as far as its first batch. A change of the leader opens another one.
+    gate = Gate(old.ports["imaps"], 150_000)
     cluster = Cluster(tmp_path, nodes=3, accounts=1, config=config(old.folder / "cert.pem")).start()
     try:
         create_domains(cluster, "example.org")
@@ -322,7 +323,8 @@ def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path)
         keys = lambda: [len(list((node.data / "import-keys").glob("*"))) for node in cluster.nodes if node.runs]
         cli(cluster, "import", "imap", "--host", "localhost", "--port", gate.port, "--account", account["address"],
             "--password-stdin", input=account["password"])
-        wait_for(lambda: job()["done"] > 0 and keys() == [1, 1, 1], "some progress", 60)
+        wait_for(lambda: keys() == [1, 1, 1], "the spreading of the key")
+        wait_for(lambda: job()["done"] > 0, "some progress", 30)
         assert job("pause")["state"] == "paused" and job()["done"] < count and job()["has_password"]
         stored = (path.read_bytes() for path in (cluster.nodes[0].data / "store/db").glob("*.log"))
         log = b"".join(stored)

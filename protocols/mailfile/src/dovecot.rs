@@ -302,8 +302,9 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
         ["cur", "new"].iter().for_each(|part| fs::create_dir(folder.path().join(part)).unwrap());
-        ["cur/5.a:2,S", "cur/4.b:2,", "new/9.M20P1.h", "new/9.M3P1.h", "new/4.b"]
-            .map(|name| write(name, "x"));
+        for name in ["cur/5.a:2,S", "cur/4.b:2,", "new/9.M20P1.h", "new/9.M3P1.h", "new/4.b"] {
+            write(name, "x");
+        }
         write("dovecot-uidlist", "3 V77 N2 Gab\n3 W9 Pold :5.a\n6 :4.b\n8 :expunged\n9 :half");
         let listing = Listing::read(folder.path(), true).unwrap();
         let found: Vec<_> = listing.files.iter().map(|f| (f.base_name(), f.uid.unwrap().value())).collect();

@@ -1,7 +1,22 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { useDomain } from '@/app';
 import { useFormat, useT } from '@/i18n';
-import { Alert, Badge, Button, confirm, DataTable, Dialog, Empty, Loaded, Muted, Page, Stack, Time, type Column, type Tone } from '@/ui';
+import {
+  Alert,
+  Badge,
+  Button,
+  confirm,
+  DataTable,
+  Dialog,
+  Empty,
+  Loaded,
+  Muted,
+  Page,
+  Stack,
+  Time,
+  type Column,
+  type Tone,
+} from '@/ui';
 import { FolderTree, Import, Pause, Play, Plus, RefreshCw, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { StartDialog } from './Start';
@@ -9,7 +24,12 @@ import { StartDialog } from './Start';
 type Job = Schemas['ImapImport'];
 
 const REFRESH = { refetchInterval: 2000 };
-const TONES: Record<Job['state'], Tone> = { running: 'info', paused: 'warning', done: 'success', failed: 'danger' };
+const TONES: Record<Job['state'], Tone> = {
+  running: 'info',
+  paused: 'warning',
+  done: 'success',
+  failed: 'danger',
+};
 
 const ofJob = (job: Job) => ({ params: { path: { account: job.username } } });
 const setPaused = (job: Job, paused: boolean) =>
@@ -21,8 +41,12 @@ export default function Migration() {
   const [starting, setStarting] = useState<{ again?: Job }>();
   const [shown, setShown] = useState<Job>();
   const remove = async (job: Job) =>
-    (await confirm({ title: t('migration-remove'), body: t('migration-remove-help'), action: t('migration-remove'), danger: true })) &&
-    call(api.DELETE('/accounts/{account}/imap-import', ofJob(job)));
+    (await confirm({
+      title: t('migration-remove'),
+      body: t('migration-remove-help'),
+      action: t('migration-remove'),
+      danger: true,
+    })) && call(api.DELETE('/accounts/{account}/imap-import', ofJob(job)));
   const columns: Column<Job>[] = [
     {
       id: 'account',
@@ -45,7 +69,9 @@ export default function Migration() {
         <div>
           <Badge tone={TONES[job.state]}>{t(`migration-state-${job.state}`)}</Badge>
           {job.error && <p>{job.error}</p>}
-          {job.folders.length > 0 && <p>{t('migration-folder-errors', { count: job.folders.length })}</p>}
+          {job.folders.length > 0 && (
+            <p>{t('migration-folder-errors', { count: job.folders.length })}</p>
+          )}
         </div>
       ),
     },
@@ -59,7 +85,11 @@ export default function Migration() {
         </Stack>
       ),
     },
-    { id: 'updated', header: t('migration-updated'), cell: (job) => <Time relative value={new Date(job.updated_ms)} /> },
+    {
+      id: 'updated',
+      header: t('migration-updated'),
+      cell: (job) => <Time relative value={new Date(job.updated_ms)} />,
+    },
   ];
   const start = (
     <Button variant="primary" icon={Plus} onPress={() => setStarting({})}>
@@ -79,10 +109,30 @@ export default function Migration() {
             defaultSort={{ sort: 'account', order: 'asc' }}
             rowActions={(job) => [
               { label: t('migration-folders'), icon: FolderTree, onAction: () => setShown(job) },
-              { label: t('migration-pause'), icon: Pause, hidden: job.state !== 'running', onAction: () => setPaused(job, true) },
-              { label: t('migration-resume'), icon: Play, hidden: job.state !== 'paused', onAction: () => setPaused(job, false) },
-              { label: t('migration-again'), icon: RefreshCw, hidden: job.has_password, onAction: () => setStarting({ again: job }) },
-              { label: t('migration-remove'), icon: Trash2, danger: true, onAction: () => remove(job) },
+              {
+                label: t('migration-pause'),
+                icon: Pause,
+                hidden: job.state !== 'running',
+                onAction: () => setPaused(job, true),
+              },
+              {
+                label: t('migration-resume'),
+                icon: Play,
+                hidden: job.state !== 'paused',
+                onAction: () => setPaused(job, false),
+              },
+              {
+                label: t('migration-again'),
+                icon: RefreshCw,
+                hidden: job.has_password,
+                onAction: () => setStarting({ again: job }),
+              },
+              {
+                label: t('migration-remove'),
+                icon: Trash2,
+                danger: true,
+                onAction: () => remove(job),
+              },
             ]}
             empty={
               <Empty icon={Import} title={t('migration-empty')}>
@@ -111,7 +161,8 @@ function Folders({ job, onClose }: { job: Job; onClose: () => void }) {
     {
       id: 'note',
       header: t('migration-note'),
-      cell: ({ error, done, keeps_uids }) => error ?? (done > 0 && !keeps_uids ? t('migration-new-uids') : ''),
+      cell: ({ error, done, keeps_uids }) =>
+        error ?? (done > 0 && !keeps_uids ? t('migration-new-uids') : ''),
     },
   ];
   return (
@@ -120,7 +171,12 @@ function Folders({ job, onClose }: { job: Job; onClose: () => void }) {
         {({ error, folders }) => (
           <Stack>
             {error && <Alert tone="danger">{error}</Alert>}
-            <DataTable label={t('migration-folders')} rows={folders} rowKey={(folder) => folder.name} columns={columns} />
+            <DataTable
+              label={t('migration-folders')}
+              rows={folders}
+              rowKey={(folder) => folder.name}
+              columns={columns}
+            />
           </Stack>
         )}
       </Loaded>

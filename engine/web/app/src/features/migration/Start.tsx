@@ -1,14 +1,35 @@
 import { api, ApiError, call, type Schemas } from '@/api';
 import { useAccess } from '@/app';
 import { errorText, useT } from '@/i18n';
-import { Alert, Button, Checkbox, Dialog, FileField, Form, NumberField, PasswordField, RadioGroup, Select, TextArea, TextField, textOf, useForm } from '@/ui';
+import {
+  Alert,
+  Button,
+  Checkbox,
+  Dialog,
+  FileField,
+  Form,
+  NumberField,
+  PasswordField,
+  RadioGroup,
+  Select,
+  TextArea,
+  TextField,
+  textOf,
+  useForm,
+} from '@/ui';
 import { useRef, useState } from 'react';
 
 type Security = Schemas['ImapSecurity'];
 
 const EXAMPLE = 'account,login,password\nann@example.org,ann,…';
 
-export function StartDialog({ again, onClose }: { again?: Schemas['ImapImport']; onClose: () => void }) {
+export function StartDialog({
+  again,
+  onClose,
+}: {
+  again?: Schemas['ImapImport'];
+  onClose: () => void;
+}) {
   const [t, { operator }] = [useT(), useAccess()];
   const [file, setFile] = useState<File | null>(null);
   const [rows, setRows] = useState<Schemas['ImapImportStart'][]>([]);
@@ -55,13 +76,26 @@ export function StartDialog({ again, onClose }: { again?: Schemas['ImapImport'];
   return (
     <Dialog title={t('migration-new')} onClose={onClose}>
       <Form form={form} submit={t('migration-start')} onCancel={onClose} actions={testButton}>
-        <TextField {...form.field('host')} label={t('migration-host')} placeholder="imap.example.org" mono required autoFocus />
+        <TextField
+          {...form.field('host')}
+          label={t('migration-host')}
+          placeholder="imap.example.org"
+          mono
+          required
+          autoFocus
+        />
         <Select
           {...form.field('security')}
           label={t('migration-security')}
           options={securities.map((value) => ({ value, label: t(`migration-security-${value}`) }))}
         />
-        <NumberField {...form.field('port')} label={t('migration-port')} placeholder={security === 'tls' ? '993' : '143'} min={1} max={65535} />
+        <NumberField
+          {...form.field('port')}
+          label={t('migration-port')}
+          placeholder={security === 'tls' ? '993' : '143'}
+          min={1}
+          max={65535}
+        />
         <RadioGroup
           {...form.field('scope')}
           label={t('migration-scope')}
@@ -72,16 +106,46 @@ export function StartDialog({ again, onClose }: { again?: Schemas['ImapImport'];
         />
         {scope === 'one' ? (
           <>
-            <TextField {...form.field('account')} label={t('migration-account')} type="email" required />
-            <TextField {...form.field('login')} label={t('migration-login')} help={t('migration-login-help')} autoComplete="off" mono />
+            <TextField
+              {...form.field('account')}
+              label={t('migration-account')}
+              type="email"
+              required
+            />
+            <TextField
+              {...form.field('login')}
+              label={t('migration-login')}
+              help={t('migration-login-help')}
+              autoComplete="off"
+              mono
+            />
           </>
         ) : (
           <>
-            <FileField name="file" label={t('import-file')} accept=".csv,.tsv,.txt,text/csv" value={file} onChange={(chosen) => void choose(chosen)} />
-            <TextArea {...form.field('csv')} label={t('import-rows')} help={t('migration-rows-help')} placeholder={EXAMPLE} mono required />
+            <FileField
+              name="file"
+              label={t('import-file')}
+              accept=".csv,.tsv,.txt,text/csv"
+              value={file}
+              onChange={(chosen) => void choose(chosen)}
+            />
+            <TextArea
+              {...form.field('csv')}
+              label={t('import-rows')}
+              help={t('migration-rows-help')}
+              placeholder={EXAMPLE}
+              mono
+              required
+            />
           </>
         )}
-        <TextField {...form.field('master')} label={t('migration-master')} help={t('migration-master-help')} autoComplete="off" mono />
+        <TextField
+          {...form.field('master')}
+          label={t('migration-master')}
+          help={t('migration-master-help')}
+          autoComplete="off"
+          mono
+        />
         {(scope === 'one' || master) && (
           <PasswordField
             {...form.field('password')}
@@ -91,10 +155,16 @@ export function StartDialog({ again, onClose }: { again?: Schemas['ImapImport'];
             required
           />
         )}
-        <Checkbox {...form.field('keep_deleted')} label={t('migration-keep')} help={t('migration-keep-help')} />
+        <Checkbox
+          {...form.field('keep_deleted')}
+          label={t('migration-keep')}
+          help={t('migration-keep-help')}
+        />
         {rows.map(({ account, error, messages }, index) => (
           <Alert key={index} tone={error ? 'danger' : 'success'} title={account}>
-            {error ? errorText(new ApiError(422, error)) : t('migration-tested', { count: messages ?? 0 })}
+            {error
+              ? errorText(new ApiError(422, error))
+              : t('migration-tested', { count: messages ?? 0 })}
           </Alert>
         ))}
       </Form>

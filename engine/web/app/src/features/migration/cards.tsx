@@ -29,7 +29,8 @@ export function RenameCard({ domain }: { domain: string }) {
   const form = useForm({
     initial: { name: '' },
     reset: true,
-    submit: (body) => call(api.POST('/domains/{domain}/rename', { params: { path: { domain } }, body })),
+    submit: (body) =>
+      call(api.POST('/domains/{domain}/rename', { params: { path: { domain } }, body })),
     success: t('migration-renamed'),
     onDone: (details) => navigate(path`/domains/${details.domain.name}`),
   });
@@ -48,7 +49,8 @@ export function MoveCard({ account }: { account: string }) {
   const form = useForm({
     initial: { address: '' },
     reset: true,
-    submit: (body) => call(api.POST('/accounts/{account}/move', { params: { path: { account } }, body })),
+    submit: (body) =>
+      call(api.POST('/accounts/{account}/move', { params: { path: { account } }, body })),
     success: t('migration-moved'),
     onDone: (moved) => navigate(path`/domains/${moved.domain ?? ''}/accounts/${account}`),
   });
@@ -56,7 +58,12 @@ export function MoveCard({ account }: { account: string }) {
   return (
     <Card title={t('migration-move')} description={t('migration-move-help')}>
       <Form form={form} submit={t('migration-move-action')}>
-        <TextField {...form.field('address')} label={t('migration-new-address')} type="email" required />
+        <TextField
+          {...form.field('address')}
+          label={t('migration-new-address')}
+          type="email"
+          required
+        />
       </Form>
     </Card>
   );
