@@ -186,6 +186,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             group.clone(),
         ),
         backups: estafette_backup::Backups::new(&config.backup, mail.store().dir(), &mail, &net),
+        importer: estafette_migration::Importer::new(&mail, net.clone(), mail.store().dir().join("keys"), 1),
         lists: estafette_api::Lists::new(peers.directory().clone()),
         notifier: estafette_notify::Notifier::new(&mail, "mail.example.org", None),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
