@@ -15,10 +15,11 @@ use estafette_mime::{fields, fold};
 use estafette_storage::{Batch, Family};
 use estafette_types::EmailId;
 use foldhash::fast::RandomState;
+use smallvec::SmallVec;
 use std::collections::HashMap;
 use std::ops::Range;
 
-/// The memory that a word takes besides its text: a slot in the table, and two allocations.
+/// The memory that a word takes besides its text: a slot in a table that is two thirds full.
 const WORD_BYTES: usize = 96;
 /// The memory that a posting takes, with the spare capacity of its list.
 const POSTING_BYTES: usize = 3;
@@ -27,7 +28,8 @@ const EMAIL_MEMORY_MAX_BYTES: usize = 4 << 20;
 /// The text of one email that is indexed.
 const EMAIL_TEXT_MAX_BYTES: usize = 32 << 20;
 
-type Words = HashMap<Box<[u8]>, Vec<u16>, RandomState>;
+/// Most words and lists fit in their slot, which spares each lookup two cache misses.
+type Words = HashMap<SmallVec<[u8; 16]>, SmallVec<[u16; 8]>, RandomState>;
 
 #[derive(Default)]
 pub(crate) struct Builder {
@@ -118,7 +120,7 @@ impl Builder {
             Some(ordinals) if ordinals.last() >= Some(first) => return,
             Some(ordinals) => ordinals.extend_from_slice(new),
             None => {
-                words.insert(word.into(), new.to_vec());
+                words.insert(SmallVec::from_slice(word), SmallVec::from_slice(new));
                 self.memory += WORD_BYTES + word.len();
             }
         }

@@ -218,9 +218,11 @@ pub(crate) fn value_of<'a>(field: &Field<'a>) -> Cow<'a, str> {
 
 /// Gives the fields of a block as text to `found`, until that says true.
 fn give_fields(block: &[u8], found: &mut dyn FnMut(&str) -> bool) -> bool {
+    let mut line = String::new();
     fields(block).any(|field| {
-        let name = String::from_utf8_lossy(field.name());
-        found(&format!("{name}: {}", value_of(&field)))
+        line.clear();
+        line.extend([&*String::from_utf8_lossy(field.name()), ": ", &value_of(&field)]);
+        found(&line)
     })
 }
 

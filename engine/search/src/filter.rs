@@ -43,7 +43,9 @@ impl Filter {
 
     /// A text of [`crate::Content::headers`] or [`crate::Content::body`] contains the text.
     pub fn text(text: &Folded) -> Filter {
-        Filter::words(&Field::ALL, text.as_str())
+        // No text spans a header and a body, but the name and the value of a header are in two fields.
+        let headers = [Field::Subject, Field::From, Field::Recipients, Field::Headers];
+        Filter::any_of([Filter::body(text), Filter::words(&headers, text.as_str())])
     }
 
     /// All of the filters hold.
