@@ -359,16 +359,17 @@ def test_the_memory_of_an_expansion_is_bounded(ann):
     assert ann.expand("20900301T000000Z", "20900304T000000Z")["a"].count("BEGIN:VEVENT") == 3
 
 
-def test_a_token_is_invalid_in_a_later_account_of_the_same_name(server, tenant):
+def test_a_token_is_invalid_in_a_later_account_with_the_same_address(server, tenant):
     def first_card(name):
-        client = Dav(server, tenant.create("zoe"))
+        account = tenant.create("zoe")
+        client = Dav(server, account)
         client.put(client.book + name, card(name))
-        return client
+        return client, account["username"]
 
-    earlier = first_card("a")
+    earlier, username = first_card("a")
     since = earlier.sync(earlier.book)[1]
-    assert local(server, "DELETE", f"/api/v1/accounts/zoe@{tenant.name}?confirm=zoe@{tenant.name}")[0] < 300
-    later = first_card("b")
+    assert local(server, "DELETE", f"/api/v1/accounts/{username}?confirm={username}")[0] < 300
+    later, _ = first_card("b")
     assert later.sync(later.book)[0] == {"b": True}
     assert "valid-sync-token" in later.xml("REPORT", later.book, "D:sync-collection", f"<D:sync-token>{since}</D:sync-token>").text
 

@@ -46,6 +46,8 @@ TESTS = {
     "test_dav.py::test_discovery_leads_to_the_default_collections": "default three_nodes any_driver",
     "test_dav.py::test_bytes_are_kept_and_conflicts_are_reported": "default three_nodes any_driver",
     "test_dav.py::test_another_account_is_unreachable": "default three_nodes any_driver",
+    # A limit is exact only on one node.
+    "test_dav.py::test_invitations_count_in_the_sending_limits": "full any_driver",
     "test_dav.py::test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader": "full cluster",
     "test_dav_clients.py": "full any_driver",
     "test_dav_thunderbird.py": "long any_driver",
