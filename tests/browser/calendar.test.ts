@@ -168,3 +168,40 @@ test('an invitation from outside shows its conflict, and its cancellation remove
   await page.getByText('The event was deleted.').waitFor();
   expect((await stored()).match(/^SUMMARY:.*/gm)).toEqual(['SUMMARY:Dentist']);
 });
+
+test('an invitation is declined, and a later version of it updates the calendar', async () => {
+  const { page, login, stored } = await start(site, 'calendars', '/webmail');
+  const arrive = async (subject: string, from: string, sequence: number) => {
+    const people = ['ORGANIZER:mailto:sender@example.net', `ATTENDEE:mailto:${login.address}`];
+    const audit = event('Audit', from, 'PT1H', `SEQUENCE:${sequence}`, ...people);
+    const content = calendar('METHOD:REQUEST\r\n', audit);
+    const alternatives = [{ contentType: 'text/calendar; method=REQUEST', content }];
+    await site.send({ to: login.address, subject, alternatives });
+    await openMessage(page, subject);
+  };
+  await arrive('First', '26T100000', 0);
+  await page.getByRole('link', { name: 'attachment.ics' }).waitFor();
+  await press(page, 'Accept');
+  await expect.poll(stored).toContain('PARTSTAT=ACCEPTED');
+  await arrive('Moved', '27T150000', 1);
+  await press(page, 'Update the calendar');
+  await expect.poll(stored).toContain('20410327T150000');
+  await page.getByText('This event is in your calendar.').waitFor();
+  await press(page, 'Decline');
+  await expect.poll(stored).toContain('PARTSTAT=DECLINED');
+  await openMessage(page, 'First');
+  await page.getByText('Your calendar has a later version of this event.').waitFor();
+});
+
+test('a reminder is shown when it falls due', async () => {
+  const { page, put } = await start(site, 'calendars', WEEK);
+  const alarm = ['BEGIN:VALARM', 'ACTION:DISPLAY', 'DESCRIPTION:a', 'TRIGGER:-PT15M', 'END:VALARM'];
+  await put('a.ics', calendar(event('Train', '26T100000', 'PT1H', ...alarm)));
+  await page.clock.install({ time: '2041-03-26T09:40:00+01:00' });
+  await page.reload();
+  await shown(page, 'Train').waitFor();
+  await page.clock.fastForward('02:00');
+  expect(await page.getByText('Reminder: Train').count()).toBe(0);
+  await page.clock.fastForward('04:00');
+  await page.getByText('Reminder: Train').waitFor();
+});

@@ -344,8 +344,15 @@ describe('one node', () => {
     await press(page, 'Cancel and edit');
     await page.locator('[name=subject]').fill('Deleted');
     await press(page, 'Send later');
-    await choose(page, /Monday morning/);
+    await choose(page, /Choose a time/);
+    await page.getByLabel('Date and time').fill('2100-01-01T10:00');
+    await press(page, 'Schedule');
+    await page.getByText('Choose a time within the next').waitFor();
+    const soon = new Date(Date.now() + 3 * 86_400_000).toISOString().slice(0, 10);
+    await page.getByLabel('Date and time').fill(`${soon}T10:17`);
+    await press(page, 'Schedule');
     await sent(page);
+    await page.locator('.scheduled').getByText('10:17').waitFor();
     // A deletion does not stop the message, which must therefore stay in view.
     await imap(site, ann, async (client) => {
       await client.mailboxOpen('Sent');

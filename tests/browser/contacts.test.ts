@@ -79,3 +79,25 @@ test('contacts are created, imported once, exported, deleted and restored', asyn
   await press(page, 'Undo');
   await expect.poll(stored).toContain('FN:Bo');
 });
+
+test('an address book is created, filled from a vCard file, and deleted', async () => {
+  const { page, stored } = await start(site, 'addressbooks', '/contacts');
+  await press(page, 'New address book');
+  await field(page, 'Name').fill('Club');
+  await press(page, 'Save');
+  await closed(page);
+  await press(page, 'Import contacts');
+  const cards = card('a', 'X-PET:Tom') + card('b', 'EMAIL:bo@example.net').replace('Ann', 'Bo');
+  await field(page, 'File').setInputFiles(file('a.vcf', cards));
+  await field(page, 'Import into').selectOption({ label: 'Club' });
+  await page.getByText('To import: 2.').waitFor();
+  await press(page, 'Import');
+  await closed(page);
+  await expect.poll(() => page.locator('.contact-row').count()).toBe(2);
+  expect(await exported(page, 'Club', 'Export as vCard')).toContain('X-PET:Tom');
+  expect(await stored()).toBe('');
+  await press(page, 'Actions for Club');
+  await choose(page, 'Delete');
+  await press(page, 'Delete');
+  await page.getByText('No contacts here yet').waitFor();
+});

@@ -9,6 +9,12 @@ const THUMBNAIL_MAX_BYTES = 3 << 20;
 /** Further attachments are shown on request. */
 const SHOWN_MAX = 24;
 
+/** The media subtypes that differ from the extension of their files. */
+const EXTENSIONS = new Map([
+  ['plain', 'txt'],
+  ['calendar', 'ics'],
+  ['vcard', 'vcf'],
+]);
 const IMAGE = /[/.](p?jpe?g|png|gif|webp|avif|bmp)$/i;
 
 /** Scanners and winmail.dat often give a file no type. */
@@ -23,9 +29,8 @@ const isMessage = ({ type, name }: BodyPart) =>
 
 /** Removes the controls that could make `fdp.exe` look like `exe.pdf`. */
 function fileName({ name, type }: BodyPart, unnamed: string) {
-  const extension = type.startsWith('message/')
-    ? 'eml'
-    : type.replace('plain', 'txt').split(/[/+]/)[1];
+  const subtype = type.split(/[/+]/)[1];
+  const extension = type.startsWith('message/') ? 'eml' : (EXTENSIONS.get(subtype) ?? subtype);
   return name?.replace(/\p{Bidi_Control}/gu, '') || `${unnamed}.${extension}`;
 }
 
