@@ -166,7 +166,9 @@ fn parts_are_read_across_the_chunks_of_a_blob() {
     };
     Content::new(fixture.source(), emails(&fixture.view())[0].1).body(check).unwrap();
     assert_eq!(number, 600);
-    assert_eq!(fixture.candidates(&Search::Text("name599x word599x".to_owned())), [1]);
+    let candidates = |text: &str| fixture.candidates(&Search::Text(text.to_owned()));
+    assert_eq!([candidates("X-Part: name599x"), candidates("word599x fff")], [[1], [1]]);
+    assert_eq!(candidates("name599x word599x"), [0; 0], "no text spans a header and a body");
     assert_eq!(fixture.candidates(&body("name599x")), [0; 0]);
 }
 
