@@ -39,7 +39,7 @@ def chaos(folder, faults, rounds, *options):
 def run(folder, faults, rounds, *options):
     """Runs the given number of rounds, asserts that the oracle passes, and returns the report."""
     report, status = chaos(folder, faults, rounds, *options)
-    assert report["findings"] == [], (report["seed"], report["failed_round"], report["findings"][:5], report["folder"])
+    assert report["findings"] == [], json.dumps([report["seed"], report["failed_round"], report["findings"][:5], report["folder"]])
     assert status == 0 and report["holds"]
     assert report["rounds"] == rounds
     shutil.rmtree(folder / "chaos")

@@ -24,6 +24,7 @@ const ACCOUNTS_MAX: usize = 3;
 const EMAILS_MAX: usize = 10_000;
 /// The number of newest emails whose keywords are compared.
 const KEYWORDS_MAX: usize = 500;
+const VANISHED: &str = "* VANISHED ";
 
 /// The number of comparisons, and those that failed.
 #[derive(Debug, Default)]
@@ -124,9 +125,13 @@ impl Resyncer {
             let (mut changed, mut vanished, mut lines) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
             let command = format!("EXAMINE INBOX (QRESYNC ({} {}))", opened.uid_validity, old.modseq);
             session.command(&command, |answer| lines.push(answer.text)).await?;
+            // A message that is expunged during the command gets no FETCH response. It vanishes
+            // without EARLIER, at the latest in the next command (RFC 7162 §3.2.10).
+            let expunge = |text: String| Some(text).filter(|text| text.starts_with(VANISHED));
+            session.command("NOOP", |answer| lines.extend(expunge(answer.text))).await?;
             for line in lines {
-                match line.strip_prefix("* VANISHED (EARLIER) ") {
-                    Some(set) => vanished.extend(uids(set)),
+                match line.strip_prefix(VANISHED) {
+                    Some(set) => vanished.extend(uids(set.trim_start_matches("(EARLIER) "))),
                     None => changed.extend(number_after::<u32>(&line, "UID ")),
                 }
             }
