@@ -79,7 +79,7 @@ async fn one(folder: &Path) -> (Store, Node, Group) {
 /// deletion is applied.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_disk_rejects_queued_deliveries_but_not_deletions() {
-    let Some(disk) = Disk::mount("400m") else { return };
+    let Some(disk) = Disk::mount("464m") else { return };
     let mut settings = settings(&disk.data());
     // Later proposals wait in the queue behind the blocked one.
     settings.entries_unanswered = 1;
@@ -106,7 +106,7 @@ async fn a_full_disk_rejects_queued_deliveries_but_not_deletions() {
 /// space is freed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_group_stops_when_the_disk_fills_up() {
-    let Some(disk) = Disk::mount("500m") else { return };
+    let Some(disk) = Disk::mount("564m") else { return };
     let (store, node, group) = one(&disk.data()).await;
     let stop = Arc::new(AtomicBool::new(false));
     let (told_count, refused_count) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
@@ -182,7 +182,7 @@ async fn no_group_stops_when_the_disk_fills_up() {
 /// acknowledged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_stops_on_a_full_disk() {
-    let Some(disk) = Disk::mount("300m") else { return };
+    let Some(disk) = Disk::mount("364m") else { return };
     let (store, node, group) = one(&disk.data()).await;
     group.propose(command(1)).await.unwrap();
     disk.fill(None);

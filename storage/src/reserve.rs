@@ -32,11 +32,10 @@ pub(crate) struct Reserve {
 }
 
 impl Reserve {
-    /// Finds the existing reserve files. The target size is half of `min_free_bytes`, in whole
-    /// files.
-    pub(crate) fn open(store_dir: &Path, min_free_bytes: u64) -> Result<Reserve, Error> {
+    /// Finds the existing reserve files. The target size is `bytes`, in whole files.
+    pub(crate) fn open(store_dir: &Path, bytes: u64) -> Result<Reserve, Error> {
         let dir = store_dir.join("reserve");
-        let wanted = (min_free_bytes / 2 / SLICE_BYTES).min(SLICES_MAX);
+        let wanted = (bytes / SLICE_BYTES).min(SLICES_MAX);
         let mut reserve = Reserve { dir, slices: Vec::new(), wanted, possible: true };
         reserve.find().map_err(|e| Error::io(&reserve.dir, e))?;
         Ok(reserve)
@@ -123,7 +122,7 @@ mod tests {
     const WANTED: u64 = 4;
 
     fn open(dir: &Path) -> Reserve {
-        Reserve::open(dir, WANTED * 2 * SLICE_BYTES).unwrap()
+        Reserve::open(dir, WANTED * SLICE_BYTES).unwrap()
     }
 
     #[test]
@@ -149,11 +148,7 @@ mod tests {
         assert!(!reserve.release());
         reserve.refill(u64::MAX);
         assert_eq!(open(dir.path()).bytes(), WANTED * SLICE_BYTES);
-        assert_eq!(
-            Reserve::open(dir.path(), 2 * SLICE_BYTES).unwrap().bytes(),
-            SLICE_BYTES,
-            "fewer are wanted"
-        );
+        assert_eq!(Reserve::open(dir.path(), SLICE_BYTES).unwrap().bytes(), SLICE_BYTES, "fewer are wanted");
     }
 
     #[test]

@@ -38,7 +38,7 @@ const SHORT_FOR: Duration = Duration::from_secs(1);
 ///
 /// Work in flight when the threshold is crossed still needs space: log entries (8 MiB per group, or
 /// one message), flushed memtables (64 MiB) and the next write-ahead log (35 MiB). Another half of
-/// the threshold is held as a reserve. Decision 005 has the measurements.
+/// the threshold, and at least this much, is held as a reserve. Decision 005 has the measurements.
 pub const MIN_FREE_BYTES_MIN: u64 = 128 * 1024 * 1024;
 
 /// The free space of the data directory's file system, and the reserve.
@@ -62,10 +62,12 @@ pub(crate) struct Space {
 impl Space {
     /// A `min_free_bytes` of 0 disables the checks and the reserve.
     pub(crate) fn of(dir: &Path, min_free_bytes: u64) -> Result<Space, Error> {
+        // After a flush has failed, RocksDB takes no write until it can repeat it and begin a new log.
+        let reserve_bytes = (min_free_bytes / 2).max(min_free_bytes.min(MIN_FREE_BYTES_MIN));
         let space = Space {
             dir: dir.to_owned(),
             min_free_bytes,
-            reserve: Mutex::new(Reserve::open(dir, min_free_bytes)?),
+            reserve: Mutex::new(Reserve::open(dir, reserve_bytes)?),
             start: Instant::now(),
             free_bytes: AtomicU64::new(u64::MAX),
             next_ms: AtomicU64::new(0),

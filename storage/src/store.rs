@@ -33,8 +33,8 @@ use crate::watermark::Mark;
 pub struct Settings {
     /// The size in bytes of the block cache that all column families share.
     pub cache_bytes: usize,
-    /// The free disk space in bytes below which the store is [`Health::Full`]. Half as much again
-    /// is held as a reserve. Use at least [`crate::MIN_FREE_BYTES_MIN`] on a node that stores mail.
+    /// The free disk space in bytes below which the store is [`Health::Full`]. A reserve is held
+    /// on top of it. Use at least [`crate::MIN_FREE_BYTES_MIN`] on a node that stores mail.
     /// 0 disables all checks of free space.
     pub min_free_bytes: u64,
     /// The maximum total size in bytes of the blobs being spooled. Further writes fail with

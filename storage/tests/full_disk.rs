@@ -189,7 +189,7 @@ impl Drop for Stop<'_> {
 /// freed.
 #[test]
 fn a_suddenly_full_disk_is_transient() {
-    let Some(disk) = Disk::mount("700m") else { return };
+    let Some(disk) = Disk::mount("764m") else { return };
     let store = Store::open(&disk.data(), settings(MIN_FREE_BYTES_MIN)).unwrap();
     let [stop, delivered, removed] = [(); 3].map(|()| AtomicU64::new(0));
     thread::scope(|scope| {
@@ -209,7 +209,7 @@ fn a_suddenly_full_disk_is_transient() {
             println!("round {round}: filled in {took:?}, {} MiB free then", disk.free() / MIB);
             disk.relieve();
             wait_until("service again", || store.health() == Health::Good);
-            wait_until("the full reserve", || reserve(&disk) == 4);
+            wait_until("the full reserve", || reserve(&disk) == 8);
         }
     });
     let delivered = delivered.load(Ordering::SeqCst);

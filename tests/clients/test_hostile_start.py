@@ -341,16 +341,12 @@ def test_descriptors_run_out(tmp_path):
         account = server.accounts[1]
         assert deliver(server, account, b"Subject: before\r\n\r\n").startswith(b"250")
         inside = dial(server, "lmtp", timeout=30)
-        wires = []
-        for _ in range(600):
-            wire = socket.socket()
-            wire.settimeout(2)
-            try:
-                wire.connect(server.address("pop3"))
-                wires.append(wire)
-            except OSError:
-                wire.close()
-        assert len(wires) > 300
+        # Regression: on epoll, the whole backlog was accepted before any of it was rejected.
+        server.nodes[0].process.send_signal(signal.SIGSTOP)
+        try:
+            wires = [socket.create_connection(server.address("pop3"), timeout=2) for _ in range(600)]
+        finally:
+            server.nodes[0].process.send_signal(signal.SIGCONT)
         # Who is in is served on, for so long that the store needs new files.
         text = b"".join(random.Random(1).randbytes(48).hex().encode() + b"\r\n" for _ in range(40_000))
         for turn in range(40):
@@ -367,6 +363,7 @@ def test_descriptors_run_out(tmp_path):
         assert deliver(server, account, b"Subject: after\r\n\r\n").startswith(b"250")
         with log_in(dial(server, "pop3s"), "pop3", account) as reader:
             assert reader.ask(b"STAT\r\n").startswith(b"+OK 42 ")
+        assert "Too many open files" not in server.nodes[0].log()
         healthy(server)
     finally:
         server.stop()

@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// The size of the disk, and the smallest permitted disk reserve.
-const DISK: &std::ffi::CStr = c"size=512m";
+const DISK: &std::ffi::CStr = c"size=576m";
 const MIN_FREE_BYTES: u64 = 128 * 1024 * 1024;
 /// Allocated before the load starts, so that the remainder can be filled quickly.
 const TAKEN_BYTES: u64 = 128 * 1024 * 1024;

@@ -22,8 +22,8 @@ pub struct Settings {
     /// The size of the cache of the message lists that IMAP SORT and THREAD read.
     pub sort_cache_size: Size,
     /// The free disk space below which new mail is deferred with a 452 reply. In addition, half of
-    /// this amount is reserved in the data directory, so that mail can still be deleted after other
-    /// programs have filled the disk. Minimum: 128MiB.
+    /// this amount (from 128MiB to 256MiB) is reserved in the data directory, so that mail can still be
+    /// deleted after other programs have filled the disk. Minimum: 128MiB.
     pub min_free_space: Size,
     /// The grace period before an unreferenced blob (the stored content of a message) is
     /// garbage-collected. Minimum: 5s.

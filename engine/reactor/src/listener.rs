@@ -7,7 +7,7 @@ use crate::listener_metrics::ListenerMetrics;
 use crate::protocol::{Limits, Peer, Protocol, Service, SessionId};
 use crate::proxy_header::read_header;
 use crate::stream::Stream;
-use crate::thread::{Core, Listening, Socket, Threads, within};
+use crate::thread::{Core, Listening, Socket, Threads, within, yield_now};
 use estafette_proxy::Addresses;
 use estafette_types::Networks;
 use socket2::{Domain, Protocol as Ip, Socket as Socket2, Type};
@@ -25,6 +25,9 @@ use tracing::{Instrument, debug, info_span, warn};
 const BACKLOG: i32 = 4096;
 /// The backoff after a failed accept, which usually means a lack of descriptors or memory.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
+/// The connections that a listener accepts before their tasks run. Each holds a descriptor until its
+/// task applies the limits, so a whole backlog could take those of the store.
+const ACCEPT_BATCH: u64 = 8;
 
 /// The timeout for sending the rejection to a client that exceeds a connection limit.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -133,7 +136,7 @@ async fn accept<P: Protocol>(serving: Arc<Serving<P>>, socket: TcpListener, aliv
             return;
         }
     };
-    let core = Core::current();
+    let (core, mut count) = (Core::current(), 0_u64);
     while let Some(accepted) = listening.accept().await {
         match accepted {
             Ok((socket, remote)) => {
@@ -142,6 +145,10 @@ async fn accept<P: Protocol>(serving: Arc<Serving<P>>, socket: TcpListener, aliv
                     connection(&serving, socket, remote, local).await;
                     drop(alive);
                 });
+                count = count.wrapping_add(1);
+                if count.is_multiple_of(ACCEPT_BATCH) {
+                    yield_now().await;
+                }
             }
             Err(error) => {
                 warn!(listener = serving.protocol.name(), %error, "accept failed");
