@@ -234,7 +234,8 @@ fn a_store_opens_on_a_full_disk() {
     }
     drop(store);
     disk.fill(0);
-    let store = Store::open(&disk.data(), settings(MIN_FREE_BYTES_MIN)).unwrap();
+    // The released reserve is as large as the lowest threshold, so only a higher one stays unmet.
+    let store = Store::open(&disk.data(), settings(2 * MIN_FREE_BYTES_MIN)).unwrap();
     assert_eq!(store.health(), Health::Full);
     all_there(&store, 300);
     let mut batch = Batch::new();
