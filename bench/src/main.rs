@@ -10,7 +10,6 @@ mod cluster;
 mod compare;
 mod concurrency;
 mod corpus;
-mod directory;
 mod disk;
 mod error;
 mod filter;
@@ -72,9 +71,7 @@ enum What {
     Backlog(relay::Backlog),
     /// Compare the time for lists and searches in a small and a large directory.
     Lists(lists::Lists),
-    /// Write a large directory into a new data directory, for `bench/directory`.
-Directory(directory::Fill),
-/// Compare SEARCH, SORT and THREAD in one large mailbox with Dovecot.
+    /// Compare SEARCH, SORT and THREAD in one large mailbox with Dovecot.
     Search(load::Search),
     /// Compare the JMAP listing of the newest conversations in a small and a large mailbox.
     Jmap(load::Jmap),
@@ -121,7 +118,6 @@ async fn run(what: What) -> Result<(), BenchError> {
         What::Relay(relay) => relay.run().await,
         What::Backlog(backlog) => backlog.run().await,
         What::Lists(lists) => lists.run(),
-What::Directory(fill) => fill.run(),
         What::Search(search) => search.run().await,
         What::Jmap(jmap) => jmap.run().await,
         What::Cluster(cluster) => cluster.run().await,

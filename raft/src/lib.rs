@@ -58,7 +58,6 @@ mod members;
 mod node;
 mod peers;
 mod proposer;
-pub mod recovery;
 mod remote;
 mod runtime;
 mod settings;

@@ -8,14 +8,12 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
 use rocksdb::{
     BottommostLevelCompaction, ColumnFamily, ColumnFamilyDescriptor, CompactOptions, DB, FlushOptions,
     ReadOptions, WriteBatch,
 };
 use self_cell::self_cell;
 
-use crate::dictionaries::Unpacker;
 use crate::error::Error;
 use crate::family::Family;
 use crate::options;
@@ -26,10 +24,7 @@ pub(crate) struct Opened {
     pub(crate) db: DB,
     uncached: ReadOptions,
     verification: VerificationCache,
-unpacker: Unpacker,
-recompressing: Mutex<()>,
-compacting: Mutex<()>,
-_lock: Arc<File>,
+    _lock: Arc<File>,
 }
 
 /// The handles of the column families in the order of [`Family::ALL`], and of the internal column
@@ -57,7 +52,7 @@ impl Database {
         let database = tuning.database();
         let db =
             DB::open_cf_descriptors(&database, dir, descriptors(tuning)).map_err(|e| open_error(dir, e))?;
-        Database::with_handles(db, lock, tuning)
+        Database::with_handles(db, lock)
     }
 
     /// Opens the database read-only.
@@ -69,19 +64,16 @@ impl Database {
         let database = tuning.database();
         let db = DB::open_cf_descriptors_read_only(&database, dir, descriptors(tuning), false)
             .map_err(|e| open_error(dir, e))?;
-        Database::with_handles(db, lock, tuning)
+        Database::with_handles(db, lock)
     }
 
-    fn with_handles(db: DB, lock: Arc<File>, tuning: &options::Tuning<'_>) -> Result<Database, Error> {
+    fn with_handles(db: DB, lock: Arc<File>) -> Result<Database, Error> {
         let mut uncached = ReadOptions::default();
         uncached.fill_cache(false);
         // This is the default, but the detection of corruption depends on it.
         uncached.set_verify_checksums(true);
         let verification = VerificationCache::new();
-        let unpacker = Unpacker::new(tuning.unpacked_cache_bytes());
-let (recompressing, compacting) = Default::default();
-let opened = Opened { db, uncached, verification, unpacker, recompressing, compacting, _lock: lock };
-Database::try_new(opened, |opened| {
+        Database::try_new(Opened { db, uncached, verification, _lock: lock }, |opened| {
             let missing = |name: &str| Error::damaged("database", format!("column family {name} is missing"));
             let internal = opened.db.cf_handle(INTERNAL).ok_or_else(|| missing(INTERNAL))?;
             let mut families = [None; Family::ALL.len()];
@@ -106,21 +98,7 @@ Database::try_new(opened, |opened| {
         &self.borrow_owner().verification
     }
 
-    pub(crate) fn unpacker(&self) -> &Unpacker {
-&self.borrow_owner().unpacker
-}
-
-/// Returns the lock that a pass of recompression holds.
-pub(crate) fn recompressing(&self) -> &Mutex<()> {
-&self.borrow_owner().recompressing
-}
-
-/// Returns the lock that a compaction job holds, because it changes RocksDB's options.
-pub(crate) fn compacting(&self) -> &Mutex<()> {
-&self.borrow_owner().compacting
-}
-
-pub(crate) fn handle(&self, family: Family) -> &ColumnFamily {
+    pub(crate) fn handle(&self, family: Family) -> &ColumnFamily {
         let handles = self.borrow_dependent();
         // `with_handles` fills every slot. The fallback only avoids a panic.
         handles.families.get(family.index()).copied().flatten().unwrap_or(handles.internal)

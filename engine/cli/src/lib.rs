@@ -60,7 +60,6 @@ mod sign_in;
 mod signing;
 mod stats;
 mod status;
-mod store;
 mod ticket;
 mod trace;
 mod units;
@@ -68,7 +67,6 @@ mod user_rules;
 
 pub use backup::{BackupArguments, BackupOutcome, OfflineRequest};
 pub use cluster::ClusterCommand;
-pub use confirm::ask;
 pub use error::CliError;
 pub use filter::{ExplainArguments, FilterCommand};
 
@@ -130,9 +128,6 @@ pub enum Command {
     /// Show and rebuild this node's index for searches in mailboxes
     #[command(subcommand)]
     SearchIndex(search_index::SearchIndexCommand),
-/// Maintain the store of this node
-#[command(subcommand)]
-Store(store::StoreCommand),
     /// Manage the delivery queue
     #[command(subcommand)]
     Queue(queue::QueueCommand),
@@ -199,7 +194,6 @@ impl Command {
                 Command::Mailbox(command) => command.run(context).await,
                 Command::History(command) => command.run(context).await,
                 Command::SearchIndex(command) => command.run(context).await,
-Command::Store(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,
                 Command::Report(command) => command.run(context).await,

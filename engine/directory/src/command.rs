@@ -2,11 +2,11 @@
 //!
 //! These types are stored in the Raft log. Add new variants of [`Change`] and [`Reply`] at the end.
 //! Changing an existing variant needs a new encoding version, and the old version must stay
-//! readable. [`Change::format`] must name a new cluster format for it, or older nodes would stop at it.
+//! readable.
 
 use crate::access::AccessChange;
 use crate::certificates::CertificateChange;
-use crate::cluster::{AuthorityKey, FORMAT_FIRST, FORMAT_RECOMPRESSION, Migration, NodeState, Rebalancing};
+use crate::cluster::{AuthorityKey, Migration, NodeState};
 use crate::credentials::CredentialChange;
 use crate::dkim::DkimChange;
 use crate::filter::{FilterChange, FilterScope};
@@ -445,13 +445,6 @@ pub enum Change {
         /// The local part of its address there.
         local: LocalPart,
     },
-/// Raises the cluster format. The proposer has checked that every node supports it. Idempotent.
-ActivateFormat {
-/// The new format.
-format: u32,
-},
-/// Chooses which accounts the cluster migrates by itself.
-SetRebalancing(Rebalancing),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -635,15 +628,7 @@ pub struct Removed {
 pub type Applied = Result<Reply, Refusal>;
 
 impl Change {
-    /// The cluster format that must be active before this change may enter the log.
-pub fn format(&self) -> u32 {
-match self {
-Change::SetRebalancing(_) => FORMAT_RECOMPRESSION,
-_ => FORMAT_FIRST,
-}
-}
-
-/// A stable action name for the audit log, such as `account.create`.
+    /// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {
             Change::Certificate(change) => change.code(),
@@ -707,8 +692,6 @@ _ => FORMAT_FIRST,
             Change::ImapImport { change, .. } => change.code(),
             Change::RenameDomain { .. } => "domain.rename",
             Change::MoveAccount { .. } => "account.domain",
-Change::ActivateFormat { .. } => "cluster.format",
-Change::SetRebalancing(_) => "cluster.rebalancing",
         }
     }
 }

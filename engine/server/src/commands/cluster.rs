@@ -1,4 +1,4 @@
-//! `estafette cluster`, with the subcommands that run while the node's server does not.
+//! `estafette cluster join`, which runs before the node's server exists.
 
 use super::CommandError;
 use crate::config::Config;
@@ -18,17 +18,15 @@ pub(super) enum ClusterCommand {
         token: String,
         /// The settings file of this node
         #[arg(long)]
-        config: Option<PathBuf>, },
-/// Continue with this stopped node alone, after most nodes were lost for good
-Recover(super::recover::RecoverArguments),
+        config: Option<PathBuf>,
+    },
 }
 
 impl ClusterCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
         match self {
             ClusterCommand::Client(command) => Ok(command.run(context, estafette_peers::was_removed)?),
-            ClusterCommand::Recover(arguments) => arguments.run(context),
-ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
+            ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
         }
     }
 }
