@@ -61,6 +61,10 @@ const PIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The interval between attempts to reach a leader while the leader state is unchanged.
 const LEADER_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
+/// How long a request still waits for a leader that has been replaced. One that handed over its
+/// leadership responds within this time, and a frozen one never does.
+const REPLACED_LEADER_WAIT: Duration = Duration::from_millis(150);
+
 /// The stage that a proposal must reach before the call returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Until {
@@ -140,8 +144,8 @@ impl Group {
             Leader::Local => Ok(self.propose_as_leader(proposal.clone(), None).await?.1),
             Leader::Remote(leader) => {
                 let pin = self.0.client.pinned.pin(&proposal.blobs);
-                let (index, response) =
-                    forward::propose(&self.0.client, leader, group, proposal, until).await?;
+                let forwarded = forward::propose(&self.0.client, leader, group, proposal, until);
+let (index, response) = self.until_replaced(leader, forwarded, Error::Interrupted { group }).await?;
                 if until == Until::Readable {
                     self.wait_readable(index).await;
                 } else {
@@ -153,7 +157,24 @@ impl Group {
         }
     }
 
-    /// Keeps the blobs pinned until entry `index` is written here or a timeout passes, because the
+    /// Waits for a request to `leader`, or fails with `replaced` once another node leads. The link to a
+/// frozen node would take seconds longer to time out.
+async fn until_replaced<T>(&self, leader: NodeId, request: impl Future<Output = Result<T, Error>>, replaced: Error) -> Result<T, Error> {
+let state = &self.0.leader_state;
+let replacement = async {
+let has_successor = |(): &()| ![Leader::Unknown, Leader::Remote(leader)].contains(&state.leader());
+// This cannot fail, because `state` owns the sender.
+let _ = state.changes().wait_for(has_successor).await;
+tokio::time::sleep(REPLACED_LEADER_WAIT).await;
+};
+tokio::select! {
+    biased;
+    response = request => response,
+    () = replacement => Err(replaced),
+}
+}
+
+/// Keeps the blobs pinned until entry `index` is written here or a timeout passes, because the
     /// leader does not send them back.
     fn pin_until_written(&self, pin: BlobPin, index: u64) {
         let mut written = self.0.shared.written.subscribe();
@@ -251,7 +272,10 @@ impl Group {
             changes.mark_unchanged();
             let reply = match self.0.leader_state.leader() {
                 Leader::Local => self.read_index_as_leader().await,
-                Leader::Remote(leader) => forward::index(&self.0.client, leader, group).await,
+                Leader::Remote(leader) => {
+let request = forward::index(&self.0.client, leader, group);
+self.until_replaced(leader, request, Error::NotLeader { group, leader: None }).await
+}
                 Leader::Unknown => Err(Error::NotLeader { group, leader: None }),
             };
             match reply {

@@ -58,6 +58,7 @@ mod members;
 mod node;
 mod peers;
 mod proposer;
+pub mod recovery;
 mod remote;
 mod runtime;
 mod settings;

@@ -12,6 +12,7 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::new_blob::NewBlob;
+use crate::recompress::Rewrite;
 
 /// A list of writes that are applied atomically.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +21,8 @@ pub struct Batch {
     arena: Vec<u8>,
     rows: Vec<Op>,
     pub(crate) blobs: Vec<NewBlob>,
+    /// Packed chunks, which only a commit writes.
+    pub(crate) rewrites: Vec<Rewrite>,
     /// Blobs that lose a hold or a reference, and may therefore become garbage.
     released: Vec<BlobHash>,
     /// Blobs that this batch holds or references.
@@ -133,7 +136,7 @@ impl Batch {
     #[must_use]
     pub fn len_bytes(&self) -> usize {
         let blobs: usize = self.blobs.iter().map(NewBlob::memory_bytes).sum();
-        self.arena.len() + blobs
+        self.arena.len() + blobs + self.rewrites.iter().map(|rewrite| rewrite.value.len()).sum::<usize>()
     }
 
     fn push(&mut self, kind: Kind, family: Family, key: &[u8], value: &[u8]) {

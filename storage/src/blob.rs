@@ -1,7 +1,8 @@
 //! The on-disk layout of blobs. A blob is a whole message, stored once under the hash of its bytes
 //! and split into chunks.
 //!
-//! The `blob` column family maps `location ‖ chunk (u32 BE)` to at most [`CHUNK_BYTES`] raw bytes.
+//! The `blob` column family maps `location ‖ chunk (u32 BE)` to at most [`CHUNK_BYTES`] bytes, which
+//! may be packed ([`crate::packed`]).
 //! The location is the hash, or a random value for a spooled blob ([`crate::SpoolWriter`]).
 //!
 //! All keys in `blob_ref` start with the hash:
@@ -9,6 +10,7 @@
 //! - `hash` → version and length (u64 BE), plus the location in version 2. This row exists for
 //!   every stored blob. Version 3 has no fields and marks a missing blob; see [`crate::missing`].
 //! - `hash ‖ scope (u32 BE)` → the number of references from a shard.
+//! - `hash ‖ 0xFFFFFFFD` → version. This marker says that the blob has been recompressed.
 //! - `hash ‖ 0xFFFFFFFE` → version and the time (u64 BE, ms) at which the blob last became a
 //!   candidate for garbage collection.
 //! - `hash ‖ 0xFFFFFFFF ‖ holder` → version. This row is a hold.
@@ -25,8 +27,9 @@ use crate::family::Family;
 /// The size of one chunk of a blob. Only the last chunk may be shorter.
 pub const CHUNK_BYTES: usize = 256 * 1024;
 /// The first reserved scope. The scopes of shards must be lower.
-pub const SCOPE_LIMIT: u32 = CANDIDATE_SCOPE;
+pub const SCOPE_LIMIT: u32 = PACKED_SCOPE;
 
+pub(crate) const PACKED_SCOPE: u32 = 0xFFFF_FFFD;
 pub(crate) const CANDIDATE_SCOPE: u32 = 0xFFFF_FFFE;
 pub(crate) const HOLD_SCOPE: u32 = 0xFFFF_FFFF;
 const VERSION: u8 = 1;
@@ -36,6 +39,7 @@ const VERSION_LOCATED: u8 = 2;
 const VERSION_MISSING: u8 = 3;
 pub(crate) const MISSING_VALUE: [u8; 1] = [VERSION_MISSING];
 pub(crate) const HOLD_VALUE: [u8; 1] = [VERSION];
+pub(crate) const MARKER_VALUE: [u8; 1] = [VERSION];
 
 /// The BLAKE3-256 hash of a blob, which identifies it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -153,6 +157,10 @@ pub(crate) fn chunk_key(location: &Location, chunk: u32) -> [u8; 36] {
 /// Returns the key of the reference count of `scope`.
 pub(crate) fn ref_key(hash: &BlobHash, scope: u32) -> [u8; 36] {
     join(&hash.0, scope)
+}
+
+pub(crate) fn packed_key(hash: &BlobHash) -> [u8; 36] {
+    join(&hash.0, PACKED_SCOPE)
 }
 
 pub(crate) fn candidate_key(hash: &BlobHash) -> [u8; 36] {

@@ -5,9 +5,9 @@
 //! files, that can rewrite half of the store for every few hundred megabytes of new mail. It is
 //! therefore disabled, and these jobs run on a separate thread instead:
 //!
-//! - [`Job::DropGarbage`] runs when space is scarce. It compacts the SST files that refer to
-//!   deleted blobs, so that dead blob files are removed. RocksDB would do that only after further
-//!   writes, which a full disk prevents.
+//! - [`Job::DropGarbage`] runs when much was deleted, or space is scarce. It compacts the SST files
+//!   that refer to deleted blobs, so that dead blob files are removed. RocksDB would do that only
+//!   after further writes, which may not come, and which a full disk prevents.
 //! - [`Job::Relocate`] runs when a large share of all blob files is garbage. It moves the live
 //!   blobs out of some of the oldest files. In the long run it writes about 2.5 bytes per reclaimed
 //!   byte, or 9 when space is scarce, regardless of the store's size.
@@ -25,12 +25,16 @@ use std::time::{Duration, Instant};
 use crate::blob::Location;
 use crate::committer::Shared;
 use crate::database::Database;
+use crate::error::Error;
 use crate::family::Family;
 use crate::key::prefix_range;
 use crate::options::BLOB_FILE_BYTES;
+use crate::store::Store;
 
 /// The amount of deleted data that justifies a compaction: one blob file.
 const DROP_GARBAGE_BYTES: u64 = BLOB_FILE_BYTES;
+/// With enough space, a compaction rewrites at most so many bytes of SST files per deleted byte.
+const DROP_TABLE_FACTOR: u64 = 4;
 /// The maximum number of individually tracked locations. Beyond it, the whole key space is
 /// compacted.
 const LOCATIONS_MAX: usize = 64;
@@ -53,6 +57,8 @@ const PART_BYTES: u64 = 128 * 1024 * 1024;
 /// the preceding memtable flush.
 const TABLES_AT_ONCE_BYTES: u64 = 1 << 30;
 const MEMORY_BYTES: u64 = 64 * 1024 * 1024;
+/// The most relocation jobs of [`Store::compact_all`], each of which uses all spare space.
+const FULL_ROUNDS_MAX: usize = 16;
 /// More live versions than this indicate a long-running reader, which would keep the old files from
 /// being deleted.
 const VERSIONS_MAX: u64 = 8;
@@ -60,7 +66,9 @@ const VERSIONS_MAX: u64 = 8;
 /// Tracks deleted blobs that may still occupy disk space, and schedules the compaction jobs.
 pub(crate) struct BlobCompactor {
     removed_bytes: u64,
-    locations: Vec<Location>,
+/// The part of `removed_bytes` that is not just assumed.
+counted_bytes: u64,
+locations: Vec<Location>,
     everywhere: bool,
     next: Instant,
     /// The running job, which returns whether it completed.
@@ -74,6 +82,7 @@ impl BlobCompactor {
         let (locations, next, ended) = (Vec::new(), Instant::now(), Arc::default());
         BlobCompactor {
             removed_bytes: DROP_GARBAGE_BYTES,
+counted_bytes: 0,
             locations,
             everywhere: true,
             next,
@@ -85,6 +94,7 @@ impl BlobCompactor {
     /// Records that `bytes` were deleted at `location`.
     pub(crate) fn removed(&mut self, location: Location, bytes: u64) {
         self.removed_bytes = self.removed_bytes.saturating_add(bytes);
+self.counted_bytes = self.counted_bytes.saturating_add(bytes);
         self.everywhere |= self.locations.len() == LOCATIONS_MAX;
         if !self.everywhere {
             self.locations.push(location);
@@ -115,7 +125,9 @@ impl BlobCompactor {
         let scarce = shared.space.is_scarce();
         let files = BlobFiles::of(&shared.database);
         let spare_bytes = shared.space.spare_bytes().saturating_sub(files.space_for_tables());
-        let job = if self.has_garbage() && scarce && shared.space.free_bytes() > files.space_for_tables() {
+        let is_worthwhile = self.counted_bytes >= DROP_GARBAGE_BYTES.max(files.table_bytes / DROP_TABLE_FACTOR);
+let is_due = is_worthwhile || (self.has_garbage() && scarce);
+let job = if is_due && shared.space.free_bytes() > files.space_for_tables() {
             tracing::info!(bytes = self.removed_bytes, "compacting to reclaim the space of deleted blobs");
             Job::DropGarbage(self.take_ranges(&files))
         } else if shared.database.verification().damaged_count() == 0
@@ -135,7 +147,7 @@ impl BlobCompactor {
     /// Returns the key ranges with deletions, and resets the tracking.
     fn take_ranges(&mut self, files: &BlobFiles) -> Vec<Range<Vec<u8>>> {
         let locations = std::mem::take(&mut self.locations);
-        self.removed_bytes = 0;
+        (self.removed_bytes, self.counted_bytes) = (0, 0);
         if std::mem::take(&mut self.everywhere) {
             files.parts()
         } else {
@@ -154,6 +166,43 @@ impl BlobCompactor {
     }
 }
 
+impl Store {
+/// Frees the space of all deleted rows and blobs, as far as free space allows files to be
+/// rewritten. This may rewrite the whole store. The call blocks until that is done, or until the
+/// end of the step in which `stop` is set.
+///
+/// # Errors
+/// [`Error::Full`] if space is scarce, or [`Error::Failed`] if a write has failed.
+pub fn compact_all(&self, stop: &AtomicBool) -> Result<(), Error> {
+let (database, space) = (self.database(), self.space());
+space.ensure(crate::blob::offset(BlobFiles::of(database).space_for_tables()))?;
+self.flush()?;
+Job::DropGarbage(BlobFiles::of(database).parts()).run(database, stop);
+for _ in 0..FULL_ROUNDS_MAX {
+let files = BlobFiles::of(database);
+let is_blocked = database.verification().damaged_count() > 0 || stop.load(Ordering::Relaxed);
+let share = files.share_within(space.spare_bytes().saturating_sub(files.space_for_tables()));
+let Some(share) = share.filter(|_| !is_blocked && files.garbage_bytes > files.bytes / 100) else { break };
+Job::Relocate { share, parts: files.parts() }.run(database, stop);
+}
+for family in Family::ALL.into_iter().filter(|family| *family != Family::Blob) {
+let table_bytes = database.number(family, "rocksdb.live-sst-files-size");
+if !stop.load(Ordering::Relaxed) && space.spare_bytes() > table_bytes.min(TABLES_AT_ONCE_BYTES) {
+self.compact(family)?;
+}
+}
+database.db().compact_range_cf(database.internal(), None::<&[u8]>, None::<&[u8]>);
+Ok(())
+}
+
+/// Returns the size in bytes of the database's files, including the write-ahead log.
+#[must_use]
+pub fn disk_bytes(&self) -> u64 {
+let files = std::fs::read_dir(self.dir().join("db")).into_iter().flatten().flatten();
+files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
+}
+}
+
 /// A compaction job.
 pub(crate) enum Job {
     /// Compacts these key ranges, which drops the references to deleted blobs.
@@ -165,7 +214,8 @@ pub(crate) enum Job {
 impl Job {
     /// Runs the job, and returns whether it completed.
     pub(crate) fn run(self, database: &Database, ended: &AtomicBool) -> bool {
-        let faults = || database.number(Family::Blob, "rocksdb.background-errors");
+        let _only_job = database.compacting().lock();
+let faults = || database.number(Family::Blob, "rocksdb.background-errors");
         let before = faults();
         // Flush first, because compaction does not see deletions in the memtable. The flush fails
         // while RocksDB is out of space.
@@ -234,17 +284,19 @@ impl BlobFiles {
 
     /// Returns the fraction of the blob files to relocate within `spare_bytes` of free space, or
     /// `None` if no job is due.
-    #[allow(clippy::cast_precision_loss)]
     pub(crate) fn share_to_relocate(&self, spare_bytes: u64, scarce: bool) -> Option<f64> {
         let most = if scarce { GARBAGE_PERCENT_SCARCE_MAX } else { GARBAGE_PERCENT_MAX };
         let few = self.garbage_bytes < 2 * BLOB_FILE_BYTES || self.versions > VERSIONS_MAX;
         if few || self.garbage_bytes / most < self.bytes / 100 {
             return None;
         }
-        let each = (self.bytes / self.files.max(1)).max(1);
-        let wanted =
-            RELOCATE_BYTES.max(RELOCATE_TABLE_FACTOR.saturating_mul(self.table_bytes)).min(spare_bytes)
-                / each;
+        self.share_within(RELOCATE_BYTES.max(RELOCATE_TABLE_FACTOR.saturating_mul(self.table_bytes)).min(spare_bytes))
+}
+
+/// Returns the fraction of the blob files that has about `bytes`, unless that is less than a file.
+#[allow(clippy::cast_precision_loss)]
+fn share_within(&self, bytes: u64) -> Option<f64> {
+let wanted = bytes / (self.bytes / self.files.max(1)).max(1);
         // Add half a file, because RocksDB rounds the fraction down to whole files.
         (wanted > 0)
             .then(|| (wanted.min(self.files) as f64 + 0.5) / self.files as f64)

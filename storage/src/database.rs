@@ -8,12 +8,14 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rocksdb::{
     BottommostLevelCompaction, ColumnFamily, ColumnFamilyDescriptor, CompactOptions, DB, FlushOptions,
     ReadOptions, WriteBatch,
 };
 use self_cell::self_cell;
 
+use crate::dictionaries::Unpacker;
 use crate::error::Error;
 use crate::family::Family;
 use crate::options;
@@ -24,7 +26,10 @@ pub(crate) struct Opened {
     pub(crate) db: DB,
     uncached: ReadOptions,
     verification: VerificationCache,
-    _lock: Arc<File>,
+unpacker: Unpacker,
+recompressing: Mutex<()>,
+compacting: Mutex<()>,
+_lock: Arc<File>,
 }
 
 /// The handles of the column families in the order of [`Family::ALL`], and of the internal column
@@ -52,7 +57,7 @@ impl Database {
         let database = tuning.database();
         let db =
             DB::open_cf_descriptors(&database, dir, descriptors(tuning)).map_err(|e| open_error(dir, e))?;
-        Database::with_handles(db, lock)
+        Database::with_handles(db, lock, tuning)
     }
 
     /// Opens the database read-only.
@@ -64,16 +69,19 @@ impl Database {
         let database = tuning.database();
         let db = DB::open_cf_descriptors_read_only(&database, dir, descriptors(tuning), false)
             .map_err(|e| open_error(dir, e))?;
-        Database::with_handles(db, lock)
+        Database::with_handles(db, lock, tuning)
     }
 
-    fn with_handles(db: DB, lock: Arc<File>) -> Result<Database, Error> {
+    fn with_handles(db: DB, lock: Arc<File>, tuning: &options::Tuning<'_>) -> Result<Database, Error> {
         let mut uncached = ReadOptions::default();
         uncached.fill_cache(false);
         // This is the default, but the detection of corruption depends on it.
         uncached.set_verify_checksums(true);
         let verification = VerificationCache::new();
-        Database::try_new(Opened { db, uncached, verification, _lock: lock }, |opened| {
+        let unpacker = Unpacker::new(tuning.unpacked_cache_bytes());
+let (recompressing, compacting) = Default::default();
+let opened = Opened { db, uncached, verification, unpacker, recompressing, compacting, _lock: lock };
+Database::try_new(opened, |opened| {
             let missing = |name: &str| Error::damaged("database", format!("column family {name} is missing"));
             let internal = opened.db.cf_handle(INTERNAL).ok_or_else(|| missing(INTERNAL))?;
             let mut families = [None; Family::ALL.len()];
@@ -98,7 +106,21 @@ impl Database {
         &self.borrow_owner().verification
     }
 
-    pub(crate) fn handle(&self, family: Family) -> &ColumnFamily {
+    pub(crate) fn unpacker(&self) -> &Unpacker {
+&self.borrow_owner().unpacker
+}
+
+/// Returns the lock that a pass of recompression holds.
+pub(crate) fn recompressing(&self) -> &Mutex<()> {
+&self.borrow_owner().recompressing
+}
+
+/// Returns the lock that a compaction job holds, because it changes RocksDB's options.
+pub(crate) fn compacting(&self) -> &Mutex<()> {
+&self.borrow_owner().compacting
+}
+
+pub(crate) fn handle(&self, family: Family) -> &ColumnFamily {
         let handles = self.borrow_dependent();
         // `with_handles` fills every slot. The fallback only avoids a panic.
         handles.families.get(family.index()).copied().flatten().unwrap_or(handles.internal)

@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use rocksdb::{ReadOptions, WriteBatch};
 
-use crate::blob::{self, BlobHash, BlobState, CANDIDATE_SCOPE, HOLD_SCOPE, Location, Stored};
+use crate::blob::{self, BlobHash, BlobState, CANDIDATE_SCOPE, HOLD_SCOPE, Location, PACKED_SCOPE, Stored};
 use crate::count;
 use crate::database::Database;
 use crate::error::Error;
@@ -133,6 +133,8 @@ pub(crate) struct Referrers {
     pub(crate) references: Vec<(u32, i64)>,
     pub(crate) holds: usize,
     pub(crate) candidate_ms: Option<u64>,
+    /// Whether the blob has been recompressed.
+    pub(crate) is_packed: bool,
 }
 
 impl BlobRecord {
@@ -162,6 +164,7 @@ impl Referrers {
         let scope = u32::from_be_bytes(*rest.first_chunk::<4>()?);
         match scope {
             HOLD_SCOPE => self.holds += 1,
+PACKED_SCOPE => self.is_packed = true,
             CANDIDATE_SCOPE => self.candidate_ms = Some(blob::decode_u64(value)?),
             scope => match count::decode(value)? {
                 0 => {}

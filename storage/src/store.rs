@@ -243,7 +243,11 @@ impl Store {
         self.0.committer.lock().as_mut().is_some_and(Committer::step)
     }
 
-    /// Returns whether the store is in [`CommitMode::Manual`].
+    /// Returns whether a commit waits for the committer.
+#[must_use]
+pub fn has_queued_commits(&self) -> bool { self.0.shared.has_commits() }
+
+/// Returns whether the store is in [`CommitMode::Manual`].
     #[must_use]
     pub fn is_manual(&self) -> bool {
         self.0.settings.commit_mode == CommitMode::Manual

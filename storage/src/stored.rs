@@ -13,6 +13,7 @@ use bytes::Bytes;
 
 use crate::blob::{BlobHash, BlobState, CHUNK_BYTES, Location, chunk_key, chunks, offset};
 use crate::database::Database;
+use crate::dictionaries;
 use crate::error::{self, Error};
 use crate::family::Family;
 use crate::read::Pinned;
@@ -96,8 +97,8 @@ impl Blob {
         while at < end {
             let number = at / CHUNK_BYTES as u64;
             let chunk_start = number * CHUNK_BYTES as u64;
-            let chunk = self.chunk(number)?;
-            let from = offset(at - chunk_start);
+            let chunk = self.chunk_through(number, true)?;
+let from = offset(at - chunk_start);
             let to = offset(end - chunk_start).min(chunk.len());
             at = chunk_start + chunk.len() as u64;
             if chunk.len() as u64 == self.len {
@@ -150,7 +151,12 @@ impl Blob {
         Ok(())
     }
 
-    pub(crate) fn chunk(&self, number: u64) -> Result<Bytes, Error> {
+    /// Reads a chunk as it is on disk, without the cache of unpacked chunks.
+pub(crate) fn chunk(&self, number: u64) -> Result<Bytes, Error> {
+self.chunk_through(number, false)
+}
+
+fn chunk_through(&self, number: u64, uses_cache: bool) -> Result<Bytes, Error> {
         let location = self.location()?;
         let chunk = match self.chunk_at(&location, number)? {
             Some(chunk) => chunk,
@@ -158,10 +164,16 @@ impl Blob {
         };
         let expected = (self.len - number * CHUNK_BYTES as u64).min(CHUNK_BYTES as u64);
         if chunk.len() as u64 == expected {
-            Ok(chunk)
-        } else {
-            Err(self.damaged(&format!("chunk {number} has a wrong length")))
-        }
+return Ok(chunk);
+}
+let cache = uses_cache.then(|| &self.database.unpacker().chunks);
+if let Some(known) = cache.and_then(|cache| cache.get(&(self.hash, number))).filter(|known| known.len() as u64 == expected) {
+return Ok(known);
+}
+let unpacked = dictionaries::unpack(&self.database, &chunk, offset(expected))?;
+let chunk = Bytes::from(unpacked.ok_or_else(|| self.damaged(&format!("chunk {number} has a wrong length")))?);
+cache.inspect(|cache| cache.insert((self.hash, number), chunk.clone()));
+Ok(chunk)
     }
 
     fn chunk_at(&self, location: &Location, number: u64) -> Result<Option<Bytes>, Error> {
@@ -188,6 +200,7 @@ impl Blob {
     /// Records the blob as corrupt and returns the error.
     fn damaged(&self, reason: &str) -> Error {
         self.database.verification().damaged(&self.hash, self.location.get(), reason);
+self.database.unpacker().chunks.retain(|(hash, _), _| *hash != self.hash);
         Error::damaged(format!("blob {}", self.hash), reason)
     }
 }

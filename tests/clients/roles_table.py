@@ -285,6 +285,7 @@ TABLE = [
     ("GET /backups/jobs/{=1-0}", "operator"),
     ("GET /search-index", "operator"),
     ("POST /search-index/rebuild", "operator"),
+    ("POST /store/compact", "operator"),
     ("GET /cluster", "operator"),
     ("PATCH /cluster", "operator", {}),
     ("GET /cluster/activity", "operator"),

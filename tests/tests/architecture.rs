@@ -83,7 +83,7 @@ const EDGES: &[(&str, &str)] = &[
     // Layer 6.
     (
         "inbound",
-        "antispam auth delivery directory filter machine limits mailbox mailstore message notify queue msglog raft reactor reports smtp storage types",
+        "antispam auth delivery directory filter machine limits mailbox mailstore mesh message notify peers queue msglog raft reactor reports smtp storage types",
     ),
     (
         "access",

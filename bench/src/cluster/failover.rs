@@ -1,4 +1,4 @@
-//! Measures how long an account accepts no mail after the leader of its shard is killed.
+//! Measures how long an account accepts no mail after the leader of its shard is killed or frozen.
 //!
 //! Clients deliver continuously through the surviving nodes. The outage is the gap between two
 //! acknowledged deliveries. The killed node is restarted before the next kill.
@@ -9,6 +9,7 @@ use super::trickle::{Flow, Trickle, longest_gap};
 use crate::error::BenchError;
 use crate::report::text::number;
 use indicatif::ProgressBar;
+use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -38,6 +39,8 @@ pub(super) struct Failover {
     kills: Vec<Kill>,
     /// The number of distinct shards whose leader was killed.
     shards: usize,
+/// Whether the leaders were frozen instead of killed.
+frozen: bool,
     wanted_ms: f64,
     verdict: Verdict,
 }
@@ -55,22 +58,23 @@ struct Kill {
     failed: usize,
 }
 
-/// Kills a leader `kills` times.
+/// Kills a leader `kills` times, or with `freeze` stops it by SIGSTOP.
 pub(super) async fn measure(
     kills: usize,
-    nodes: &mut Nodes,
+freeze: bool,
+nodes: &mut Nodes,
     bar: &ProgressBar,
 ) -> Result<Failover, BenchError> {
     let accounts = in_turns(&nodes.accounts);
     let mut turns = Vec::new();
     for (turn, account) in accounts.iter().cycle().take(kills).enumerate() {
         bar.set_message(format!("failover: kill {} of {kills}", turn + 1));
-        turns.push(kill(account, nodes).await?);
+        turns.push(kill(account, freeze, nodes).await?);
     }
     let gap = Times::of(turns.iter().map(|turn| Duration::from_secs_f64(turn.gap_ms / 1000.0)));
     let verdict = Verdict::at_most(gap.map(|gap| gap.max_ms), GAP_MOST_MS);
     let shards = turns.iter().map(|turn| turn.shard).collect::<BTreeSet<_>>().len();
-    Ok(Failover { gap, kills: turns, shards, wanted_ms: GAP_MOST_MS, verdict })
+    Ok(Failover { gap, kills: turns, shards, frozen: freeze, wanted_ms: GAP_MOST_MS, verdict })
 }
 
 /// Orders the accounts round-robin by shard. In creation order, neighbours share a shard.
@@ -86,7 +90,7 @@ fn in_turns(accounts: &[Account]) -> Vec<Account> {
     places.into_iter().map(|(_, account)| account.clone()).collect()
 }
 
-async fn kill(account: &Account, nodes: &mut Nodes) -> Result<Kill, BenchError> {
+async fn kill(account: &Account, freeze: bool, nodes: &mut Nodes) -> Result<Kill, BenchError> {
     let status = nodes.settle(BACK_MAX).await?;
     let none = || BenchError::Unknown { what: "leader of shard", name: account.shard.to_string() };
     let victim = nodes.leader(&status, account.shard).ok_or_else(none)?;
@@ -100,7 +104,10 @@ async fn kill(account: &Account, nodes: &mut Nodes) -> Result<Kill, BenchError> 
     });
     tokio::time::sleep(STEADY).await;
     let killed = Instant::now();
-    nodes.kill(victim);
+    match nodes.pid(victim).and_then(|pid| Pid::from_raw(pid.cast_signed())).filter(|_| freeze) {
+Some(pid) => kill_process(pid, Signal::STOP).map_err(|error| BenchError::Io(error.into()))?,
+None => nodes.kill(victim),
+}
     // Deliveries in flight may be acknowledged just after the kill, which does not show recovery.
     let end = killed + SERVICE_MAX;
     while !trickle.goes_on_after(killed + STEADY) && Instant::now() < end {
@@ -111,7 +118,8 @@ async fn kill(account: &Account, nodes: &mut Nodes) -> Result<Kill, BenchError> 
     let gap = longest_gap(&delivered, killed, Instant::now());
     let before: Vec<_> = delivered.iter().copied().filter(|one| one.at <= killed).collect();
     let gap_before = longest_gap(&before, began, killed);
-    nodes.launch(victim).await?;
+    nodes.kill(victim);
+nodes.launch(victim).await?;
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
     let (gap_ms, gap_before_ms, acknowledged) = (ms(gap), ms(gap_before), delivered.len());
     Ok(Kill { node: victim + 1, shard: account.shard, gap_ms, gap_before_ms, acknowledged, failed })
@@ -127,8 +135,7 @@ impl fmt::Display for Failover {
         let gap = self.gap.map_or("-".to_owned(), told);
         writeln!(
             f,
-            "without mail for an account whose leader is killed: {gap}; leaders of {} shards were killed",
-            self.shards
+            "without mail for an account whose leader is {}: {gap}; leaders of {} shards were hit", if self.frozen { "frozen" } else { "killed" }, self.shards
         )?;
         let gaps: Vec<String> = self.kills.iter().map(|kill| number(kill.gap_ms)).collect();
         writeln!(f, "  ms of each: {}", gaps.join(" "))?;

@@ -75,6 +75,9 @@ pub(crate) struct Cluster {
     /// failover: number of times that a leader is killed.
     #[arg(long, default_value_t = 20)]
     kills: usize,
+/// failover: freeze the leader with SIGSTOP instead, so that its connections stay open.
+#[arg(long)]
+freeze: bool,
     /// wipe: amount of stored mail, in GiB.
     #[arg(long, default_value_t = 1.0)]
     gib: f64,
@@ -187,7 +190,7 @@ impl Cluster {
             }
             Part::Failover => {
                 let (_own, mut nodes) = start(folder, self.make(NODES, self.shards, self.accounts)).await?;
-                report.failover = Some(failover::measure(self.kills, &mut nodes, bar).await?);
+                report.failover = Some(failover::measure(self.kills, self.freeze, &mut nodes, bar).await?);
                 Ok(())
             }
             Part::Wipe => {

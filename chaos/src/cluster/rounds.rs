@@ -58,7 +58,8 @@ pub(crate) struct Order {
 impl Order {
     /// The faults to draw from.
     pub(crate) fn draw_from(&self) -> Result<Vec<Fault>, ChaosError> {
-        let all = Fault::value_variants().iter().copied();
+        let can_recover = self.nodes == super::faults::quorum::RECOVERABLE_NODES;
+let all = Fault::value_variants().iter().copied().filter(|fault| can_recover || *fault != Fault::Recover);
         let possible: Vec<Fault> = all.filter(|fault| self.nodes > 1 || !fault.needs_others()).collect();
         crate::run::named(&possible, &self.faults)
     }
@@ -80,6 +81,7 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         folder: folder.to_owned(),
         accounts: order.accounts,
         mesh: order.nodes > 1,
+holds_format: faults.contains(&Fault::Upgrade),
         planted: order.planted,
     };
     report.cluster = Some(ClusterReport { nodes: order.nodes, ..ClusterReport::default() });
@@ -145,7 +147,9 @@ async fn draw(cluster: &Cluster, from: &[Fault], round: u64, random: &mut Random
         let alone = fault.alone_of_its_kind() && drawn.iter().any(|(other, _)| other.alone_of_its_kind());
         let all = fault.claim() == Claim::All && (claimed(Claim::All) || claimed(Claim::Victim));
         let taken = fault.claim() == Claim::Victim && claimed(Claim::All);
-        if alone || all || taken || drawn.iter().any(|(other, _)| *other == fault) {
+        // A recovery replaces the cluster, on which any other fault relies.
+let recovers = drawn.first().is_some_and(|(first, _)| [*first, fault].contains(&Fault::Recover));
+if recovers || alone || all || taken || drawn.iter().any(|(other, _)| *other == fault) {
             continue;
         }
         let free = |number: &usize| {

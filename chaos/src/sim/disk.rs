@@ -22,6 +22,21 @@ pub(super) enum Loss {
     Power,
 }
 
+/// What the power losses of a run have hit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(super) struct Losses {
+/// The power losses of single nodes.
+pub(super) all: u64,
+/// Those that fell between the write of a commit and its fsync.
+pub(super) before_sync: u64,
+/// The unsynced bytes that were discarded.
+pub(super) bytes: u64,
+}
+
+impl std::ops::AddAssign for Losses {
+fn add_assign(&mut self, other: Losses) { self.all += other.all; self.before_sync += other.before_sync; self.bytes += other.bytes; }
+}
+
 /// The unit of torn writes.
 const SECTOR_BYTES: u64 = 512;
 /// The file that is written in place.
@@ -43,14 +58,14 @@ pub(super) struct Disks {
     contents: BTreeMap<u64, (PathBuf, Vec<u8>)>,
     /// Content of the same files at the moment of a crash.
     at_crash: BTreeMap<u64, Vec<u8>>,
-    pub(super) lost_bytes: u64,
+    pub(super) losses: Losses,
 }
 
 impl Disks {
     pub(super) fn new(journal: &Path) -> Disks {
         let journal = journal.to_owned();
         let (synced, contents, at_crash) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Disks { journal, reader: None, unparsed: String::new(), synced, contents, at_crash, lost_bytes: 0 }
+        Disks { journal, reader: None, unparsed: String::new(), synced, contents, at_crash, losses: Losses::default() }
     }
 
     /// Treats all files in a directory as synced.
@@ -164,7 +179,7 @@ impl Disks {
             1 => synced,
             _ => random.within(synced..size),
         };
-        self.lost_bytes += size - left;
+        self.losses.bytes += size - left;
         content.truncate(usize::try_from(left).unwrap_or(usize::MAX));
         if is_log && random.one_in(3) && left > synced {
             tear(content, synced, left, random);

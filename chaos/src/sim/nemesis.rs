@@ -15,6 +15,10 @@ use tokio::task::JoinSet;
 const LASTS_MS: std::ops::Range<u64> = 50..6_000;
 /// The longest interval between two syncs of a slow disk, in microseconds.
 const SLOW_DISK_US: u64 = 400_000;
+/// The inverse share of power losses that do not wait for a commit, and how the others wait.
+const UNAIMED_ONE_IN: u64 = 5;
+const AIM_INTERVAL: Duration = Duration::from_millis(1);
+const AIM_POLLS_MAX: usize = 2_000;
 /// The maximum offset of the wall clock, in milliseconds.
 const WRONG_MS: u64 = 3_600_000;
 
@@ -94,7 +98,10 @@ impl Nemesis {
             let fault = if several { self.random.pick(&TOGETHER) } else { self.random.pick(&ALONE) };
             let Some(fault) = fault.copied() else { break };
             let Some(node) = self.random.pick(&self.cluster.ids()).copied() else { break };
-            self.cluster.trace().say(format_args!("fault {fault:?} at node {node}"));
+            if matches!(fault, Fault::PowerLoss | Fault::PowerLossOfAll) && !self.random.one_in(UNAIMED_ONE_IN) {
+self.wait_for_commit(node).await;
+}
+self.cluster.trace().say(format_args!("fault {fault:?} at node {node}"));
             *self.done.entry(format!("{fault:?}")).or_default() += 1;
             self.begin(fault, node);
         }
@@ -102,7 +109,15 @@ impl Nemesis {
         self.done
     }
 
-    fn begin(&mut self, fault: Fault, node: u64) {
+    /// Waits until the node is about to write a commit. At a random moment, it hardly ever is.
+async fn wait_for_commit(&self, node: u64) {
+for _ in 0..AIM_POLLS_MAX {
+if self.cluster.live(node).is_none_or(|live| live.store.has_queued_commits()) { return; }
+tokio::time::sleep(AIM_INTERVAL).await;
+}
+}
+
+fn begin(&mut self, fault: Fault, node: u64) {
         let (cluster, network) = (self.cluster.clone(), self.cluster.network().clone());
         let lasts = Duration::from_millis(self.random.within(LASTS_MS));
         let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != node).collect();

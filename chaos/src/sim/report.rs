@@ -30,7 +30,7 @@ pub(crate) struct Report {
     /// The kinds of controller work that no seed exercised.
     pub(super) not_exercised: Vec<&'static str>,
     pub(super) requests: u64,
-    pub(super) lost_bytes: u64,
+    pub(super) power_losses: super::disk::Losses,
     pub(super) faults: BTreeMap<String, u64>,
     /// Seeds by their number of nodes.
     pub(super) nodes: BTreeMap<u64, u64>,
@@ -53,7 +53,7 @@ impl Report {
         self.reported += outcome.reported;
         self.activity += outcome.activity;
         self.requests += outcome.requests;
-        self.lost_bytes += outcome.lost_bytes;
+        self.power_losses += outcome.power_losses;
         *self.nodes.entry(outcome.nodes).or_default() += 1;
         for (fault, times) in outcome.faults {
             *self.faults.entry(fault).or_default() += times;
@@ -110,7 +110,10 @@ impl fmt::Display for Report {
         )?;
         let faults: Vec<String> =
             self.faults.iter().map(|(fault, times)| format!("{fault} {times}")).collect();
-        writeln!(f, "faults: {}; unsynced bytes lost: {}", faults.join(", "), self.lost_bytes)?;
+        writeln!(f, "faults: {}", faults.join(", "))?;
+let super::disk::Losses { all, before_sync, bytes } = self.power_losses;
+let percent = 100 * before_sync / all.max(1);
+writeln!(f, "power losses: {all}, {percent} % of them between a commit's write and its fsync; unsynced bytes lost: {bytes}")?;
         let Activity { migrations, membership_changes, repaired_blobs, snapshots } = self.activity;
         writeln!(
             f,

@@ -51,7 +51,7 @@ pub(super) struct Outcome {
     pub(super) reported: Counts,
     pub(super) activity: Activity,
     pub(super) requests: u64,
-    pub(super) lost_bytes: u64,
+    pub(super) power_losses: super::disk::Losses,
     pub(super) faults: BTreeMap<String, u64>,
     pub(super) violations: Vec<Violation>,
 }
@@ -105,8 +105,8 @@ impl Seed {
             return Err(error);
         }
         let history = cluster.history();
-        let (reported, violations, lost_bytes) =
-            (history.counts, history.violations.clone(), disks.lock().lost_bytes);
+        let (reported, violations, power_losses) =
+            (history.counts, history.violations.clone(), disks.lock().losses);
         Ok(Outcome {
             seed: self.seed,
             nodes,
@@ -115,7 +115,7 @@ impl Seed {
             reported,
             activity: observer.activity(),
             requests: cluster.network().sent(),
-            lost_bytes,
+            power_losses,
             faults,
             violations,
         })

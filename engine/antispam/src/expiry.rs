@@ -28,12 +28,7 @@ pub(crate) async fn run(antispam: Arc<Antispam>) {
         if std::mem::replace(&mut hour, now_ms() / HOUR_MS) == hour {
             continue;
         }
-        let accounts: Vec<AccountRef> = {
-            let directory = antispam.directory.read();
-            let at = directory.all_accounts().filter_map(|account| Some((account.id, account.shard?)));
-            at.map(|(account, shard)| AccountRef { shard, account }).collect()
-        };
-        for at in accounts {
+        for at in antispam.mail.led_accounts().await {
             tokio::task::yield_now().await;
             if !antispam.mail.shards().group(at.shard).is_ok_and(|group| group.is_leader()) {
                 continue;

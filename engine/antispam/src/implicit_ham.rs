@@ -71,7 +71,7 @@ pub(crate) async fn run(antispam: Arc<Antispam>) {
             continue;
         }
         antispam.forget_deleted_accounts().await;
-        for at in antispam.accounts_in_turn(hour) {
+        for at in antispam.accounts_in_turn(hour).await {
             let antispam = Arc::clone(&antispam);
             if let Ok(Err(error)) = spawn_blocking(move || antispam.learn_kept(at)).await {
                 tracing::warn!(account = at.account.0, %error, "cannot train on kept messages");
@@ -123,16 +123,11 @@ impl Antispam {
     }
 
     /// Returns the accounts to sweep in this hour, among those whose shards this node leads.
-    fn accounts_in_turn(&self, hour: u64) -> Vec<AccountRef> {
+    async fn accounts_in_turn(&self, hour: u64) -> Vec<AccountRef> {
         if !self.learns_ham() {
             return Vec::new();
         }
-        let mut accounts: Vec<AccountRef> = {
-            let directory = self.directory.read();
-            let at = directory.all_accounts().filter_map(|account| Some((account.id, account.shard?)));
-            at.map(|(account, shard)| AccountRef { shard, account }).collect()
-        };
-        accounts.retain(|at| self.mail.shards().group(at.shard).is_ok_and(|group| group.is_leader()));
+        let accounts = self.mail.led_accounts().await;
         let turns = accounts.len().div_ceil(SWEPT_ACCOUNTS_MAX).max(1);
         let turn = usize::try_from(hour).unwrap_or_default() % turns;
         accounts.into_iter().skip(turn).step_by(turns).collect()

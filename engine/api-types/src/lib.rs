@@ -177,7 +177,7 @@ pub use signing::{
 };
 pub use status::{
     ClassifierStatus, DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad,
-    StoreHealth, TrainingProgress,
+    StoreCompaction, StoreHealth, TrainingProgress,
 };
 pub use ticket::{
     NewTicket, NewTicketComment, SupportSettings, TICKET_CATEGORIES, Ticket, TicketAction, TicketComment,

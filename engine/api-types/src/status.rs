@@ -10,7 +10,14 @@ pub struct NodeStatus {
     pub version: String,
     /// The host name that the node announces to clients.
     pub hostname: String,
-    /// The process ID.
+    /// What the node waits for before it serves, in English. It is absent otherwise.
+#[serde(default, skip_serializing_if = "Option::is_none")]
+#[schema(nullable = false)]
+pub waiting_for: Option<String>,
+/// The number of deleted accounts whose mail the node is still removing.
+#[serde(default)]
+pub purging_accounts: u64,
+/// The process ID.
     pub pid: u32,
     /// The start time, in milliseconds since the Unix epoch.
     pub started_ms: u64,
@@ -160,6 +167,10 @@ pub struct Limits {
 pub struct Liveness {
     /// Always true.
     pub live: bool,
+/// What the node waits for before it serves, in English. It is absent otherwise.
+#[serde(default, skip_serializing_if = "Option::is_none")]
+#[schema(nullable = false)]
+pub waiting_for: Option<String>,
 }
 
 /// The response to `GET /health/ready`.
@@ -169,4 +180,21 @@ pub struct Readiness {
     pub ready: bool,
     /// Whether incoming mail is accepted, which also requires free disk space.
     pub accepts_mail: bool,
+/// What the node waits for before it serves, in English. It is absent otherwise.
+#[serde(default, skip_serializing_if = "Option::is_none")]
+#[schema(nullable = false)]
+pub waiting_for: Option<String>,
+}
+
+/// The response to `POST /store/compact`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct StoreCompaction {
+    /// The size of the node's database before, in bytes.
+    pub bytes_before: u64,
+    /// Its size afterwards, in bytes.
+    pub bytes_after: u64,
+    /// The number of unreferenced messages that were deleted.
+    pub deleted_messages: u64,
+    /// The number of messages that were recompressed.
+    pub recompressed_messages: u64,
 }

@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_cluster::TOKEN_VALID_MS;
-use estafette_directory::{Change, NodeChange, NodeState};
+use estafette_directory::{Change, NodeChange, NodeState, Rebalancing};
 use estafette_raft::NodeId;
 use std::time::Duration;
 use utoipa_axum::router::OpenApiRouter;
@@ -142,7 +142,10 @@ pub(super) async fn set(
     {
         let directory = api.directory();
         caller.require_operator(&directory)?;
-        if input.replicas.is_some() || input.replace_after_ms.is_some() {
+        if let Some(automatic) = input.auto_rebalance {
+changes.push(Change::SetRebalancing(Rebalancing { automatic, ..directory.rebalancing().clone() }));
+}
+if input.replicas.is_some() || input.replace_after_ms.is_some() {
             let present = directory.cluster().ok_or(estafette_directory::Refusal::NoCluster)?;
             changes.push(Change::SetClusterSettings {
                 replicas: input.replicas.unwrap_or(present.replicas),

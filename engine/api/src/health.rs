@@ -19,8 +19,8 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     responses((status = 200, description = "Success.", body = wire::Liveness)),
     security(()),
 )]
-pub(super) async fn live() -> Json<wire::Liveness> {
-    Json(wire::Liveness { live: true })
+pub(super) async fn live(State(api): State<Api>) -> Json<wire::Liveness> {
+Json(wire::Liveness { live: true, waiting_for: api.waiting_for() })
 }
 
 /// Returns 200 if all groups have a leader and the store has not failed, and 503 otherwise. A full
@@ -39,5 +39,5 @@ pub(super) async fn ready(State(api): State<Api>) -> (StatusCode, Json<wire::Rea
     let ready = led && health != Health::Failed;
     let accepts_mail = led && api.mail.accepts_mail();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    (status, Json(wire::Readiness { ready, accepts_mail }))
+    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: api.waiting_for() }))
 }

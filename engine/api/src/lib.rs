@@ -81,8 +81,10 @@ mod shaping;
 mod sign_in;
 mod signing;
 mod socket;
+mod startup;
 mod statistics;
 mod status;
+mod store;
 mod tickets;
 mod traces;
 mod user_rules;
@@ -100,6 +102,7 @@ pub use openapi::openapi_document;
 pub use overcommit::watch_overcommitted;
 pub use proxy::serve_proxied;
 pub use public::PublicServer;
+pub use startup::{Phase, Startup};
 
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
@@ -375,6 +378,7 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(queue::summary::routes())
         .merge(activity::routes())
         .merge(search_index::routes())
+.merge(store::routes())
         .merge(sessions::routes())
         .merge(shaping::routes())
         .merge(sign_in::session_routes())

@@ -87,7 +87,7 @@ pub(crate) enum Peer {
     Node(Option<Caller>),
 }
 
-async fn serve<S, F, A>(accept: F, router: Router)
+pub(crate) async fn serve<S, F, A>(accept: F, router: Router)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
     A: Future<Output = io::Result<(S, Peer)>>,

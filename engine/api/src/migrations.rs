@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_cluster::plan_rebalance;
-use estafette_directory::{Change, Directory, Refusal};
+use estafette_directory::{Change, Directory, Rebalancing, Refusal};
 use estafette_mailbox::AccountRef;
 use estafette_types::{AccountId, ShardId};
 use utoipa_axum::router::OpenApiRouter;
@@ -77,7 +77,8 @@ pub(super) async fn abort(
     Ok(Json(wire::AbortedMigration { account: name, shard: migration.from.0 }))
 }
 
-/// Plans and starts the migrations that balance the shards.
+/// Plans and starts up to 500 migrations that balance the shards. The cluster goes on emptying the
+/// shards in `without` by itself, and assigns no accounts to them until a later request omits them.
 #[utoipa::path(
     post, path = "/cluster/rebalance", operation_id = "rebalance_shards", tag = "cluster",
     request_body = wire::RebalanceRequest,
@@ -102,7 +103,13 @@ pub(super) async fn rebalance(
             return Err(ApiError::invalid("without", "no-other-shard", reason));
         }
     }
-    let planned = plan_rebalance(&api.mail, without).await;
+    let (before, format) = (api.directory().rebalancing().clone(), api.directory().format());
+let has_changed = before.draining != without;
+let change = Change::SetRebalancing(Rebalancing { draining: without.clone(), ..before });
+if has_changed && !input.dry_run && change.format() <= format {
+api.peers.change(caller.actor, caller.origin, change).await?;
+}
+let planned = plan_rebalance(&api.mail, without).await;
     let mut started = Vec::new();
     for one in planned {
         if !input.dry_run {

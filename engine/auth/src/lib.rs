@@ -164,7 +164,7 @@ impl Authenticator {
         peers.directory().observe(Arc::clone(&sessions) as _);
         Ok(Arc::new(Authenticator {
             hasher: Hasher::new(parameters)?,
-            hash_permits: Semaphore::new(config.max_concurrent_hashes),
+            hash_permits: Semaphore::new(config.concurrent_hashes()),
             guard_permits: Semaphore::new(GUARDED_CHECKS_MAX),
             wrong_codes: guard::WrongCodes::default(),
             attempts: history::Attempts::default(),

@@ -32,8 +32,8 @@ pub struct Settings {
     /// The upper bound of the delay after a failed login.
     pub max_failure_delay: TimeSpan,
     /// The maximum number of passwords that are verified concurrently. Each verification needs
-    /// `argon2_memory`. Minimum: 1.
-    pub max_concurrent_hashes: usize,
+    /// `argon2_memory`. 0 means one per processor, and at least two.
+pub max_concurrent_hashes: usize,
     /// How long a verified password is cached, which makes reconnecting cheap. A password change
     /// takes effect immediately. 0 disables the cache. Maximum: 1d.
     pub cache_ttl: TimeSpan,
@@ -67,7 +67,7 @@ impl Default for Settings {
             failure_window: TimeSpan::minutes(15),
             failure_delay: TimeSpan::from_millis(500),
             max_failure_delay: TimeSpan::seconds(8),
-            max_concurrent_hashes: 2,
+            max_concurrent_hashes: 0,
             cache_ttl: TimeSpan::minutes(5),
             cache_entries: 100_000,
             argon2_memory: Size::mib(19),
@@ -80,6 +80,11 @@ impl Default for Settings {
 }
 
 impl Settings {
+/// Resolves `max_concurrent_hashes`. With a single permit, one slow hash would stall all logins.
+pub(crate) fn concurrent_hashes(&self) -> usize {
+match self.max_concurrent_hashes { 0 => std::thread::available_parallelism().map_or(1, usize::from).max(2), limit => limit }
+}
+
     /// Returns `argon2_memory` in KiB, the unit of Argon2.
     pub(crate) fn argon2_memory_kib(&self) -> u32 {
         u32::try_from(self.argon2_memory.bytes() / 1024).unwrap_or(u32::MAX)
@@ -92,7 +97,7 @@ impl Settings {
     pub fn validate(&self) -> Result<(), OutOfRange> {
         check_range("login.failures_per_address", self.failures_per_address >= 1, "at least 1")?;
         check_range("login.addresses_per_account", self.addresses_per_account >= 2, "at least 2")?;
-        check_range("login.max_concurrent_hashes", self.max_concurrent_hashes >= 1, "at least 1")?;
+        check_range("login.max_concurrent_hashes", self.max_concurrent_hashes <= 4096, "at most 4096")?;
         check_range("login.cache_ttl", self.cache_ttl <= TimeSpan::days(1), "at most 1d")?;
         check_range("login.cache_entries", self.cache_entries <= 10_000_000, "at most 10000000")?;
         for (name, value) in [

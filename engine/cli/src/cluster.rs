@@ -59,7 +59,7 @@ pub enum ClusterCommand {
         /// Only show the planned migrations
         #[arg(long)]
         dry_run: bool,
-        /// Drain this shard; can be repeated
+        /// Drain this shard, and keep it empty until a later call omits it; can be repeated
         #[arg(long, value_name = "SHARD")]
         without: Vec<u32>,
     },
@@ -74,16 +74,20 @@ pub enum ClusterCommand {
         /// The rate limit of migrations per second, such as 4MiB
         #[arg(long, value_name = "SIZE", value_parser = units::kibibytes)]
         migration_rate: Option<u32>,
+/// Whether shards with few accounts, such as those of a new node, are filled automatically
+#[arg(long, value_name = "BOOL")]
+auto_rebalance: Option<bool>,
     },
 }
 
-const NODES: [Column<wire::ClusterNode>; 6] = [
+const NODES: [Column<wire::ClusterNode>; 7] = [
     ("NODE", |v| v.id.to_string()),
     ("ADDRESS", |v| v.address.clone()),
     ("ZONE", |v| v.zone.clone()),
     ("STATE", |v| v.state.clone()),
     ("REACHABLE", |v| yes_no(v.reachable)),
-    ("SAFE TO STOP", |v| v.advice.clone()),
+    ("FORMAT", |v| optional(v.format)),
+("SAFE TO STOP", |v| v.advice.clone()),
 ];
 
 const GROUPS: [Column<wire::ClusterGroup>; 4] = [
@@ -142,11 +146,12 @@ impl ClusterCommand {
                 ClusterCommand::Rebalance { dry_run, without } => {
                     migration::rebalance(context, client, wire::RebalanceRequest { dry_run, without }).await
                 }
-                ClusterCommand::Set { replicas, replace_after, migration_rate } => {
+                ClusterCommand::Set { replicas, replace_after, migration_rate, auto_rebalance } => {
                     let update = wire::ClusterUpdate {
                         replicas,
                         replace_after_ms: replace_after,
                         migration_rate_kib: migration_rate,
+auto_rebalance,
                     };
                     let response: wire::Empty = client.patch("/cluster", &update).await?;
                     context.output.done(&response, "cluster settings changed")
@@ -179,10 +184,15 @@ async fn status(context: &Context, client: &mut Client) -> Result<(), CliError> 
         context.output.line("This node is standalone. Run `estafette cluster init` to create a cluster.")?;
     } else {
         context.output.list(&status.nodes, &NODES)?;
+context.output.line(&format!("Cluster format {} is active.", status.format))?;
         context.output.line("")?;
     }
     context.output.list(&status.groups, &GROUPS)?;
-    if !status.migrations.is_empty() {
+    if !status.draining_shards.is_empty() {
+let shards = joined(status.draining_shards.iter().map(ToString::to_string));
+context.output.line(&format!("Shards that are kept empty: {shards}"))?;
+}
+if !status.migrations.is_empty() {
         context.output.line("")?;
         context.output.list(&status.migrations, &migration::IN_PROGRESS)?;
     }

@@ -23,7 +23,10 @@ pub(super) fn confirm(name: &str, what: &str, given: Option<String>) -> Result<(
 }
 
 /// Asks on a terminal whether to proceed. `effect` says what would happen.
-pub(super) fn ask(effect: &str) -> Result<(), CliError> {
+///
+/// # Errors
+/// [`CliError::Declined`] unless the answer is yes.
+pub fn ask(effect: &str) -> Result<(), CliError> {
     let mut line = String::new();
     if std::io::stdin().is_terminal() {
         let mut terminal = std::io::stderr();

@@ -153,6 +153,7 @@ pub(super) fn sentence(deletion: &wire::Deletion, what: &str) -> String {
         Some(ms) => {
             format!("deleted {what}; `estafette deleted restore` undoes this until {}", timestamp(ms))
         }
-        None => format!("deleted {what}"),
+        None if deletion.purged => format!("deleted {what}"),
+None => format!("deleted {what}; the mail is removed in the background, see `estafette status`"),
     }
 }

@@ -60,6 +60,7 @@ mod sign_in;
 mod signing;
 mod stats;
 mod status;
+mod store;
 mod ticket;
 mod trace;
 mod units;
@@ -67,6 +68,7 @@ mod user_rules;
 
 pub use backup::{BackupArguments, BackupOutcome, OfflineRequest};
 pub use cluster::ClusterCommand;
+pub use confirm::ask;
 pub use error::CliError;
 pub use filter::{ExplainArguments, FilterCommand};
 
@@ -128,6 +130,9 @@ pub enum Command {
     /// Show and rebuild this node's index for searches in mailboxes
     #[command(subcommand)]
     SearchIndex(search_index::SearchIndexCommand),
+/// Maintain the store of this node
+#[command(subcommand)]
+Store(store::StoreCommand),
     /// Manage the delivery queue
     #[command(subcommand)]
     Queue(queue::QueueCommand),
@@ -194,6 +199,7 @@ impl Command {
                 Command::Mailbox(command) => command.run(context).await,
                 Command::History(command) => command.run(context).await,
                 Command::SearchIndex(command) => command.run(context).await,
+Command::Store(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,
                 Command::Report(command) => command.run(context).await,

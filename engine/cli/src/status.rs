@@ -4,14 +4,15 @@ use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
 
-const FIELDS: [Column<wire::NodeStatus>; 15] = [
+const FIELDS: [Column<wire::NodeStatus>; 17] = [
     ("host", |v| v.hostname.clone()),
     ("version", |v| v.version.clone()),
     ("process", |v| v.pid.to_string()),
     ("started (UTC)", |v| timestamp(v.started_ms)),
     ("store", |v| v.health.as_str().to_owned()),
     ("accepts mail", |v| yes_no(v.accepts_mail)),
-    ("domains", |v| v.domains.to_string()),
+    ("waits for", |v| optional(v.waiting_for.as_ref())),
+("domains", |v| v.domains.to_string()),
     ("accounts", |v| v.accounts.to_string()),
     ("aliases", |v| v.aliases.to_string()),
     ("queue", |v| v.queue.to_string()),
@@ -21,7 +22,8 @@ const FIELDS: [Column<wire::NodeStatus>; 15] = [
             (v.held_accounts > 0).then(|| format!("{}; see `estafette sender list --held`", v.held_accounts)),
         )
     }),
-    ("disk", |v| optional(v.disk.as_ref().map(disk))),
+    ("accounts being purged", |v| optional(Some(v.purging_accounts).filter(|count| *count > 0))),
+("disk", |v| optional(v.disk.as_ref().map(disk))),
     ("Bayes classifier", |v| classifier(&v.classifier)),
     ("accounts by shard", |v| {
         joined(v.shards.iter().map(|load| format!("{}: {}", load.shard, load.accounts)))

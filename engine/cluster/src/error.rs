@@ -34,4 +34,7 @@ pub enum Error {
     /// The operating system's random number generator failed.
     #[error("the system's random number generator failed")]
     Random,
+    /// `cluster recover` is not possible, or has failed.
+    #[error("cannot recover: {0}")]
+    Recovery(String),
 }

@@ -8,6 +8,7 @@
 //!
 //! [`Membership`] initializes a cluster, admits nodes and renews this node's certificate.
 //! [`Shutdown`] coordinates a cluster-wide stop, and [`ConnectionCounts`] shares session counts.
+//! [`recovery`] lets one node continue after the quorum is lost for good.
 //!
 //! Invariant: every step follows from the directory and the groups' state, so a controller that
 //! stops at any point can be continued by another node.
@@ -35,12 +36,14 @@ mod migration;
 mod orphans;
 mod purges;
 mod reconciler;
+pub mod recovery;
 mod repair;
 mod replicas;
 mod report;
 mod shutdown;
 mod throttle;
 mod token;
+mod upgrade;
 
 pub use connection_counts::ConnectionCounts;
 pub use error::Error;
@@ -50,6 +53,7 @@ pub use join::{Joined, join};
 pub use migration::rebalance::{Planned, plan as plan_rebalance};
 pub use shutdown::Shutdown;
 pub use token::JoinToken;
+pub use upgrade::activate_format;
 
 use estafette_mailstore::MailStore;
 use estafette_peers::Peers;
@@ -102,6 +106,7 @@ impl ClusterController {
         tasks.spawn(groups::follow(Arc::clone(self)));
         tasks.spawn(reconciler::run(Arc::clone(self)));
         self.start_migrations(tasks);
+tasks.spawn(migration::automatic::run(Arc::clone(&self.peers)));
         tasks.spawn(orphans::run(Arc::clone(&self.mail)));
         tasks.spawn(purges::run(Arc::clone(&self.mail)));
         tasks.spawn(repair::fetch_missing(Arc::clone(&self.mail), self.settings.repair_bytes_per_second));

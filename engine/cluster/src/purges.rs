@@ -3,8 +3,8 @@
 //! The leader of the control group does this. The directory forgets an account first, so if the
 //! removal of its mail is interrupted, the orphan cleanup finishes it.
 
-use estafette_directory::{Change, Removed, Reply};
-use estafette_mailbox::{AccountRef, Action};
+use estafette_directory::{Change, Reply};
+
 use estafette_mailstore::MailStore;
 use estafette_storage::now_ms;
 use std::sync::Arc;
@@ -19,22 +19,12 @@ pub(crate) async fn run(mail: Arc<MailStore>) {
         while mail.peers().control().group().is_leader() {
             let Some(change) = mail.directory().read().due_purges(now_ms()).next() else { break };
             match mail.peers().system_change(Change::Hosting(change)).await {
-                Ok(Reply::Removed(removed)) => remove_mail(&mail, removed).await,
+                Ok(Reply::Removed(removed)) => drop(mail.purge_accounts(removed).await),
                 outcome => {
                     tracing::warn!(?outcome, "cannot purge a deleted account or domain");
                     break;
                 }
             }
-        }
-    }
-}
-
-async fn remove_mail(mail: &MailStore, removed: Vec<Removed>) {
-    for Removed { account, shard } in removed {
-        let Some(shard) = shard else { continue };
-        if let Err(error) = mail.locator().remove(AccountRef { shard, account }, Action::DeleteAccount).await
-        {
-            tracing::warn!(account = account.0, shard = shard.0, %error, "orphan cleanup will remove the mail of a purged account");
         }
     }
 }

@@ -30,6 +30,8 @@ impl ClusterController {
         }
         let degraded = degraded(self, nodes.iter().map(|node| node.id)).await;
         let peers = self.peers.network().links();
+let formats = nodes.iter().map(async |node| (node.id, self.peers.format_of(node.id).await));
+let formats: BTreeMap<_, _> = futures_util::future::join_all(formats).await.into_iter().collect();
         let reports = nodes.iter().map(|node| {
             let peer = peers.get(&node.id);
             let links = peer.map(|peer| peer.links.as_slice()).unwrap_or_default();
@@ -57,21 +59,25 @@ impl ClusterController {
                     .min()
                     .map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX)),
                 protocol: links.iter().filter_map(|link| link.version).min(),
-                safe_to_stop,
+                format: formats.get(&node.id).copied().flatten(),
+safe_to_stop,
                 advice,
             }
         });
         let nodes = reports.collect();
         let groups = groups.iter().map(|(group, status)| group_report(*group, status.as_ref())).collect();
         let moves = migration_reports(self);
-        let move_rate_kib = self.peers.directory().read().migration_rate_kib();
+        let directory = self.peers.directory().read();
         ClusterStatus {
             cluster: id,
             node: self.peers.id().0,
             nodes,
             groups,
             migrations: moves,
-            migration_rate_kib: move_rate_kib,
+            migration_rate_kib: directory.migration_rate_kib(),
+format: directory.format(),
+auto_rebalance: directory.rebalancing().automatic,
+draining_shards: directory.rebalancing().draining.iter().map(|shard| shard.0).collect(),
         }
     }
 }

@@ -208,6 +208,8 @@ pub struct Acceptor {
 /// The parameters of one delivery.
 struct Options {
     message: EntryId,
+/// The ID by which mailboxes recognise the message.
+first: EntryId,
     /// Whether recipients in other domains are accepted.
     relay: bool,
     /// Whether this server wrote the message. Quotas do not apply to such mail.
@@ -242,7 +244,7 @@ impl Job<'_> {
 
     fn delivery(&self, to: &Mailbox) -> Action {
         let body = self.body(self.version(to));
-        let (message, target) = (self.options.message.0, self.options.place.target());
+        let (message, target) = (self.options.first.0, self.options.place.target());
         let links = match self.version(to) {
             Some(_) => ThreadLinks::of_blob(body).unwrap_or_default(),
             None => self.links.clone(),
@@ -367,11 +369,16 @@ impl Acceptor {
     /// Like [`Acceptor::accept`], with a given message ID. Mailboxes and queues that already have
     /// this ID ignore the repetition.
     pub async fn accept_as(&self, message: EntryId, incoming: Incoming) -> Accepted {
+self.accept_again(message, message, incoming).await
+}
+
+/// Like [`Acceptor::accept_as`], but mailboxes that got the message under the ID `first` ignore it.
+pub async fn accept_again(&self, message: EntryId, first: EntryId, incoming: Incoming) -> Accepted {
         let submitter =
             incoming.submitter.and_then(|account| self.directory().read().account(account)?.shard);
         let (relay, wait) = (incoming.submitter.is_some(), self.shards().deadline());
         let place = incoming.place.clone();
-        self.take(incoming, Options { message, relay, generated: false, shard: submitter, wait, place }).await
+        self.take(incoming, Options { message, first, relay, generated: false, shard: submitter, wait, place }).await
     }
 
     /// Delivers a DSN or an auto-reply. Relaying is allowed and quotas are ignored. If the message
@@ -384,7 +391,7 @@ impl Acceptor {
     ) -> Vec<Outcome> {
         let (shard, wait) = (Some(shard), self.shards().deadline());
         let place = Place::Inbox;
-        self.take(incoming, Options { message, relay: true, generated: true, shard, wait, place })
+        self.take(incoming, Options { message, first: message, relay: true, generated: true, shard, wait, place })
             .await
             .outcomes
     }

@@ -10,7 +10,7 @@ use crate::model::Account;
 use crate::tables::Directory;
 use estafette_types::{AccountId, DomainId, MailboxId, Rights, RightsEdit};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most grants on all mailboxes of one account.
@@ -65,7 +65,7 @@ pub(crate) struct AclRecord {
 /// The records by owner, and their index by grantee.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct AclTables {
-    pub(crate) records: HashMap<AccountId, AclRecord>,
+    pub(crate) records: BTreeMap<AccountId, AclRecord>,
     /// Each owner, under its domain and each of its grantees.
     owners: BTreeSet<(DomainId, Grantee, AccountId)>,
 }

@@ -23,7 +23,7 @@ impl Directory {
         let folded = local.folded();
         let base = self.settings.detail_separator.and_then(|separator| folded.split_once(separator));
         let names = || [Some(folded.as_str()), base.map(|(user, _)| user)].into_iter().flatten();
-        let holders = || names().filter_map(|name| entry.locals.get(name));
+        let holders = || names().map(|name| self.holder(entry.record.id, name));
         if holders().filter_map(|holder| holder.account).any(|id| self.is_closed_id(actor, id)) {
             return true;
         }

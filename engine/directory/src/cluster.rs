@@ -151,6 +151,33 @@ pub struct Migration {
     pub started_ms: u64,
 }
 
+/// The cluster format of a directory that has recorded none. A format is a set of log entries, rows
+/// and files. It is used only after every node has said that it supports it (decision 074).
+pub const FORMAT_FIRST: u32 = 1;
+/// The cluster format that adds recompressed blobs and [`Rebalancing`].
+pub const FORMAT_RECOMPRESSION: u32 = 2;
+/// The highest cluster format that this program supports.
+pub const FORMAT_NEWEST: u32 = FORMAT_RECOMPRESSION;
+
+/// How far a recovery advances the ID counters. The lost end of the log may have assigned IDs that the
+/// shards know.
+const ID_MARGIN: u32 = 100_000;
+
+/// Which accounts the cluster migrates by itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rebalancing {
+/// Whether shards with few accounts are filled from those with many.
+pub automatic: bool,
+/// The shards that are being emptied, and get no new accounts.
+pub draining: Vec<ShardId>,
+}
+
+impl Default for Rebalancing {
+fn default() -> Rebalancing {
+Rebalancing { automatic: true, draining: Vec::new() }
+}
+}
+
 /// The cluster records, indexed by ID.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct ClusterTables {
@@ -165,6 +192,8 @@ pub(crate) struct ClusterTables {
     pub(crate) migration_rate_kib: Option<u32>,
     /// The `started_ms` of the latest migration; `None` if none is recorded.
     pub(crate) last_migration: Option<u64>,
+pub(crate) format: Option<u32>,
+pub(crate) rebalancing: Rebalancing,
 }
 
 impl Directory {
@@ -173,7 +202,30 @@ impl Directory {
         self.cluster.cluster.as_ref()
     }
 
-    /// All nodes, ordered by ID.
+    /// The active cluster format.
+pub fn format(&self) -> u32 {
+self.cluster.format.unwrap_or(FORMAT_FIRST)
+}
+
+/// Which accounts the cluster migrates by itself.
+pub fn rebalancing(&self) -> &Rebalancing {
+&self.cluster.rebalancing
+}
+
+/// Turns the directory into that of a standalone node, outside any log. Load it again afterwards.
+///
+/// # Errors
+/// If a row cannot be written.
+pub fn dissolve_cluster(mut self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
+crate::rows::membership_ranges().into_iter().try_for_each(|range| rows.delete_range(range))?;
+let mut counters = self.counters;
+for counter in [&mut counters.domain, &mut counters.account, &mut counters.alias] {
+*counter = counter.saturating_add(ID_MARGIN.into());
+}
+self.put(crate::rows::Record::Counters(counters), rows)
+}
+
+/// All nodes, ordered by ID.
     pub fn nodes(&self) -> impl Iterator<Item = &ClusterNode> {
         self.cluster.nodes.values()
     }

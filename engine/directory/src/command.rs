@@ -2,11 +2,11 @@
 //!
 //! These types are stored in the Raft log. Add new variants of [`Change`] and [`Reply`] at the end.
 //! Changing an existing variant needs a new encoding version, and the old version must stay
-//! readable.
+//! readable. [`Change::format`] must name a new cluster format for it, or older nodes would stop at it.
 
 use crate::access::AccessChange;
 use crate::certificates::CertificateChange;
-use crate::cluster::{AuthorityKey, Migration, NodeState};
+use crate::cluster::{AuthorityKey, FORMAT_FIRST, FORMAT_RECOMPRESSION, Migration, NodeState, Rebalancing};
 use crate::credentials::CredentialChange;
 use crate::dkim::DkimChange;
 use crate::filter::{FilterChange, FilterScope};
@@ -445,6 +445,13 @@ pub enum Change {
         /// The local part of its address there.
         local: LocalPart,
     },
+/// Raises the cluster format. The proposer has checked that every node supports it. Idempotent.
+ActivateFormat {
+/// The new format.
+format: u32,
+},
+/// Chooses which accounts the cluster migrates by itself.
+SetRebalancing(Rebalancing),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -628,7 +635,15 @@ pub struct Removed {
 pub type Applied = Result<Reply, Refusal>;
 
 impl Change {
-    /// A stable action name for the audit log, such as `account.create`.
+    /// The cluster format that must be active before this change may enter the log.
+pub fn format(&self) -> u32 {
+match self {
+Change::SetRebalancing(_) => FORMAT_RECOMPRESSION,
+_ => FORMAT_FIRST,
+}
+}
+
+/// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {
             Change::Certificate(change) => change.code(),
@@ -692,6 +707,8 @@ impl Change {
             Change::ImapImport { change, .. } => change.code(),
             Change::RenameDomain { .. } => "domain.rename",
             Change::MoveAccount { .. } => "account.domain",
+Change::ActivateFormat { .. } => "cluster.format",
+Change::SetRebalancing(_) => "cluster.rebalancing",
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::scram::{ScramChange, ScramParameters, ScramVerifiers};
 use crate::tables::Directory;
 use estafette_types::{AccountId, Address, Username};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// The most app passwords of one account.
@@ -169,7 +169,7 @@ pub(crate) struct ClusterCredentials {
 
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct CredentialTables {
-    pub(crate) accounts: HashMap<AccountId, AccountCredentials>,
+    pub(crate) accounts: BTreeMap<AccountId, AccountCredentials>,
     pub(crate) cluster: ClusterCredentials,
     pub(crate) scram: BTreeMap<AccountId, ScramVerifiers>,
     pub(crate) scram_parameters: Option<ScramParameters>,

@@ -33,6 +33,7 @@ mod certificates;
 mod closed;
 mod cluster;
 mod command;
+mod compact;
 mod credentials;
 mod decide;
 mod dkim;
@@ -79,7 +80,7 @@ pub use certificates::{
     StoredCertificate,
 };
 pub use cluster::{
-    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement,
+    AuthorityKey, Cluster, ClusterNode, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION, FormerNode, JoinToken, Migration, NodeState, Placement, Rebalancing,
 };
 pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
@@ -106,7 +107,7 @@ pub use info::{
 };
 pub use journal::{JOURNAL_MAX, Touched};
 pub use lookup::{Login, LoginBlock};
-pub use machine::{DirectoryMachine, Observer, StoreRows};
+pub use machine::{DirectoryMachine, Observer, StoreRows, TransactionRows};
 pub use model::{
     Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,
     Forwarding, Group, HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role, Services, Settings,

@@ -3,7 +3,7 @@
 use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, PlanSource, Settings};
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
-use crate::tables::{Directory, DomainEntry, Holder, Usage, split_username};
+use crate::tables::{Directory, DomainEntry, Holder, Usage};
 use estafette_types::{AccountId, Address, Domain, DomainId, ShardId, Username};
 use std::sync::Arc;
 
@@ -73,16 +73,13 @@ impl Directory {
 
     /// Looks up an account by ID.
     pub fn account(&self, id: AccountId) -> Option<&Arc<Account>> {
-        self.accounts.get(&id)
+        self.accounts.get(id.0)
     }
 
     /// Looks up an account by username.
     pub fn account_named(&self, username: &Username) -> Option<&Arc<Account>> {
-        let id = match split_username(username) {
-            Some((prefix, number)) => self.prefixes.get(prefix)?.numbers.get(&number),
-            None => self.operator_names.get(username),
-        };
-        self.account(*id?)
+        let mut candidates = self.usernames.candidates(username.as_str()).filter_map(|id| self.accounts.get(id));
+candidates.find(|account| account.username == *username)
     }
 
     /// Looks up the account that has an address, even a disabled one. Domain aliases are followed.
@@ -92,7 +89,7 @@ impl Directory {
 
     /// Looks up an alias by ID.
     pub fn alias(&self, id: AliasId) -> Option<&Arc<Alias>> {
-        self.aliases.get(&id)
+        self.aliases.get(id.0)
     }
 
     /// Looks up the alias that has an address. Domain aliases are followed.
@@ -101,9 +98,20 @@ impl Directory {
     }
 
     fn holder_at(&self, address: &Address) -> Option<Holder> {
-        let entry = self.domains.get(self.names.get(&address.domain)?)?;
-        entry.locals.get(address.local.folded().as_str()).copied()
-    }
+        Some(self.holder(*self.names.get(&address.domain)?, &address.local.folded()))
+}
+
+/// The account and the alias that have the lower-case local part `folded` in a domain.
+pub(crate) fn holder(&self, domain: DomainId, folded: &str) -> Holder {
+let name = (domain, folded);
+let has_it = |account: &&Arc<Account>| {
+account.domain == Some(domain) && account.addresses.iter().any(|address| address.local.folded() == folded)
+};
+let account = self.account_addresses.candidates(name).filter_map(|id| self.accounts.get(id)).find(has_it);
+let mut aliases = self.alias_addresses.candidates(name).filter_map(|id| self.aliases.get(id));
+let alias = aliases.find(|alias| alias.domain == domain && alias.local.folded() == folded);
+Holder { account: account.map(|account| account.id), alias: alias.map(|alias| alias.id) }
+}
 
     /// Looks up a login name: a username, or any address of the account.
     pub fn login(&self, name: &str) -> Option<Login> {
@@ -198,11 +206,12 @@ impl Directory {
         self.emptiest_shard_but(None)
     }
 
-    /// The shard with the fewest accounts, excluding `other`. Incoming migrations count.
+    /// The shard with the fewest accounts, excluding `other`. Incoming migrations count, and shards
+/// that are being drained come last.
     pub fn emptiest_shard_but(&self, other: Option<ShardId>) -> Option<ShardId> {
         let coming = |shard| self.migrations().filter(|migration| migration.to == shard).count() as u64;
         let shards = self.shards.iter().copied().filter(|shard| Some(*shard) != other);
-        shards.min_by_key(|shard| (self.shard_load(*shard) + coming(*shard), *shard))
+        shards.min_by_key(|shard| (self.rebalancing().draining.contains(shard), self.shard_load(*shard) + coming(*shard), *shard))
     }
 
     /// The numbers of domains, accounts and aliases.
@@ -215,7 +224,33 @@ impl Directory {
         self.domains.values().map(|entry| &entry.record)
     }
 
-    /// All accounts, in arbitrary order.
+    /// The IDs of the accounts from `first` on, in ascending order.
+pub fn account_ids(&self, first: AccountId) -> impl Iterator<Item = AccountId> {
+self.accounts.ids_from(first.0).map(AccountId)
+}
+
+/// An ID above that of every account.
+pub fn account_id_end(&self) -> AccountId {
+AccountId(self.counters.account)
+}
+
+/// The IDs of all aliases, in ascending order.
+pub fn alias_ids(&self) -> impl Iterator<Item = AliasId> {
+self.aliases.ids_from(0).map(AliasId)
+}
+
+/// [`Directory::account`] for a scan, which must not displace the accounts that are in use.
+pub fn peek_account(&self, id: AccountId) -> Option<Account> {
+self.accounts.peek(id.0)
+}
+
+/// [`Directory::alias`] for a scan.
+pub fn peek_alias(&self, id: AliasId) -> Option<Alias> {
+self.aliases.peek(id.0)
+}
+
+/// All accounts, in the order of their IDs. To read more than a few, use
+/// [`crate::View::scan_accounts`].
     pub fn all_accounts(&self) -> impl Iterator<Item = &Arc<Account>> {
         self.accounts.values()
     }
@@ -226,7 +261,7 @@ impl Directory {
         ids.filter_map(|id| self.account(*id))
     }
 
-    /// All aliases, in arbitrary order.
+    /// All aliases, in the order of their IDs.
     pub fn all_aliases(&self) -> impl Iterator<Item = &Arc<Alias>> {
         self.aliases.values()
     }

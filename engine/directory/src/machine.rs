@@ -56,7 +56,7 @@ impl Machine for DirectoryMachine {
         let command = Command::decode(command).map_err(bad)?;
         let at = At { time_ms: context.time_ms, index: context.index, seed: context.seed };
         let applied =
-            self.view.write().apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
+            self.view.apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
         if applied.is_ok() {
             self.view.notify(|observer, directory| notify(observer, directory, &command.change));
         }
@@ -116,7 +116,8 @@ impl RowSource for StoreRows<'_> {
     }
 }
 
-struct TransactionRows<'a>(&'a mut Transaction);
+/// Writes the directory's rows to a transaction of the store.
+pub struct TransactionRows<'a>(pub &'a mut Transaction);
 
 impl Rows for TransactionRows<'_> {
     fn put(&mut self, key: Vec<u8>, value: Vec<u8>) -> Result<(), Error> {

@@ -13,7 +13,7 @@ use crate::sending::Language;
 use crate::tables::Directory;
 use estafette_types::{AccountId, LocalPart};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most disposable aliases of one account, whatever its permissions.
@@ -230,10 +230,10 @@ impl OwnerRefusal {
 /// The records of this module, and their indexes.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct OwnerTables {
-    pub(crate) settings: HashMap<AccountId, OwnerSettings>,
-    pub(crate) sieve: HashMap<AccountId, SieveHistory>,
-    pub(crate) libraries: HashMap<AccountId, Arc<ScriptLibrary>>,
-    disposables: HashMap<AliasId, Disposable>,
+    pub(crate) settings: BTreeMap<AccountId, OwnerSettings>,
+    pub(crate) sieve: BTreeMap<AccountId, SieveHistory>,
+    pub(crate) libraries: BTreeMap<AccountId, Arc<ScriptLibrary>>,
+    disposables: BTreeMap<AliasId, Disposable>,
     pub(crate) by_owner: BTreeSet<(AccountId, AliasId)>,
     /// The expiry times that have not taken effect yet.
     expiries: BTreeSet<(u64, AliasId)>,

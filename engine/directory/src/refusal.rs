@@ -311,6 +311,12 @@ pub enum Refusal {
     /// The account is closed to the actor, or lacks a permission.
     #[error("{0}")]
     Denied(Denial),
+    /// The change needs a cluster format that some node does not offer yet.
+    #[error("this needs cluster format {format}; upgrade all nodes first, see `estafette cluster status`")]
+    FormatNotActive {
+        /// The format that it needs.
+        format: u32,
+    },
 }
 
 impl Refusal {
@@ -374,6 +380,7 @@ impl Refusal {
             Refusal::DkimKeyActive { .. } => "dkim-key-active",
             Refusal::DkimKeyPending { .. } => "dkim-key-pending",
             Refusal::InvalidSelector => "invalid-selector",
+Refusal::FormatNotActive { .. } => "format-not-active",
         }
     }
 

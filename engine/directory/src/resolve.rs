@@ -148,14 +148,14 @@ impl<'a> Overlay<'a> {
     fn account(&self, id: AccountId) -> Option<&'a Account> {
         match self.account {
             Some(account) if account.id == id => Some(account),
-            _ => self.directory.accounts.get(&id).map(AsRef::as_ref),
+            _ => self.directory.account(id).map(AsRef::as_ref),
         }
     }
 
     fn alias(&self, id: AliasId) -> Option<&'a Alias> {
         match self.alias {
             Some(alias) if alias.id == id => Some(alias),
-            _ => self.directory.aliases.get(&id).map(AsRef::as_ref),
+            _ => self.directory.alias(id).map(AsRef::as_ref),
         }
     }
 
@@ -175,7 +175,7 @@ impl<'a> Overlay<'a> {
 
     fn holder(&self, domain: DomainId, folded: &str) -> Holder {
         let entry = self.directory.domains.get(&domain);
-        let mut holder = entry.and_then(|e| e.locals.get(folded)).copied().unwrap_or_default();
+        let mut holder = entry.map(|e| self.directory.holder(e.record.id, folded)).unwrap_or_default();
         if let Some(account) = self.account.filter(|a| a.domain == Some(domain)) {
             if account.addresses.iter().any(|a| a.local.folded() == folded) {
                 holder.account = Some(account.id);

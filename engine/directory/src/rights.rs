@@ -33,7 +33,7 @@ impl Directory {
             | Change::PlaceShard { .. }
             | Change::AddShards { .. }
             | Change::SetClusterSettings { .. }
-            | Change::SetMigrationRate { .. } => None,
+            | Change::SetMigrationRate { .. } | Change::ActivateFormat { .. } | Change::SetRebalancing(_) => None,
             Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
                 PlanSource::Plan(_) => None,
                 PlanSource::Subdomain { of } => Some(*of),

@@ -8,7 +8,7 @@ use crate::access::{Delegated, DomainAccess, PermissionChoices};
 use crate::acl::AclRecord;
 use crate::audit::AuditEntry;
 use crate::certificates::{CertificateKey, CertificateRecord};
-use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
+use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement, Rebalancing};
 use crate::credentials::{AccountCredentials, ClusterCredentials};
 use crate::dkim::DkimRecord;
 use crate::encoding::{decode, encode};
@@ -74,9 +74,19 @@ pub fn key_range() -> Range<Vec<u8>> {
 /// Whether a row describes the nodes of a cluster or their work. Without these rows, a directory is
 /// that of a standalone node.
 pub fn is_membership_key(key: &[u8]) -> bool {
-    use Kind::{Cluster, FormerNode, JoinToken, Migration, Node, Placement};
-    let kinds = [Cluster, Node, FormerNode, JoinToken, Placement, Migration];
-    kinds.into_iter().any(|kind| key.starts_with(&[SPACE, kind as u8]))
+    MEMBERSHIP.into_iter().any(|kind| key.starts_with(&[SPACE, kind as u8]))
+}
+
+const MEMBERSHIP: [Kind; 6] = [Kind::Cluster, Kind::Node, Kind::FormerNode, Kind::JoinToken, Kind::Placement, Kind::Migration];
+
+/// The key ranges of the rows for which [`is_membership_key`] is true.
+pub(crate) fn membership_ranges() -> [Range<Vec<u8>>; 6] {
+MEMBERSHIP.map(|kind| kind.key(&[])..vec![SPACE, kind as u8 + 1])
+}
+
+/// Decodes a row that was decoded before, or encoded by this program, and so cannot be invalid.
+pub(crate) fn decode_record<T: serde::de::DeserializeOwned>(value: &[u8]) -> Option<T> {
+decode(ROW_VERSION, "a record", value).inspect_err(|error| debug_assert!(false, "{error}")).ok()
 }
 
 #[derive(Clone, Copy)]
@@ -126,6 +136,8 @@ enum Kind {
     SignIn = 36,
     DomainEpoch = 37,
     ImapImport = 60,
+Format = 61,
+Rebalancing = 62,
 }
 
 impl Kind {
@@ -155,7 +167,7 @@ impl Kind {
             .chain(access)
             .chain(cluster)
             .chain(later)
-            .chain([SignIn, DomainEpoch, Kind::ImapImport])
+            .chain([SignIn, DomainEpoch, Kind::ImapImport, Format, Kind::Rebalancing])
             .chain(owner)
             .find(|kind| *kind as u8 == byte)
     }
@@ -202,6 +214,9 @@ pub(crate) enum Record {
     MigrationRate(u32),
     /// The `started_ms` of the latest migration.
     LastMigration(u64),
+/// The active cluster format.
+Format(u32),
+Rebalancing(Rebalancing),
     Filter(FilterRecord),
     UserRules(UserRulesRecord),
     OwnerSettings(AccountId, OwnerSettings),
@@ -379,7 +394,9 @@ impl Record {
             Record::LastMigration(r) => {
                 (Kind::LastMigration.key(&[]), encode(ROW_VERSION, "the last migration", r)?)
             }
-            Record::Filter(r) => (RecordName::Filter(r.scope).key(), r.encode()?),
+            Record::Format(r) => (Kind::Format.key(&[]), encode(ROW_VERSION, "the cluster format", r)?),
+Record::Rebalancing(r) => (Kind::Rebalancing.key(&[]), encode(ROW_VERSION, "the rebalancing settings", r)?),
+Record::Filter(r) => (RecordName::Filter(r.scope).key(), r.encode()?),
             Record::UserRules(r) => (
                 RecordName::UserRules(r.account).key(),
                 encode(ROW_VERSION, "the user rules of an account", r)?,
@@ -474,7 +491,9 @@ impl Record {
             Kind::LastShard => Record::LastShard(decode(ROW_VERSION, "the last shard", value)?),
             Kind::MigrationRate => Record::MigrationRate(decode(ROW_VERSION, "the migration rate", value)?),
             Kind::LastMigration => Record::LastMigration(decode(ROW_VERSION, "the last migration", value)?),
-            Kind::Filter => Record::Filter(FilterRecord::decode(value)?),
+            Kind::Format => Record::Format(decode(ROW_VERSION, "the cluster format", value)?),
+Kind::Rebalancing => Record::Rebalancing(decode(ROW_VERSION, "the rebalancing settings", value)?),
+Kind::Filter => Record::Filter(FilterRecord::decode(value)?),
             Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
             Kind::OwnerSettings => {
                 decode(ROW_VERSION, "preferences", value).map(|(id, r)| Record::OwnerSettings(id, r))?

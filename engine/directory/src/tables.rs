@@ -7,6 +7,7 @@ use crate::access::AccessTables;
 use crate::acl::AclTables;
 use crate::certificates::CertificateTables;
 use crate::cluster::ClusterTables;
+use crate::compact::{IdSet, NameIndex, Table};
 use crate::credentials::CredentialTables;
 use crate::dkim::{DkimKey, DkimRecord};
 use crate::error::Error;
@@ -24,9 +25,9 @@ use crate::sending::{AccountSending, DomainSending};
 use crate::sign_in::SignInTables;
 use crate::srs::SrsSettings;
 use crate::user_rules::{UserRules, UserRulesRecord};
-use estafette_types::{AccountId, Domain, DomainId, LocalPart, ShardId, Username};
+use estafette_types::{AccountId, Domain, DomainId, ShardId};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::hash::Hash;
+
 use std::sync::Arc;
 
 /// All directory records and their indexes.
@@ -39,19 +40,25 @@ pub struct Directory {
     /// The domains of each plan, without their subdomains.
     pub(crate) plan_domains: BTreeMap<PlanId, BTreeSet<DomainId>>,
     pub(crate) journal: Journal,
-    pub(crate) prefixes: BTreeMap<String, PrefixEntry>,
+    pub(crate) prefixes: BTreeMap<String, Prefix>,
     pub(crate) domains: BTreeMap<DomainId, DomainEntry>,
-    pub(crate) accounts: HashMap<AccountId, Arc<Account>>,
-    pub(crate) aliases: HashMap<AliasId, Arc<Alias>>,
+    pub(crate) accounts: Table<Account>,
+    pub(crate) aliases: Table<Alias>,
+/// Accounts by username.
+pub(crate) usernames: NameIndex,
+/// Accounts by domain ID and lower-case local part.
+pub(crate) account_addresses: NameIndex,
+/// Aliases, likewise.
+pub(crate) alias_addresses: NameIndex,
     /// Domain names and domain aliases.
     pub(crate) names: HashMap<Domain, DomainId>,
-    pub(crate) operator_names: BTreeMap<Username, AccountId>,
+    
     /// All operators, with or without a mailbox.
     pub(crate) operators: BTreeSet<AccountId>,
     /// For each account, the records that name it as a destination.
-    pub(crate) mentions: HashMap<AccountId, BTreeSet<Mention>>,
+    pub(crate) mentions: BTreeMap<AccountId, BTreeSet<Mention>>,
     /// For each domain name, the records that have an address in it as a destination.
-    pub(crate) domain_mentions: HashMap<Domain, BTreeSet<Mention>>,
+    pub(crate) domain_mentions: BTreeMap<Domain, BTreeSet<Mention>>,
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
     pub(crate) access: AccessTables,
     pub(crate) certificates: CertificateTables,
@@ -62,30 +69,23 @@ pub struct Directory {
     pub(crate) srs: SrsSettings,
     pub(crate) sign_in: SignInTables,
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
-    pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
+    pub(crate) user_rules: BTreeMap<AccountId, Arc<UserRules>>,
     pub(crate) owner: OwnerTables,
     pub(crate) acls: AclTables,
-    pub(crate) send_as: HashMap<AccountId, Grants>,
+    pub(crate) send_as: BTreeMap<AccountId, Grants>,
     pub(crate) domain_sending: HashMap<DomainId, DomainSending>,
     pub(crate) account_sending: BTreeMap<AccountId, AccountSending>,
     pub(crate) imap_imports: BTreeMap<AccountId, crate::ImapImport>,
 }
 
-/// A prefix and its accounts, by the number in their usernames.
-#[derive(Debug, PartialEq)]
-pub(crate) struct PrefixEntry {
-    pub(crate) record: Prefix,
-    pub(crate) numbers: BTreeMap<u32, AccountId>,
-}
+
 
 /// A domain and its indexes.
 #[derive(Debug, PartialEq)]
 pub(crate) struct DomainEntry {
     pub(crate) record: Arc<HostedDomain>,
-    /// The holders of addresses, by lower-case local part.
-    pub(crate) locals: BTreeMap<Box<str>, Holder>,
-    pub(crate) accounts: BTreeSet<AccountId>,
-    pub(crate) aliases: BTreeSet<AliasId>,
+    pub(crate) accounts: IdSet<AccountId>,
+pub(crate) aliases: IdSet<AliasId>,
     pub(crate) domain_aliases: BTreeSet<Domain>,
     pub(crate) subdomains: BTreeSet<DomainId>,
     pub(crate) usage: Usage,
@@ -154,14 +154,6 @@ pub(crate) enum Mention {
     UserRules(AccountId),
 }
 
-/// Splits a username into its prefix and number; `None` for an operator's name.
-pub(crate) fn split_username(username: &Username) -> Option<(&str, u32)> {
-    let text = username.as_str();
-    let prefix = text.trim_end_matches(|c: char| c.is_ascii_digit());
-    let digits = text.get(prefix.len()..)?;
-    let number: u32 = digits.parse().ok()?;
-    (format!("{number:04}") == digits).then_some((prefix, number))
-}
 
 impl Directory {
     /// The filter policy that is set at exactly this scope.
@@ -171,7 +163,7 @@ impl Directory {
 
     /// The policies of an account, its domain and the cluster, in that order of precedence.
     pub fn filter_policies(&self, account: AccountId) -> impl Iterator<Item = &FilterPolicy> {
-        let domain = self.accounts.get(&account).and_then(|account| account.domain);
+        let domain = self.account(account).and_then(|account| account.domain);
         let scopes = [
             Some(FilterScope::Account(account)),
             domain.map(FilterScope::Domain),
@@ -199,47 +191,54 @@ impl Directory {
         for range in record_ranges() {
             rows.scan(range, false, &mut |key, value| {
                 if let Some(record) = Record::read(key, value)? {
-                    directory.set(record)?;
+                    directory.set(record, value)?;
                 }
                 Ok(true)
             })?;
         }
-        Ok(directory)
-    }
+        for index in [&mut directory.usernames, &mut directory.account_addresses, &mut directory.alias_addresses] {
+index.shrink();
+}
+directory.domains.values_mut().for_each(|entry| entry.accounts.shrink());
+// Collecting fills the nodes of a tree, which insertions in order leave half empty.
+directory.domains = std::mem::take(&mut directory.domains).into_iter().collect();
+directory.prefixes = std::mem::take(&mut directory.prefixes).into_iter().collect();
+Ok(directory)
+}
 
     /// Writes a record to its row and to memory, replacing the previous version.
     pub(crate) fn put(&mut self, record: Record, rows: &mut impl Rows) -> Result<(), Error> {
         let (key, value) = record.row()?;
-        rows.put(key, value)?;
-        self.set(record)
-    }
+        self.set(record, &value)?;
+rows.put(key, value)
+}
 
-    fn set(&mut self, record: Record) -> Result<(), Error> {
+    fn set(&mut self, record: Record, row: &[u8]) -> Result<(), Error> {
         self.note_set(&record);
         match record {
             Record::Counters(counters) => self.counters = counters,
             Record::Settings(settings) => self.settings = settings,
             Record::Shards(shards) => self.shards = shards,
             Record::Plan(plan) => drop(self.plans.insert(plan.id, plan)),
-            Record::Prefix(record) => self.set_prefix(record),
+            Record::Prefix(record) => drop(self.prefixes.insert(record.name.clone(), record)),
             Record::Domain(domain) => self.set_domain(domain)?,
             Record::DomainAlias(DomainAlias { name, domain }) => {
                 self.entry(domain)?.domain_aliases.insert(name.clone());
                 self.names.insert(name, domain);
             }
             Record::Account(account) => {
-                if let Some(old) = self.accounts.remove(&account.id) {
+                if let Some(old) = self.accounts.set(account.id.0, row) {
                     self.unlink_account(&old);
                 }
                 self.link_account(&account)?;
-                self.accounts.insert(account.id, Arc::new(account));
+                
             }
             Record::Alias(alias) => {
-                if let Some(old) = self.aliases.remove(&alias.id) {
+                if let Some(old) = self.aliases.set(alias.id.0, row) {
                     self.unlink_alias(&old);
                 }
                 self.link_alias(&alias)?;
-                self.aliases.insert(alias.id, Arc::new(alias));
+                
             }
             Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
             Record::Srs(srs) => self.srs = srs,
@@ -265,7 +264,9 @@ impl Directory {
             Record::LastShard(shard) => self.cluster.last_shard = Some(shard),
             Record::MigrationRate(kib) => self.cluster.migration_rate_kib = Some(kib),
             Record::LastMigration(name) => self.cluster.last_migration = Some(name),
-            Record::Filter(FilterRecord { scope, policy }) => {
+            Record::Format(format) => self.cluster.format = Some(format),
+Record::Rebalancing(rebalancing) => self.cluster.rebalancing = rebalancing,
+Record::Filter(FilterRecord { scope, policy }) => {
                 drop(self.filters.insert(scope, Arc::new(policy)));
             }
             Record::UserRules(UserRulesRecord { account, user_rules }) => {
@@ -286,15 +287,6 @@ impl Directory {
         Ok(())
     }
 
-    fn set_prefix(&mut self, record: Prefix) {
-        match self.prefixes.get_mut(&record.name) {
-            Some(entry) => entry.record = record,
-            None => {
-                let entry = PrefixEntry { record, numbers: BTreeMap::new() };
-                self.prefixes.insert(entry.record.name.clone(), entry);
-            }
-        }
-    }
 
     /// Deletes a record from its row and from memory.
     pub(crate) fn remove(&mut self, name: &RecordName, rows: &mut impl Rows) -> Result<(), Error> {
@@ -309,12 +301,12 @@ impl Directory {
                 }
             }
             RecordName::Account(id) => {
-                if let Some(old) = self.accounts.remove(id) {
+                if let Some(old) = self.accounts.set(id.0, &[]) {
                     self.unlink_account(&old);
                 }
             }
             RecordName::Alias(id) => {
-                if let Some(old) = self.aliases.remove(id) {
+                if let Some(old) = self.aliases.set(id.0, &[]) {
                     self.unlink_alias(&old);
                 }
             }
@@ -372,9 +364,8 @@ impl Directory {
         self.names.insert(domain.name.clone(), id);
         let entry = DomainEntry {
             record: Arc::new(domain),
-            locals: BTreeMap::new(),
-            accounts: BTreeSet::new(),
-            aliases: BTreeSet::new(),
+            accounts: IdSet::new(),
+aliases: IdSet::new(),
             domain_aliases: BTreeSet::new(),
             subdomains: BTreeSet::new(),
             usage: Usage::default(),
@@ -400,16 +391,10 @@ impl Directory {
             entry.accounts.insert(id);
             entry.usage = entry.usage.plus(Usage::of_account(account));
             for address in &account.addresses {
-                entry.locals.entry(key(&address.local)).or_default().account = Some(id);
+                self.account_addresses.insert((domain, address.local.folded().as_str()), id.0);
             }
-            let (prefix, number) = split_username(&account.username)
-                .ok_or(Error::Dangling { what: "the username of account", id: id.0 })?;
-            let prefix = self.prefixes.get_mut(prefix);
-            let prefix = prefix.ok_or(Error::Dangling { what: "the prefix of account", id: id.0 })?;
-            prefix.numbers.insert(number, id);
-        } else {
-            self.operator_names.insert(account.username.clone(), id);
-        }
+            }
+self.usernames.insert(account.username.as_str(), id.0);
         if account.role == Role::Operator {
             self.operators.insert(id);
         }
@@ -426,17 +411,10 @@ impl Directory {
             entry.accounts.remove(&id);
             entry.usage = entry.usage.minus(Usage::of_account(account));
             for address in &account.addresses {
-                entry.release(&key(&address.local), |holder| holder.account = None);
+                self.account_addresses.remove((entry.record.id, address.local.folded().as_str()), id.0);
             }
         }
-        match split_username(&account.username) {
-            Some((prefix, number)) if account.domain.is_some() => {
-                if let Some(entry) = self.prefixes.get_mut(prefix) {
-                    entry.numbers.remove(&number);
-                }
-            }
-            _ => drop(self.operator_names.remove(&account.username)),
-        }
+self.usernames.remove(account.username.as_str(), id.0);
         self.operators.remove(&id);
         if let Some(shard) = account.shard
             && let Some(load) = self.shard_load.get_mut(&shard)
@@ -453,7 +431,7 @@ impl Directory {
         let entry = self.entry(alias.domain)?;
         entry.aliases.insert(alias.id);
         entry.usage = entry.usage.plus(Usage::of_alias(alias));
-        entry.locals.entry(key(&alias.local)).or_default().alias = Some(alias.id);
+        self.alias_addresses.insert((alias.domain, alias.local.folded().as_str()), alias.id.0);
         self.mention(alias.destinations.iter(), Mention::Alias(alias.id));
         Ok(())
     }
@@ -462,7 +440,7 @@ impl Directory {
         if let Some(entry) = self.domains.get_mut(&alias.domain) {
             entry.aliases.remove(&alias.id);
             entry.usage = entry.usage.minus(Usage::of_alias(alias));
-            entry.release(&key(&alias.local), |holder| holder.alias = None);
+            self.alias_addresses.remove((alias.domain, alias.local.folded().as_str()), alias.id.0);
         }
         self.unmention(alias.destinations.iter(), Mention::Alias(alias.id));
     }
@@ -488,26 +466,12 @@ impl Directory {
     }
 }
 
-fn remove_mention<K: Eq + Hash>(mentions: &mut HashMap<K, BTreeSet<Mention>>, of: &K, by: Mention) {
+fn remove_mention<K: Ord>(mentions: &mut BTreeMap<K, BTreeSet<Mention>>, of: &K, by: Mention) {
     if mentions.get_mut(of).is_some_and(|set| set.remove(&by) && set.is_empty()) {
         mentions.remove(of);
     }
 }
 
-impl DomainEntry {
-    fn release(&mut self, local: &str, free: impl FnOnce(&mut Holder)) {
-        if let Some(holder) = self.locals.get_mut(local) {
-            free(holder);
-            if *holder == Holder::default() {
-                self.locals.remove(local);
-            }
-        }
-    }
-}
-
-fn key(local: &LocalPart) -> Box<str> {
-    local.folded().into_boxed_str()
-}
 
 /// The group members and forward destinations of an account, even if those services are disabled.
 pub(crate) fn destinations_of(account: &Account) -> impl Iterator<Item = &Destination> {

@@ -3,6 +3,7 @@
 use crate::log::recipient_details;
 use crate::pipeline::{Pipeline, Recipients};
 use crate::replies;
+use crate::retries::Attempt;
 use estafette_antispam::{Disposition, Group, Record, ScanResult};
 use estafette_delivery::{Accepted, Incoming, LogDetails, Outcome, Place, Refusing, SieveFacts};
 use estafette_filter::antivirus::Scanner;
@@ -32,13 +33,14 @@ pub(crate) struct Delivered {
 }
 
 impl Pipeline<'_> {
-    /// Commits each variant to the mailboxes and queues of its recipients, except the `taken` ones.
+    /// Commits each variant to the mailboxes and queues of its recipients, except the `taken` ones and
+/// those that an `earlier` attempt has reached.
     pub(crate) async fn deliver(
         &self,
         variants: Vec<Variant<'_>>,
         scan: Option<&ScanResult>,
         recipients: &Recipients,
-        taken: &[usize],
+        (taken, earlier): (&[usize], Option<&Attempt>),
         message: &Message,
     ) -> Delivered {
         let all = &self.envelope.recipients;
@@ -49,10 +51,12 @@ impl Pipeline<'_> {
                 (recipient_details(taken, None, &[]), (Status::Delivered, crate::reports::STORED));
             Box::pin(self.log_unstored(message.clone(), taken, details, what)).await;
         }
-        for (part, Variant { group, blob }) in (0..).zip(variants) {
+        let first = EntryId(earlier.map_or(self.id.0, |earlier| earlier.first));
+for (part, Variant { group, blob }) in (0..).zip(variants) {
             let mut indexes =
                 group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
-            indexes.retain(|index| !taken.contains(index));
+            let has_it = |index: usize| earlier.zip(recipients.addresses.get(index)).is_some_and(|(earlier, to)| earlier.done.contains(to));
+indexes.retain(|index| !taken.contains(index) && !has_it(*index));
             let details = recipient_details(&indexes, scan.zip(group), &recipients.resolved);
             if group.is_some_and(|group| group.disposition == Disposition::Delete) {
                 Box::pin(self.log_unstored(
@@ -81,7 +85,7 @@ impl Pipeline<'_> {
                 log: LogDetails { received, recipients: details, ..LogDetails::default() },
             };
             let Accepted { outcomes, indirect, redirected } =
-                self.inbound.acceptor.accept_as(EntryId(self.id.0), incoming).await;
+                self.inbound.acceptor.accept_again(EntryId(self.id.0), first, incoming).await;
             if let Some((account, blob)) = submitted.filter(|_| outcomes.iter().all(Outcome::is_done)) {
                 if !redirected.is_empty() {
                     Box::pin(self.inbound.limiter.count_redirects(account, &redirected, blob.clone())).await;

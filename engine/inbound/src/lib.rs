@@ -27,6 +27,7 @@ mod observer;
 mod pipeline;
 mod replies;
 mod reports;
+mod retries;
 mod session;
 mod settings;
 mod stored;
@@ -36,6 +37,7 @@ mod tests;
 
 pub use estafette_smtp::server::Kind;
 pub use observer::{DeliveryObserver, Observer};
+pub use retries::Retries;
 pub use settings::Settings;
 pub use stored::{Rejected, StoredMessage, Submitter};
 
@@ -72,6 +74,8 @@ pub struct Inbound {
     pub limiter: Arc<Limiter>,
     /// Resolves recipients and delivers.
     pub acceptor: Acceptor,
+/// Recognises the retries of deferred messages.
+pub retries: Arc<Retries>,
     /// Is told of delivered mail whose author is known.
     pub observer: Observer,
 }

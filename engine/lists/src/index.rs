@@ -51,7 +51,10 @@ fn read_all<D: Deref<Target = Directory>, I: Copy + Ord, E>(
 }
 
 impl Index {
-    /// Whether the index includes every change of the directory.
+    /// Whether the index has ever caught up with the directory.
+pub fn is_built(&self) -> bool { self.position.is_some() }
+
+/// Whether the index includes every change of the directory.
     pub fn is_current(&self, directory: &Directory) -> bool {
         self.position == Some(directory.journal_position())
     }
@@ -75,7 +78,7 @@ impl Index {
     fn rebuild<D: Deref<Target = Directory>>(&mut self, directory: &impl Fn() -> D) {
         let accounts = read_all(
             directory,
-            |directory| directory.all_accounts().map(|account| account.id).collect(),
+            |directory| directory.account_ids(AccountId(0)).collect(),
             |directory, id| self.account_entry(directory, id),
         );
         self.usage.clear();
@@ -83,8 +86,8 @@ impl Index {
         self.accounts = Table::new(accounts);
         self.aliases = Table::new(read_all(
             directory,
-            |directory| directory.all_aliases().map(|alias| alias.id).collect(),
-            |directory, id| Some(AliasEntry::new(directory, directory.alias(id)?)),
+            |directory| directory.alias_ids().collect(),
+            |directory, id| Some(AliasEntry::new(directory, &directory.peek_alias(id)?)),
         ));
         self.domains = Table::new(read_all(
             directory,
@@ -95,7 +98,7 @@ impl Index {
 
     fn account_entry(&self, directory: &Directory, id: AccountId) -> Option<AccountEntry> {
         let activity = self.accounts.get(id.0).map(|entry| entry.activity).unwrap_or_default();
-        Some(AccountEntry::new(directory, directory.account(id)?, activity))
+        Some(AccountEntry::new(directory, &directory.peek_account(id)?, activity))
     }
 
     fn domain_entry(&self, directory: &Directory, id: DomainId) -> Option<DomainEntry> {

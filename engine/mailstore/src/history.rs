@@ -39,11 +39,11 @@ impl MailStore {
         }
     }
 
-    fn leads(&self, shard: ShardId) -> bool {
+    pub(crate) fn leads(&self, shard: ShardId) -> bool {
         self.shards.group(shard).is_ok_and(|group| group.is_leader())
     }
 
-    async fn expire_shard(&self, shard: ShardId) -> Result<(), Error> {
+    pub(crate) async fn expire_shard(&self, shard: ShardId) -> Result<(), Error> {
         self.shards.read_barrier(shard).await?;
         let mut after = None;
         while self.leads(shard) {

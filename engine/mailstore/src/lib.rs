@@ -35,6 +35,7 @@ mod indexer;
 mod line_endings;
 mod locator;
 mod maildrop;
+mod maintenance;
 mod message_log;
 mod proxy;
 mod quarantine;
@@ -61,8 +62,10 @@ pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;
 pub use message_log::{Gathered, Recorder, TracePage};
+pub use maintenance::Compacted;
 pub use proxy::PROXY_TIMEOUT;
 pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantineOrder, QuarantinePosition};
+pub use maintenance::Compacted;
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{AccountActivity, MailboxInfo, Usage};
 pub use session::{

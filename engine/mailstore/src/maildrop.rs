@@ -68,7 +68,7 @@ impl MaildropSession {
     /// As [`MailStore::read_barrier`].
     pub async fn open(&mut self, account: AccountId) -> Result<Option<(UidValidity, Arc<Maildrop>)>, Error> {
         let Some(at) = self.mail.account_ref(account) else { return Ok(None) };
-        let at = self.mail.read_barrier(at).await?;
+        let at = self.mail.session_barrier(at).await?;
         let found = match self.snapshot(at)? {
             Some(found) => Some(found),
             None => {

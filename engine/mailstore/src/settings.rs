@@ -11,7 +11,7 @@ pub(crate) const GC_GRACE_MIN: TimeSpan = TimeSpan::seconds(5);
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
-    /// The size of the RocksDB block cache.
+    /// The size of the RocksDB block cache. Decompressed messages are cached in another quarter of it.
     pub cache_size: Size,
     /// The size of the cache of MIME structures and envelopes.
     pub structure_cache_size: Size,
@@ -47,6 +47,12 @@ pub struct Settings {
     /// Whether this node keeps a search index. Searches give the same results without it, but scan
     /// all messages. Disabling it deletes the index.
     pub search_index: bool,
+/// Whether stored mail is compressed in the background, with a dictionary that is trained on the
+/// node's own mail. The dictionary keeps passages that many messages share, even after those are
+/// deleted.
+pub recompress: bool,
+/// The age at which mail is recompressed. Reading it is then slightly slower.
+pub recompress_after: TimeSpan,
 }
 
 impl Default for Settings {
@@ -65,6 +71,8 @@ impl Default for Settings {
             max_spool_size: Size::gib(16),
             scrub_rate: Size::mib(1),
             search_index: true,
+recompress: true,
+recompress_after: TimeSpan::hours(1),
         }
     }
 }

@@ -19,6 +19,8 @@ const FILE: &str = "identity.json";
 const REMOVED_FILE: &str = "removed";
 /// Marks a node that has contacted others, which rely on its store from then on.
 const STARTED_FILE: &str = "started";
+/// The name of `cluster/` while the node is being made standalone.
+const RECOVERING_FOLDER: &str = "cluster.recovering";
 const VERSION: u8 = 1;
 /// The validity of a node's mesh certificate.
 pub const CERTIFICATE_LIFE: Duration = Duration::from_secs(90 * 24 * 3600);
@@ -196,15 +198,41 @@ fn has_started(data: &Path) -> bool {
     data.join(FOLDER).join(STARTED_FILE).exists()
 }
 
+/// Takes the node out of its cluster, and keeps it from starting until [`end_recovery`].
+///
+/// # Errors
+/// [`Error::File`].
+pub fn begin_recovery(data: &Path) -> Result<(), Error> {
+let path = data.join(FOLDER);
+let moved = if is_recovering(data) { Ok(()) } else { std::fs::rename(&path, data.join(RECOVERING_FOLDER)) };
+moved.and_then(|()| std::fs::File::open(data)?.sync_all()).map_err(|source| Error::File { path, source })
+}
+
+/// Whether a recovery has begun in this data directory and has not ended.
+pub fn is_recovering(data: &Path) -> bool {
+data.join(RECOVERING_FOLDER).exists()
+}
+
+/// Deletes the node's former identity, and lets it start.
+///
+/// # Errors
+/// [`Error::File`].
+pub fn end_recovery(data: &Path) -> Result<(), Error> {
+let path = data.join(RECOVERING_FOLDER);
+let removed = std::fs::remove_dir_all(&path).and_then(|()| std::fs::File::open(data)?.sync_all());
+removed.map_err(|source| Error::File { path, source })
+}
+
 /// Checks that a node may start from this data directory.
 ///
 /// # Errors
-/// [`Error::Removed`]; [`Error::StoreLost`] if it has an identity and its store is gone.
+/// [`Error::Removed`]; [`Error::Recovering`]; [`Error::StoreLost`] if it has an identity and its store is gone.
 pub fn may_start(data: &Path) -> Result<(), Error> {
     if was_removed(data) {
         return Err(Error::Removed(data.to_owned()));
     }
-    match NodeIdentity::read(data)? {
+    if is_recovering(data) { return Err(Error::Recovering(data.to_owned())); }
+match NodeIdentity::read(data)? {
         Some(identity) if has_started(data) && !Store::is_in(&data.join("store")) => {
             Err(Error::StoreLost(identity.node))
         }

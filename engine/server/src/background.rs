@@ -7,15 +7,10 @@ use estafette_api::Services;
 use estafette_delivery::Acceptor;
 use estafette_outbound::{LeaseSettings, Router, Sender};
 use estafette_reactor::tls::Certificates;
-use estafette_storage::Store;
+
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-
-/// The interval between rounds of garbage collection.
-const GC_INTERVAL: Duration = Duration::from_secs(30);
-/// The maximum number of blobs that one round examines.
-const GC_BLOBS_MAX: usize = 1_000;
 
 /// Spawns the background tasks, and returns the queue sender for the caller to run. Its task must be
 /// awaited rather than aborted, because it may be waiting for a remote server's reply to a message.
@@ -59,25 +54,13 @@ pub(crate) fn start(
     tasks.spawn(Arc::clone(mail).expire_histories());
     tasks.spawn(estafette_api::watch_overcommitted(Arc::clone(services)));
     services.backups.start(tasks);
-    tasks.spawn(collect_garbage(mail.store().clone(), Arc::clone(&services.backups)));
+    let backups = Arc::clone(&services.backups);
+tasks.spawn(Arc::clone(mail).run_garbage_collection(move || backups.is_reading()));
+tasks.spawn(Arc::clone(mail).run_recompression());
     estafette_api::sample_metrics(services, tasks);
-    estafette_api::refresh_lists(services, tasks);
+    estafette_api::refresh_lists(services, config.node.preload_lists, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));
     Ok(sender)
-}
-
-async fn collect_garbage(store: Store, backups: Arc<estafette_backup::Backups>) {
-    loop {
-        tokio::time::sleep(GC_INTERVAL).await;
-        if backups.is_reading() {
-            continue;
-        }
-        let store = store.clone();
-        let round = tokio::task::spawn_blocking(move || store.collect_garbage(GC_BLOBS_MAX)).await;
-        if let Ok(Err(error)) = round {
-            tracing::warn!(%error, "garbage collection of blobs failed");
-        }
-    }
 }
 
 async fn reload(certificates: Arc<Certificates>, interval: Duration) {

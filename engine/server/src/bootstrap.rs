@@ -62,7 +62,8 @@ pub(crate) async fn initialize(
         let shards = (1..=config.node.shards()).map(ShardId).collect();
         services.peers.system_change(Change::SetShards { shards }).await?;
     }
-    let mut settings = services.peers.directory().read().settings().clone();
+    estafette_cluster::activate_format(&services.peers).await?;
+let mut settings = services.peers.directory().read().settings().clone();
     let separator = config.smtp.recipient_delimiter.chars().next();
     if settings.detail_separator != separator {
         settings.detail_separator = separator;

@@ -17,6 +17,7 @@ mod reload;
 mod services;
 mod shared_state;
 mod signals;
+mod systemd;
 
 /// jemalloc returns freed memory to the operating system. RocksDB uses it too.
 #[global_allocator]

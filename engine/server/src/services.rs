@@ -5,7 +5,7 @@ use crate::node::StartError;
 use crate::shared_state::SharedStateMachine;
 use estafette_acme::CertificateService;
 use estafette_antispam::Antispam;
-use estafette_api::Services;
+use estafette_api::{Phase, Services};
 use estafette_auth::{Authenticator, CredentialCache};
 use estafette_cluster::{ClusterController, Membership};
 use estafette_directory::DirectoryMachine;
@@ -34,6 +34,7 @@ pub(crate) async fn open(
     data: &Path,
     store: Store,
     network: &Arc<MeshNetwork>,
+enter: impl Fn(Phase),
 ) -> Result<Services, StartError> {
     let (id, joined) = (network.local_node().unwrap_or(FIRST_NODE), network.local_node().is_some());
     let raft = RaftNode::connected(store.clone(), id, Arc::clone(network) as _, raft_settings(config, data))?;
@@ -49,11 +50,14 @@ pub(crate) async fn open(
     let control = GroupClient::new(control, timeouts);
     let peers = Peers::new(Arc::clone(network) as _, Arc::new(raft), control, directory);
     let membership = Membership::new(Arc::clone(&peers), Arc::clone(network), config.cluster.clone());
-    membership.connect().await?;
+    peers.configure(&config.cluster);
+membership.connect().await?;
+enter(Phase::Quorum(Arc::clone(&peers)));
     wait_for_leader(peers.control().group(), joined.then_some(CONTROL_TIMEOUT)).await?;
     wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT)).await?;
 
-    let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
+    enter(Phase::Shards);
+let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
     let auth = {
         let (login, peers, group) = (config.login.clone(), Arc::clone(&peers), shared_state.clone());
         spawn_blocking(move || Authenticator::new(&login, cache, peers, group, failures)).await??

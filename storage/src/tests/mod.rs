@@ -6,6 +6,7 @@ mod damage;
 mod fixtures;
 mod kill;
 mod missing;
+mod recompress;
 mod references;
 mod repair;
 mod rows;

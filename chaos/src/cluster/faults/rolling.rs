@@ -3,9 +3,11 @@
 //! Expected: the cluster status reports each node as safe to stop, each node shuts down cleanly,
 //! and clients of the other nodes are barely affected.
 
-use super::Scene;
+use super::{Scene, patiently};
+use crate::cluster::control;
 use crate::error::Stop;
 use crate::finding::Finding;
+use estafette_directory::FORMAT_NEWEST;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -15,16 +17,46 @@ const LOOK_PAUSE: Duration = Duration::from_millis(300);
 
 pub(super) async fn restart(mut scene: Scene) -> Result<(), Stop> {
     for number in 1..=scene.cluster.nodes {
-        safe(&scene, number).await?;
-        let mut random = scene.random.fork();
-        {
-            let mut member = scene.cluster.member(number).await?;
-            member.stop().await?;
-            member.launch(&mut random)?;
-            member.serving("after a rolling restart").await?;
-        }
-        scene.pause_ms(0..1000).await;
+        restart_one(&mut scene, number, None).await?;
     }
+    Ok(())
+}
+
+/// Lets the nodes offer the newest cluster format one at a time, and takes the first back before the
+/// last does. The format must be activated at the end, and not before.
+pub(super) async fn upgrade(mut scene: Scene) -> Result<(), Stop> {
+    let (cluster, last) = (scene.cluster.clone(), scene.cluster.nodes);
+    let format = || patiently(async || control::format(cluster.program(), &cluster.data(last)).await);
+    let unexpected = |format| Finding::Command { command: "estafette cluster status".into(), output: format!("format {format}") };
+    let before = format().await?;
+    let mut steps: Vec<_> = (1..last).map(|number| (number, false)).collect();
+    steps.extend([(1, true), (last, last == 1)]);
+    for (number, holds_format) in steps {
+        restart_one(&mut scene, number, Some(holds_format)).await?;
+    }
+    let held = format().await?;
+    if held != before {
+        return Err(unexpected(held).into());
+    }
+    restart_one(&mut scene, 1, Some(false)).await?;
+    patiently(async || match control::format(cluster.program(), &cluster.data(last)).await? {
+        FORMAT_NEWEST => Ok(()),
+        format => Err(unexpected(format).into()),
+    })
+    .await
+}
+
+async fn restart_one(scene: &mut Scene, number: usize, holds_format: Option<bool>) -> Result<(), Stop> {
+    safe(scene, number).await?;
+    let mut random = scene.random.fork();
+    {
+        let mut member = scene.cluster.member(number).await?;
+        member.stop().await?;
+        member.holds_format = holds_format.unwrap_or(member.holds_format);
+        member.launch(&mut random)?;
+        member.serving("after a rolling restart").await?;
+    }
+    scene.pause_ms(0..1000).await;
     Ok(())
 }
 

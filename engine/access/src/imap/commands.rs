@@ -52,7 +52,9 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
             let shown = convert::name(&name).ok_or(Refusal::NoMailbox)?;
             let selection = session.select(&name).await?;
             let recent = session.recent(selection.id, &selection.uids, claim_recent).await?;
-            Response::Selected(Box::new(convert::selected(shown, selection, recent)))
+            let mut selected = Box::new(convert::selected(shown, selection, recent));
+selected.read_only = session.is_read_only();
+Response::Selected(selected)
         }
         Request::Metadata { name } => {
             let name = name.as_ref().map(existing_name).transpose()?;

@@ -67,7 +67,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         ["accounts", _, "sign-ins" | "history" | "links" | "app-passwords", ..] if is_read => "security",
         ["accounts", _, _, ..] if is_read => "settings",
         ["traces"] => "log",
-        ["sessions" | "login-blocks" | "search-index", ..]
+        ["sessions" | "login-blocks" | "search-index" | "store", ..]
         | ["queue" | "backups", ..]
         | ["filter", "training"]
         | ["reports", "send"]

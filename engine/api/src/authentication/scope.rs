@@ -43,7 +43,7 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Queue, &["queue", "senders", "sending"]),
     (
         TokenArea::Cluster,
-        &["cluster", "status", "limits", "certificates", "certificate-requests", "search-index"],
+        &["cluster", "status", "limits", "certificates", "certificate-requests", "search-index", "store"],
     ),
     (TokenArea::Tickets, &["tickets", "support"]),
     (TokenArea::Metrics, &["metrics"]),

@@ -91,13 +91,15 @@ pub(super) async fn refresh_if_few(services: &Services, domains: Domains<'_>) {
     }
 }
 
-/// Refreshes the activity of all accounts, again and again, until `tasks` is aborted.
-pub fn refresh_lists(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+/// Refreshes the activity of all accounts, again and again, until `tasks` is aborted. Without
+/// `preload`, this begins only after a request has built the index.
+pub fn refresh_lists(services: &Arc<Services>, preload: bool, tasks: &mut JoinSet<()>) {
     let services = Arc::clone(services);
     tasks.spawn(async move {
         let (mut query, mut pause) = (Query::first(AccountSort::Created, BATCH), FIRST_PAUSE);
         loop {
             tokio::time::sleep(pause).await;
+if !preload && !services.lists.index.read().await.is_built() { continue; }
             let found = services.lists.read().await.accounts(&query, None, None, None);
             refresh(&services, found.ids).await;
             query.after = found.next;

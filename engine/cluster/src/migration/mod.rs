@@ -3,6 +3,7 @@
 //! `rebalance` plans migrations, `scheduler` runs those that the directory lists, and `job` carries
 //! out one.
 
+pub(crate) mod automatic;
 mod job;
 pub(crate) mod rebalance;
 pub(crate) mod scheduler;

@@ -4,6 +4,7 @@
 //! bytes even out. Each step moves the heaviest account from the fullest shard to the emptiest that
 //! does not reverse their order. Planning ends when the two are close or no account helps.
 
+use estafette_directory::View;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_types::{AccountId, ShardId};
@@ -14,6 +15,9 @@ use std::sync::Arc;
 const CLOSE_PERCENT: u64 = 5;
 /// The most migrations in one plan: half of the directory's limit, which leaves room for others.
 const MIGRATIONS_MAX: usize = 500;
+
+/// The most accounts that a plan considers. In a larger directory, it evens out a sample.
+const SAMPLE_MAX: u32 = 10_000;
 
 /// A planned migration.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,18 +37,16 @@ pub struct Planned {
 /// Plans migrations from the current usage. A migrating account counts for its target, and an
 /// account whose usage is unknown stays. The shards in `without` are emptied.
 pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> {
-    let (accounts, shards) = {
-        let directory = mail.peers().directory().read();
-        let accounts: Vec<_> = directory
-            .all_accounts()
-            .filter_map(|account| {
+    let directory = mail.directory();
+let shards = directory.read().shards().to_vec();
+let accounts: Vec<_> = sample(directory).into_iter().filter_map(|id| {
+let directory = directory.read();
+let account = directory.peek_account(id)?;
                 let at = AccountRef { shard: account.shard?, account: account.id };
                 let moving = directory.migration_of(account.id).map(|moving| moving.to);
                 Some((at, account.username.to_string(), moving))
             })
             .collect();
-        (accounts, directory.shards().to_vec())
-    };
     let at: Vec<AccountRef> = accounts.iter().map(|(at, ..)| *at).collect();
     let usage = mail.usage(&at).await;
     let work = move || {
@@ -68,6 +70,19 @@ pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> 
     };
     // The task fails only by a panic, which has been logged.
     tokio::task::spawn_blocking(work).await.unwrap_or_default()
+}
+
+/// The IDs of all accounts, or of [`SAMPLE_MAX`] of them.
+fn sample(directory: &View) -> BTreeSet<AccountId> {
+/// Multiples of the golden ratio spread evenly, and share no period with the assignment of shards.
+const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
+let (count, end) = { let directory = directory.read(); (directory.counts().1, directory.account_id_end()) };
+if count <= SAMPLE_MAX as usize {
+return directory.read().account_ids(AccountId(0)).collect();
+}
+let (start, scale) = (estafette_storage::now_ms(), |point: u64| (u128::from(point) * u128::from(end.0)) >> 64);
+let points = (0..SAMPLE_MAX).map(|turn| scale(start.wrapping_add(turn.into()).wrapping_mul(STEP)));
+points.filter_map(|point| directory.read().account_ids(AccountId(u64::try_from(point).ok()?)).next()).collect()
 }
 
 /// The load of each shard that may receive accounts.

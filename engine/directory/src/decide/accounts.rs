@@ -19,7 +19,7 @@ impl Draft<'_> {
         let entry = self.directory.need_domain(domain)?;
         self.check_free(entry, &new.local)?;
         let prefix = self.directory.prefixes.get(&entry.record.prefix).ok_or(Refusal::InvalidPrefix)?;
-        let mut prefix = prefix.record.clone();
+        let mut prefix = prefix.clone();
         let account = self.new_account(&entry.record, new, &mut prefix)?;
         self.check_growth(domain, Usage::default(), Usage::of_account(&account))?;
         let (id, username) = (account.id, account.username.clone());
@@ -156,7 +156,7 @@ impl Draft<'_> {
 
     /// Refuses an address that belongs to an account, or to an alias without local delivery.
     pub(super) fn check_free(&self, entry: &DomainEntry, local: &LocalPart) -> Result<(), Refusal> {
-        let holder = entry.holder(local);
+        let holder = self.directory.holder_in(entry, local);
         let alias = holder.alias.and_then(|id| self.directory.alias(id));
         if holder.account.is_some() || alias.is_some_and(|alias| !alias.options.deliver_locally) {
             return Err(Refusal::NameTaken { name: at(local, &entry.record) });
@@ -208,7 +208,7 @@ impl Draft<'_> {
         if user_rules.bcc.remove(&local.folded()).is_some() {
             self.put_user_rules(id, user_rules)?;
         }
-        if is_default_name(local) && entry.holder(local).alias.is_none() {
+        if is_default_name(local) && self.directory.holder_in(entry, local).alias.is_none() {
             self.put_default_alias(entry.record.id, local.clone(), entry.record.administrator)?;
         }
         Ok(Reply::Done)

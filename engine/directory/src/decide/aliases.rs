@@ -14,7 +14,7 @@ use crate::tables::Usage;
 impl Draft<'_> {
     pub(super) fn create_alias(&mut self, new: &NewAlias) -> Result<Reply, Refusal> {
         let entry = self.directory.need_domain(new.domain)?;
-        if entry.holder(&new.local).alias.is_some() {
+        if self.directory.holder_in(entry, &new.local).alias.is_some() {
             return Err(Refusal::NameTaken { name: at(&new.local, &entry.record) });
         }
         let alias = Alias {
@@ -63,7 +63,7 @@ impl Draft<'_> {
         if alias.destinations.is_empty() && !acts {
             return Err(Refusal::NoDestinations);
         }
-        if entry.holder(&alias.local).account.is_some() && (!deliver_locally || bounce) {
+        if self.directory.holder_in(entry, &alias.local).account.is_some() && (!deliver_locally || bounce) {
             return Err(Refusal::NameTaken { name: at(&alias.local, &entry.record) });
         }
         let overlay = Overlay { alias: Some(alias), ..Overlay::saving(self.directory) };

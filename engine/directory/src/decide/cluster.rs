@@ -119,7 +119,14 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    pub(super) fn create_token(
+    pub(super) fn activate_format(&mut self, format: u32) -> Reply {
+let before = self.directory.format();
+self.audit.changed("format", Some(before), Some(format.max(before)));
+self.put(Record::Format(format.max(before)));
+Reply::Done
+}
+
+pub(super) fn create_token(
         &mut self,
         secret_hash: &[u8; 32],
         valid_ms: u64,

@@ -125,7 +125,7 @@ impl Draft<'_> {
     }
 
     fn prefix_for(&self, new: &NewDomain) -> Result<Prefix, Refusal> {
-        let existing = |name: &str| self.directory.prefixes.get(name).map(|entry| &entry.record);
+        let existing = |name: &str| self.directory.prefixes.get(name);
         let fresh = |name: &str| Prefix { name: name.to_owned(), next_number: 1, domain: None };
         if let Some(asked) = &new.prefix {
             if !is_prefix(asked) {

@@ -94,19 +94,19 @@ impl Draft<'_> {
     }
 
     fn set_account_aside(&mut self, id: AccountId) -> Result<Reply, Refusal> {
-        let account = self.detach_account(id)?;
-        self.keep_account(account, false);
+        self.keep_account(self.directory.need_account(id)?, false);
+self.detach_account(id)?;
         self.keep_references(&BTreeSet::from([id]), None);
         Ok(Reply::Done)
     }
 
     fn set_domain_aside(&mut self, id: DomainId) -> Result<Reply, Refusal> {
         let directory = self.directory;
-        let entry = self.detach_domain(id)?;
+        let entry = directory.need_domain(id)?;
         for account in entry.accounts.iter().filter_map(|id| directory.account(*id)) {
             self.keep_account(account, true);
         }
-        self.keep_references(&entry.accounts, Some(id));
+        
         let names = [&entry.record.name].into_iter().chain(&entry.domain_aliases);
         let dkim = names.filter_map(|name| {
             Some(DkimRecord { name: name.clone(), keys: directory.dkim.get(name)?.clone() })
@@ -120,6 +120,8 @@ impl Draft<'_> {
             dkim: dkim.collect(),
         };
         self.put(Record::Hosting(HostingRecord::DeletedDomain(Box::new(deleted))));
+self.detach_domain(id)?;
+self.keep_references(&entry.accounts.iter().copied().collect(), Some(id));
         Ok(Reply::Done)
     }
 

@@ -172,7 +172,7 @@ impl Draft<'_> {
     ) -> Result<Reply, Refusal> {
         let (_, entry) = self.directory.need_mailbox(owner)?;
         self.check_disposable_name(local)?;
-        if entry.holder(local) != Holder::default() {
+        if self.directory.holder_in(entry, local) != Holder::default() {
             return Err(Refusal::NameTaken { name: at(local, &entry.record) });
         }
         if self.directory.disposables_of(owner).count() >= DISPOSABLE_MAX as usize {

@@ -116,7 +116,7 @@ impl Draft<'_> {
     fn leave_aliases(&mut self, account: &Account, from: &DomainEntry) -> Result<Option<CatchAll>, Refusal> {
         let (domain, mut first, mut added) = (from.record.id, None, Usage::default());
         for AccountAddress { local, enabled } in &account.addresses {
-            let mut alias = match from.holder(local).alias {
+            let mut alias = match self.directory.holder_in(from, local).alias {
                 Some(id) => Alias::clone(self.directory.need_alias(id)?),
                 None if *enabled => {
                     added.aliases += u64::from(!is_default_name(local));

@@ -49,7 +49,7 @@ impl<'a> Draft<'a> {
         }
         self.delete_all(&mut deletion)?;
         for address in &account.addresses {
-            let alias = entry.holder(&address.local).alias;
+            let alias = self.directory.holder_in(entry, &address.local).alias;
             if crate::model::is_default_name(&address.local)
                 && alias.is_none_or(|a| deletion.aliases.contains(&a))
             {
@@ -62,7 +62,7 @@ impl<'a> Draft<'a> {
     pub(super) fn delete_alias(&mut self, id: AliasId) -> Result<Reply, Refusal> {
         let alias = self.directory.need_alias(id)?;
         let entry = self.directory.need_domain(alias.domain)?;
-        if alias.is_default() && entry.holder(&alias.local).account.is_none() {
+        if alias.is_default() && self.directory.holder_in(entry, &alias.local).account.is_none() {
             return Err(Refusal::DefaultAddress { name: alias.local.to_string() });
         }
         self.audit.object = at(&alias.local, &entry.record);
@@ -89,7 +89,7 @@ impl<'a> Draft<'a> {
         }
         self.directory.need_operator(|account| account.domain != Some(id))?;
         let mut deletion =
-            Deletion { accounts: entry.accounts.clone(), aliases: entry.aliases.clone(), domain: Some(id) };
+            Deletion { accounts: entry.accounts.iter().copied().collect(), aliases: entry.aliases.iter().copied().collect(), domain: Some(id) };
         self.check_administrators(&deletion, self.directory.root_of(&entry.record))?;
         self.audit.object = entry.record.name.to_string();
         self.audit.changed("accounts", Some(entry.accounts.len()), None);
@@ -102,7 +102,7 @@ impl<'a> Draft<'a> {
         }
         self.forget_name(&entry.record.name);
         if let Some(prefix) = self.directory.prefixes.get(&entry.record.prefix) {
-            self.put(Record::Prefix(Prefix { domain: None, ..prefix.record.clone() }));
+            self.put(Record::Prefix(Prefix { domain: None, ..prefix.clone() }));
         }
         if self.directory.settings().postmaster_domain == Some(id) {
             let settings = Settings { postmaster_domain: None, ..self.directory.settings().clone() };

@@ -32,7 +32,7 @@ impl Draft<'_> {
         if let Some(domain) = account.domain {
             let entry = directory.need_domain(domain)?;
             for address in &account.addresses {
-                let holder = entry.holder(&address.local);
+                let holder = self.directory.holder_in(entry, &address.local);
                 // The deletion itself made an alias if the account had a default address.
                 let stand_in = holder.alias.and_then(|id| directory.alias(id)).filter(|alias| {
                     alias.is_default()
@@ -59,11 +59,12 @@ impl Draft<'_> {
         account: &Account,
         is_absent: &impl Fn(AccountId) -> bool,
     ) -> Vec<(AccountId, Reference)> {
-        self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account.id)));
+        
         self.audit.deleted_or_restored.push(account.id);
         let mut restored = account.clone();
         restored.retain_destinations(|to| stays(to, is_absent));
         self.put(Record::Account(restored));
+self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account.id)));
         in_account(account, is_absent)
     }
 
@@ -106,8 +107,8 @@ impl Draft<'_> {
         self.audit.object = domain.name.to_string();
         self.audit.set("accounts", accounts.len());
         self.take_prefix(&domain)?;
-        self.remove(RecordName::Hosting(HostingKey::DeletedDomain(id)));
         self.put(Record::Domain(domain));
+self.remove(RecordName::Hosting(HostingKey::DeletedDomain(id)));
         for name in &deleted.domain_aliases {
             self.put(Record::DomainAlias(DomainAlias { name: name.clone(), domain: id }));
         }
@@ -148,7 +149,7 @@ impl Draft<'_> {
     }
 
     fn take_prefix(&mut self, domain: &HostedDomain) -> Result<(), Refusal> {
-        let prefix = &self.directory.prefixes.get(&domain.prefix).ok_or(Refusal::InvalidPrefix)?.record;
+        let prefix = self.directory.prefixes.get(&domain.prefix).ok_or(Refusal::InvalidPrefix)?;
         if prefix.domain.is_some() {
             return Err(Refusal::PrefixTaken { prefix: domain.prefix.clone() });
         }

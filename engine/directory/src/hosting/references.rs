@@ -8,7 +8,7 @@ use super::{HostingKey, HostingRecord};
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, AliasOptions, CatchAll, Destination, Forwarding, HostedDomain};
 use crate::rows::{Record, RecordName, Rows};
-use crate::tables::Directory;
+use crate::tables::{Directory, Holder};
 use crate::user_rules::{UserRules, UserRulesRecord};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
@@ -194,7 +194,7 @@ impl Directory {
             return Some(alias);
         }
         let went = bare.options == AliasOptions::default() || self.disposable(bare.id).is_some();
-        let is_free = !entry.locals.contains_key(bare.local.folded().as_str());
+        let is_free = self.holder(bare.domain, &bare.local.folded()) == Holder::default();
         let used = self.family_usage(self.root_of(&entry.record)).aliases;
         let has_room = self.plan_of(&entry.record)?.fields.aliases.is_none_or(|max| used < max.into());
         (emptied && went && is_free && has_room).then(|| Alias { destinations: vec![to], ..bare.clone() })

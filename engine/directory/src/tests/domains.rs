@@ -100,7 +100,7 @@ fn the_ten_thousandth_username() {
     let mut bench = Bench::new();
     let (id, _) = bench.domain("example.org");
     let entry = bench.directory.prefixes.get_mut("example").unwrap();
-    entry.record.next_number = 9_999;
+    entry.next_number = 9_999;
     for expected in ["example9999", "example10000", "example10001"] {
         let account = bench.account(id, &format!("at-{expected}"));
         let login = bench.directory.login(expected).unwrap();

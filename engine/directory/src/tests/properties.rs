@@ -36,7 +36,7 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
     let domains: Vec<DomainId> = directory.domains.keys().copied().collect();
     let domain = pick(&domains, n[0]);
     let account = pick(&accounts(directory), n[1]);
-    let mut aliases: Vec<AliasId> = directory.aliases.keys().copied().collect();
+    let mut aliases: Vec<AliasId> = directory.alias_ids().collect();
     aliases.sort_unstable();
     let alias = pick(&aliases, n[1]);
     let local = local(NAMES[usize::from(n[2]) % NAMES.len()]);
@@ -168,7 +168,7 @@ fn next(directory: &Directory, node: Mention) -> Vec<Mention> {
 
 fn has_loop(directory: &Directory) -> bool {
     let accounts = directory.all_accounts().map(|account| Mention::Account(account.id));
-    let all: Vec<Mention> = accounts.chain(directory.aliases.keys().map(|id| Mention::Alias(*id))).collect();
+    let all: Vec<Mention> = accounts.chain(directory.alias_ids().map(Mention::Alias)).collect();
     let edges: BTreeMap<Mention, Vec<Mention>> =
         all.iter().map(|node| (*node, next(directory, *node))).collect();
     all.iter().any(|start| {
@@ -276,7 +276,7 @@ proptest! {
         // Every default address of every domain exists.
         for entry in directory.domains.values() {
             for name in crate::DEFAULT_ADDRESSES {
-                prop_assert!(entry.locals.contains_key(name));
+                prop_assert!(directory.holder(entry.record.id, name) != Default::default());
             }
         }
     }

@@ -34,14 +34,10 @@ pub(super) async fn run(mail: Arc<MailStore>) {
 }
 
 async fn sample(mail: &MailStore, shard: ShardId) -> Result<(), Error> {
-    let accounts: Vec<_> = {
-        let directory = mail.directory().read();
-        let here = directory.all_accounts().filter(|account| account.shard == Some(shard));
-        here.map(|account| (account.domain, account.id)).collect()
-    };
-    let view = mail.store.view();
+    let (directory, view) = (mail.directory().clone(), mail.store.view());
     let work = move || -> Result<Vec<Command>, Error> {
-        let mut usage = Vec::with_capacity(accounts.len());
+        let accounts = directory.scan_accounts(|account| (account.shard == Some(shard)).then_some((account.domain, account.id)));
+let mut usage = Vec::with_capacity(accounts.len());
         for (domain, account) in accounts {
             let (bytes, _) = read::usage(&view, AccountRef { shard, account })?;
             usage.push((Party { domain, account: Some(account) }, bytes));

@@ -105,7 +105,10 @@ impl AccountSession {
         Ok(())
     }
 
-    /// Whether only other nodes serve the account now, so that the client must reconnect.
+    /// Whether the node has no quorum and lets the session only read.
+pub fn is_read_only(&self) -> bool { self.mail.peers.serves_stale_reads() }
+
+/// Whether only other nodes serve the account now, so that the client must reconnect.
     pub fn is_remote(&self) -> bool {
         self.mail.remote_location(self.at).is_some()
     }
@@ -130,7 +133,7 @@ impl AccountSession {
     /// As [`MailStore::read_barrier`].
     pub async fn read_barrier(&mut self) -> Result<AccountRef, Error> {
         let before = self.position();
-        let at = self.mail.read_barrier(self.at).await?;
+        let at = self.mail.session_barrier(self.at).await?;
         self.found_at(at, before);
         Ok(at)
     }

@@ -16,7 +16,7 @@ const STORE: &str = "store";
 const SHOWN_MAX: usize = 100;
 
 pub(super) fn run(context: &Context) -> Result<(), CommandError> {
-    let store = open(&context.data)?;
+    let store = open(&context.data, Settings::default())?;
     let view = store.view();
     let directory = Directory::load(&StoreRows(&view))?;
     let style = ProgressStyle::with_template("{bar:40} {pos}/{len} messages");
@@ -31,14 +31,15 @@ pub(super) fn run(context: &Context) -> Result<(), CommandError> {
     if report.good { Ok(()) } else { Err(CliError::Damaged { count: report.problem_count }.into()) }
 }
 
-fn open(data: &Path) -> Result<Store, CommandError> {
+/// Opens the store of a node that is not running.
+pub(super) fn open(data: &Path, settings: Settings) -> Result<Store, CommandError> {
     let folder = data.join(STORE);
     // Opening an empty directory would create a store.
     let empty = std::fs::read_dir(&folder).map_or(true, |mut entries| entries.next().is_none());
     if empty {
         return Err(CommandError::NoStore(data.to_owned()));
     }
-    match Store::open(&folder, Settings::default()) {
+    match Store::open(&folder, settings) {
         Err(estafette_storage::Error::Locked { .. }) => Err(CommandError::Running(data.to_owned())),
         opened => Ok(opened?),
     }

@@ -1,4 +1,4 @@
-//! `estafette cluster join`, which runs before the node's server exists.
+//! `estafette cluster`, with the subcommands that run while the node's server does not.
 
 use super::CommandError;
 use crate::config::Config;
@@ -18,15 +18,17 @@ pub(super) enum ClusterCommand {
         token: String,
         /// The settings file of this node
         #[arg(long)]
-        config: Option<PathBuf>,
-    },
+        config: Option<PathBuf>, },
+/// Continue with this stopped node alone, after most nodes were lost for good
+Recover(super::recover::RecoverArguments),
 }
 
 impl ClusterCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
         match self {
             ClusterCommand::Client(command) => Ok(command.run(context, estafette_peers::was_removed)?),
-            ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
+            ClusterCommand::Recover(arguments) => arguments.run(context),
+ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
         }
     }
 }

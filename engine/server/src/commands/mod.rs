@@ -8,6 +8,7 @@ mod backup;
 mod check;
 mod cluster;
 mod config;
+mod recover;
 mod serve;
 
 #[cfg(test)]
@@ -83,7 +84,7 @@ enum CommandError {
     Config(#[from] crate::config::ConfigError),
     #[error(transparent)]
     Start(#[from] crate::node::StartError),
-    #[error("a server is running on {}; stop it before checking its store", .0.display())]
+    #[error("a server is running on {}; stop it first", .0.display())]
     Running(PathBuf),
     #[error("{} holds no store", .0.display())]
     NoStore(PathBuf),

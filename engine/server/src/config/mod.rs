@@ -59,7 +59,7 @@ const PROCESSORS_PER_SHARD: usize = 4;
 const SHARDS_MAX: u32 = 4;
 
 /// Identity and resources of this node.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct NodeConfig {
     /// The host name that the node announces to clients. If empty, the name of the system is used.
@@ -74,6 +74,13 @@ pub(crate) struct NodeConfig {
     /// which uses io_uring where it is permitted. With io_uring, sessions do not count against the
     /// limit on open files.
     pub(crate) io: IoConfig,
+/// Whether the index behind the manager's lists is built at the start. Otherwise the first request
+/// for a list builds it. Disable this to save memory on a node that serves only mail.
+pub(crate) preload_lists: bool,
+}
+
+impl Default for NodeConfig {
+fn default() -> NodeConfig { NodeConfig { hostname: String::new(), shards: 0, threads: 0, io: IoConfig::Auto, preload_lists: true } }
 }
 
 /// The I/O driver for sessions.

@@ -6,10 +6,10 @@ mod tests;
 use crate::config::Config;
 use crate::node::StartError;
 use estafette_access::Access;
-use estafette_api::{PublicServer, Services};
+use estafette_api::{PublicServer, Services, Startup};
 use estafette_api_types::socket::socket_path;
 use estafette_delivery::Acceptor;
-use estafette_inbound::{Inbound, Kind};
+use estafette_inbound::{Inbound, Kind, Retries};
 use estafette_reactor::tls::Certificates;
 use estafette_reactor::{Current, Listener, Sessions, Threads, bind};
 use estafette_types::{Endpoint, Networks};
@@ -20,6 +20,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
+
+/// How long a client of a starting node may leave a response unread.
+const PROVISIONAL_WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The running listeners.
 #[derive(Default)]
@@ -52,18 +55,19 @@ pub(crate) struct Protocols {
 impl Protocols {
     pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
         Protocols {
-            inbound: Current::new(inbound(services, config, Default::default())),
+            inbound: Current::new(inbound(services, config, Default::default(), Retries::new(&services.mail))),
             access: Current::new(access(services, config)),
         }
     }
 
     pub(crate) fn reload(&self, services: &Services, config: &Config) {
-        self.inbound.set(inbound(services, config, Arc::clone(&self.inbound.get().observer)));
+        let old = self.inbound.get();
+self.inbound.set(inbound(services, config, Arc::clone(&old.observer), Arc::clone(&old.retries)));
         self.access.set(access(services, config));
     }
 }
 
-fn inbound(services: &Services, config: &Config, observer: estafette_inbound::Observer) -> Inbound {
+fn inbound(services: &Services, config: &Config, observer: estafette_inbound::Observer, retries: Arc<Retries>) -> Inbound {
     Inbound {
         settings: config.smtp.clone(),
         hostname: Arc::clone(&services.hostname),
@@ -75,8 +79,7 @@ fn inbound(services: &Services, config: &Config, observer: estafette_inbound::Ob
         notifier: Arc::clone(&services.notifier),
         limiter: Arc::clone(&services.limiter),
         acceptor: Acceptor::of(&services.mail, &services.hostname),
-        observer,
-    }
+        observer, retries, }
 }
 
 fn access(services: &Services, config: &Config) -> Access {
@@ -158,6 +161,18 @@ fn bind_first(
     Err(last.map_or(StartError::NoAddress, StartError::from))
 }
 
+/// Answers on the control socket and on `listen.http` until the node has started.
+pub(crate) fn start_provisional(config: &Config, data: &Path) -> Result<Startup, StartError> {
+let mut listeners = Vec::new();
+// Nobody could know a port that the system chooses.
+for endpoint in config.listen.http.iter().filter(|endpoint| endpoint.port != 0) {
+for socket in bind_first(*endpoint, 1, PROVISIONAL_WRITE_TIMEOUT)? {
+listeners.push(tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?);
+}
+}
+Startup::serve(data, listeners).map_err(|source| StartError::File { path: socket_path(data), source })
+}
+
 /// Binds all listeners and the control socket, and starts serving them.
 pub(crate) fn start(
     services: &Arc<Services>,
@@ -173,6 +188,7 @@ pub(crate) fn start(
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
     let Protocols { inbound, access } = protocols;
+inbound.get().retries.start(tasks);
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
         ("submission", Kind::Submission, &listen.submission, false),
