@@ -6,8 +6,8 @@ use crate::error::BenchError;
 use clap::Args;
 use estafette_directory::password::{Hasher, Parameters};
 use estafette_directory::{
-    Actor, Administrator, At, Change, Command, Directory, NewAccount, NewDomain, Origin, PlanFields, PlanSource,
-    QuotaChoice, Reply, Role, TransactionRows,
+    Actor, Administrator, At, Change, Command, Directory, NewAccount, NewDomain, Origin, PlanFields,
+    PlanSource, QuotaChoice, Reply, Role, TransactionRows,
 };
 use estafette_storage::{Family, Settings, Store, Transaction, now_ms};
 use estafette_types::{Domain, LocalPart, ShardId};
@@ -52,7 +52,8 @@ impl Writer {
     fn apply(&mut self, change: Change) -> Result<Reply, BenchError> {
         let command = Command { actor: Actor::Console, origin: Origin::LocalSocket, change };
         let at = At { time_ms: now_ms(), ..At::default() };
-        let applied = self.directory.apply(&at, &command, &mut TransactionRows(&mut self.tx)).map_err(failed)?;
+        let applied =
+            self.directory.apply(&at, &command, &mut TransactionRows(&mut self.tx)).map_err(failed)?;
         self.commands += 1;
         if self.commands.is_multiple_of(BATCH) {
             self.write()?;
@@ -74,11 +75,15 @@ impl Fill {
     pub(crate) fn run(self) -> Result<(), BenchError> {
         std::fs::create_dir(&self.data)?;
         let store = Store::open(&self.data.join("store"), Settings::default()).map_err(failed)?;
-        let mut writer = Writer { tx: store.transaction(), store, directory: Directory::default(), commands: 0 };
+        let mut writer =
+            Writer { tx: store.transaction(), store, directory: Directory::default(), commands: 0 };
         // The server verifies the hash by the parameters in it.
-        let hash = Hasher::new(Parameters::default()).and_then(|hasher| hasher.hash(&self.password)).map_err(failed)?;
+        let hash = Hasher::new(Parameters::default())
+            .and_then(|hasher| hasher.hash(&self.password))
+            .map_err(failed)?;
         let account = |number: u64| {
-            let given = GIVEN_NAMES.iter().cycle().nth(usize::try_from(number % 7).unwrap_or(0)).unwrap_or(&"");
+            let given =
+                GIVEN_NAMES.iter().cycle().nth(usize::try_from(number % 7).unwrap_or(0)).unwrap_or(&"");
             Ok::<_, BenchError>(NewAccount {
                 local: LocalPart::parse(&format!("{given}.{number}")).map_err(failed)?,
                 real_name: format!("{given} {}", letters(number)),
@@ -89,8 +94,16 @@ impl Fill {
             })
         };
         writer.apply(Change::SetShards { shards: (1..=SHARDS).map(ShardId).collect() })?;
-        let plan = PlanFields { name: "unlimited".into(), storage_bytes: None, mailboxes: None, subdomains: None, aliases: None };
-        let Reply::Plan(plan) = writer.apply(Change::CreatePlan(plan))? else { return Err(failed("no plan")) };
+        let plan = PlanFields {
+            name: "unlimited".into(),
+            storage_bytes: None,
+            mailboxes: None,
+            subdomains: None,
+            aliases: None,
+        };
+        let Reply::Plan(plan) = writer.apply(Change::CreatePlan(plan))? else {
+            return Err(failed("no plan"));
+        };
         let mut domains = Vec::new();
         for number in 0..self.domains {
             let new = NewDomain {

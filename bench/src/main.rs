@@ -73,8 +73,8 @@ enum What {
     /// Compare the time for lists and searches in a small and a large directory.
     Lists(lists::Lists),
     /// Write a large directory into a new data directory, for `bench/directory`.
-Directory(directory::Fill),
-/// Compare SEARCH, SORT and THREAD in one large mailbox with Dovecot.
+    Directory(directory::Fill),
+    /// Compare SEARCH, SORT and THREAD in one large mailbox with Dovecot.
     Search(load::Search),
     /// Compare the JMAP listing of the newest conversations in a small and a large mailbox.
     Jmap(load::Jmap),
@@ -121,7 +121,7 @@ async fn run(what: What) -> Result<(), BenchError> {
         What::Relay(relay) => relay.run().await,
         What::Backlog(backlog) => backlog.run().await,
         What::Lists(lists) => lists.run(),
-What::Directory(fill) => fill.run(),
+        What::Directory(fill) => fill.run(),
         What::Search(search) => search.run().await,
         What::Jmap(jmap) => jmap.run().await,
         What::Cluster(cluster) => cluster.run().await,

@@ -145,7 +145,8 @@ impl Group {
             Leader::Remote(leader) => {
                 let pin = self.0.client.pinned.pin(&proposal.blobs);
                 let forwarded = forward::propose(&self.0.client, leader, group, proposal, until);
-let (index, response) = self.until_replaced(leader, forwarded, Error::Interrupted { group }).await?;
+                let (index, response) =
+                    self.until_replaced(leader, forwarded, Error::Interrupted { group }).await?;
                 if until == Until::Readable {
                     self.wait_readable(index).await;
                 } else {
@@ -158,23 +159,29 @@ let (index, response) = self.until_replaced(leader, forwarded, Error::Interrupte
     }
 
     /// Waits for a request to `leader`, or fails with `replaced` once another node leads. The link to a
-/// frozen node would take seconds longer to time out.
-async fn until_replaced<T>(&self, leader: NodeId, request: impl Future<Output = Result<T, Error>>, replaced: Error) -> Result<T, Error> {
-let state = &self.0.leader_state;
-let replacement = async {
-let has_successor = |(): &()| ![Leader::Unknown, Leader::Remote(leader)].contains(&state.leader());
-// This cannot fail, because `state` owns the sender.
-let _ = state.changes().wait_for(has_successor).await;
-tokio::time::sleep(REPLACED_LEADER_WAIT).await;
-};
-tokio::select! {
-    biased;
-    response = request => response,
-    () = replacement => Err(replaced),
-}
-}
+    /// frozen node would take seconds longer to time out.
+    async fn until_replaced<T>(
+        &self,
+        leader: NodeId,
+        request: impl Future<Output = Result<T, Error>>,
+        replaced: Error,
+    ) -> Result<T, Error> {
+        let state = &self.0.leader_state;
+        let replacement = async {
+            let has_successor =
+                |(): &()| ![Leader::Unknown, Leader::Remote(leader)].contains(&state.leader());
+            // This cannot fail, because `state` owns the sender.
+            let _ = state.changes().wait_for(has_successor).await;
+            tokio::time::sleep(REPLACED_LEADER_WAIT).await;
+        };
+        tokio::select! {
+            biased;
+            response = request => response,
+            () = replacement => Err(replaced),
+        }
+    }
 
-/// Keeps the blobs pinned until entry `index` is written here or a timeout passes, because the
+    /// Keeps the blobs pinned until entry `index` is written here or a timeout passes, because the
     /// leader does not send them back.
     fn pin_until_written(&self, pin: BlobPin, index: u64) {
         let mut written = self.0.shared.written.subscribe();
@@ -273,9 +280,9 @@ tokio::select! {
             let reply = match self.0.leader_state.leader() {
                 Leader::Local => self.read_index_as_leader().await,
                 Leader::Remote(leader) => {
-let request = forward::index(&self.0.client, leader, group);
-self.until_replaced(leader, request, Error::NotLeader { group, leader: None }).await
-}
+                    let request = forward::index(&self.0.client, leader, group);
+                    self.until_replaced(leader, request, Error::NotLeader { group, leader: None }).await
+                }
                 Leader::Unknown => Err(Error::NotLeader { group, leader: None }),
             };
             match reply {

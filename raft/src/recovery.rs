@@ -81,9 +81,16 @@ pub fn make_sole_member(store: &Store, id: NodeId) -> Result<(), Error> {
         };
         let term = found.vote.map_or(0, |vote| vote.leader_id.term).max(last.leader_id.term) + 1;
         let membership = Membership::new_with_defaults(vec![BTreeSet::from([id.0])], []);
-        let entry = Entry { log_id: codec::log_id(term, id.0, last.index + 1), payload: Payload::Membership(membership) };
+        let entry = Entry {
+            log_id: codec::log_id(term, id.0, last.index + 1),
+            payload: Payload::Membership(membership),
+        };
         batch.put(Family::RaftLog, keys::entry(group, entry.log_id.index), codec::encode_entry(&entry));
-        batch.put(Family::RaftMeta, keys::meta(group, Meta::Vote), codec::encode_vote(&Vote::new(term + 1, id.0)));
+        batch.put(
+            Family::RaftMeta,
+            keys::meta(group, Meta::Vote),
+            codec::encode_vote(&Vote::new(term + 1, id.0)),
+        );
         batch.delete(Family::RaftMeta, keys::meta(group, Meta::LastBeforeErase));
     }
     commit(store, batch, marks)

@@ -17,7 +17,7 @@ use crate::group::Limits;
 use crate::peers::PeerClient;
 use crate::peers::forward;
 use crate::peers::wire::{Reply, Rpc};
-use crate::{Channel, Status, GroupId, NodeId, Proposal, Until};
+use crate::{Channel, GroupId, NodeId, Proposal, Status, Until};
 
 /// The delay before another round when no replica knew the leader.
 const LEADER_RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -77,14 +77,14 @@ impl RemoteGroup {
                 let first = self.0.nodes.lock().front().copied();
                 let Some(to) = first else { break };
                 let response = tokio::select! {
-    biased;
-    response = forward::propose(&self.0.client, to, group, &proposal, Until::Done) => response,
-    leader = Box::pin(self.other_leader(to)) => {
-        self.redirect(to, Some(leader));
-        Err(Error::Interrupted { group })
-    }
-};
-match response {
+                    biased;
+                    response = forward::propose(&self.0.client, to, group, &proposal, Until::Done) => response,
+                    leader = Box::pin(self.other_leader(to)) => {
+                        self.redirect(to, Some(leader));
+                        Err(Error::Interrupted { group })
+                    }
+                };
+                match response {
                     Ok((_, response)) => return Ok(response),
                     Err(Error::NotLeader { leader, .. }) => self.redirect(to, leader),
                     Err(error) => return Err(error),
@@ -98,22 +98,26 @@ match response {
     }
 
     /// Resolves when a replica other than `asked` says that it leads. `asked` may be frozen, and its link
-/// would take seconds longer to time out.
-async fn other_leader(&self, asked: NodeId) -> NodeId {
-sleep(STALLED_AFTER).await;
-loop {
-let others: Vec<NodeId> = self.0.nodes.lock().iter().copied().filter(|node| *node != asked).collect();
-for node in others {
-let status = self.0.client.call::<Reply<Status>>(node, Channel::Urgent, self.id(), Rpc::Status, []);
-if let Ok(Ok(Reply::Value(Status { is_leader: true, .. }))) = timeout(STALLED_INTERVAL, status).await {
-return node;
-}
-}
-sleep(STALLED_INTERVAL).await;
-}
-}
+    /// would take seconds longer to time out.
+    async fn other_leader(&self, asked: NodeId) -> NodeId {
+        sleep(STALLED_AFTER).await;
+        loop {
+            let others: Vec<NodeId> =
+                self.0.nodes.lock().iter().copied().filter(|node| *node != asked).collect();
+            for node in others {
+                let status =
+                    self.0.client.call::<Reply<Status>>(node, Channel::Urgent, self.id(), Rpc::Status, []);
+                if let Ok(Ok(Reply::Value(Status { is_leader: true, .. }))) =
+                    timeout(STALLED_INTERVAL, status).await
+                {
+                    return node;
+                }
+            }
+            sleep(STALLED_INTERVAL).await;
+        }
+    }
 
-/// Selects the next node to try: the hinted leader, or else the next replica.
+    /// Selects the next node to try: the hinted leader, or else the next replica.
     fn redirect(&self, asked: NodeId, leader: Option<NodeId>) {
         let mut nodes = self.0.nodes.lock();
         if nodes.front() != Some(&asked) {

@@ -177,9 +177,11 @@ impl Shared {
         self.database.db().flush_wal(true).map_err(|error| self.fail(&error.into()))
     }
 
-    pub(crate) fn has_commits(&self) -> bool { !self.queue.lock().commits.is_empty() }
+    pub(crate) fn has_commits(&self) -> bool {
+        !self.queue.lock().commits.is_empty()
+    }
 
-/// Returns whether a commit that hit a full disk should be retried.
+    /// Returns whether a commit that hit a full disk should be retried.
     fn waits(&self) -> bool {
         self.waiting.load(Ordering::Relaxed) && !self.queue.lock().closed
     }
@@ -387,9 +389,9 @@ impl Committer {
         metrics::counter!("estafette_storage_sync_bytes_total").increment(bytes as u64);
         self.file.write(&next).map_err(|error| self.shared.fail(&error))?;
         self.unsynced_since.get_or_insert(start);
-for rewrite in commits.iter().flat_map(|commit| &commit.batch.rewrites).filter(|one| one.is_last()) {
-self.compaction.removed(rewrite.stored.location, rewrite.stored.len);
-}
+        for rewrite in commits.iter().flat_map(|commit| &commit.batch.rewrites).filter(|one| one.is_last()) {
+            self.compaction.removed(rewrite.stored.location, rewrite.stored.len);
+        }
         self.watermark = next;
         *self.shared.marks.lock() = self.watermark.marks.values().copied().collect();
         Ok(())
@@ -437,13 +439,15 @@ self.compaction.removed(rewrite.stored.location, rewrite.stored.len);
             written.insert(hash, new.write(database, out, known)?);
         }
         for rewrite in commits.iter().flat_map(|commit| &commit.batch.rewrites) {
-// The blob may have been deleted since it was read, or be repaired by this write.
-let is_repaired = commits.iter().flat_map(|commit| &commit.batch.blobs).any(|new| new.repairs(&rewrite.hash));
-if !is_repaired && BlobState::find(database, &rewrite.hash)? == BlobState::Stored(rewrite.stored) {
-rewrite.write(database, out);
-}
-}
-let now_ms = now_ms();
+            // The blob may have been deleted since it was read, or be repaired by this write.
+            let is_repaired =
+                commits.iter().flat_map(|commit| &commit.batch.blobs).any(|new| new.repairs(&rewrite.hash));
+            if !is_repaired && BlobState::find(database, &rewrite.hash)? == BlobState::Stored(rewrite.stored)
+            {
+                rewrite.write(database, out);
+            }
+        }
+        let now_ms = now_ms();
         for commit in commits {
             commit.batch.write_rows(database, out)?;
             for hash in commit.batch.gc_candidates() {

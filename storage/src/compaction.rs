@@ -66,9 +66,9 @@ const VERSIONS_MAX: u64 = 8;
 /// Tracks deleted blobs that may still occupy disk space, and schedules the compaction jobs.
 pub(crate) struct BlobCompactor {
     removed_bytes: u64,
-/// The part of `removed_bytes` that is not just assumed.
-counted_bytes: u64,
-locations: Vec<Location>,
+    /// The part of `removed_bytes` that is not just assumed.
+    counted_bytes: u64,
+    locations: Vec<Location>,
     everywhere: bool,
     next: Instant,
     /// The running job, which returns whether it completed.
@@ -82,7 +82,7 @@ impl BlobCompactor {
         let (locations, next, ended) = (Vec::new(), Instant::now(), Arc::default());
         BlobCompactor {
             removed_bytes: DROP_GARBAGE_BYTES,
-counted_bytes: 0,
+            counted_bytes: 0,
             locations,
             everywhere: true,
             next,
@@ -94,7 +94,7 @@ counted_bytes: 0,
     /// Records that `bytes` were deleted at `location`.
     pub(crate) fn removed(&mut self, location: Location, bytes: u64) {
         self.removed_bytes = self.removed_bytes.saturating_add(bytes);
-self.counted_bytes = self.counted_bytes.saturating_add(bytes);
+        self.counted_bytes = self.counted_bytes.saturating_add(bytes);
         self.everywhere |= self.locations.len() == LOCATIONS_MAX;
         if !self.everywhere {
             self.locations.push(location);
@@ -125,9 +125,10 @@ self.counted_bytes = self.counted_bytes.saturating_add(bytes);
         let scarce = shared.space.is_scarce();
         let files = BlobFiles::of(&shared.database);
         let spare_bytes = shared.space.spare_bytes().saturating_sub(files.space_for_tables());
-        let is_worthwhile = self.counted_bytes >= DROP_GARBAGE_BYTES.max(files.table_bytes / DROP_TABLE_FACTOR);
-let is_due = is_worthwhile || (self.has_garbage() && scarce);
-let job = if is_due && shared.space.free_bytes() > files.space_for_tables() {
+        let is_worthwhile =
+            self.counted_bytes >= DROP_GARBAGE_BYTES.max(files.table_bytes / DROP_TABLE_FACTOR);
+        let is_due = is_worthwhile || (self.has_garbage() && scarce);
+        let job = if is_due && shared.space.free_bytes() > files.space_for_tables() {
             tracing::info!(bytes = self.removed_bytes, "compacting to reclaim the space of deleted blobs");
             Job::DropGarbage(self.take_ranges(&files))
         } else if shared.database.verification().damaged_count() == 0
@@ -167,40 +168,42 @@ let job = if is_due && shared.space.free_bytes() > files.space_for_tables() {
 }
 
 impl Store {
-/// Frees the space of all deleted rows and blobs, as far as free space allows files to be
-/// rewritten. This may rewrite the whole store. The call blocks until that is done, or until the
-/// end of the step in which `stop` is set.
-///
-/// # Errors
-/// [`Error::Full`] if space is scarce, or [`Error::Failed`] if a write has failed.
-pub fn compact_all(&self, stop: &AtomicBool) -> Result<(), Error> {
-let (database, space) = (self.database(), self.space());
-space.ensure(crate::blob::offset(BlobFiles::of(database).space_for_tables()))?;
-self.flush()?;
-Job::DropGarbage(BlobFiles::of(database).parts()).run(database, stop);
-for _ in 0..FULL_ROUNDS_MAX {
-let files = BlobFiles::of(database);
-let is_blocked = database.verification().damaged_count() > 0 || stop.load(Ordering::Relaxed);
-let share = files.share_within(space.spare_bytes().saturating_sub(files.space_for_tables()));
-let Some(share) = share.filter(|_| !is_blocked && files.garbage_bytes > files.bytes / 100) else { break };
-Job::Relocate { share, parts: files.parts() }.run(database, stop);
-}
-for family in Family::ALL.into_iter().filter(|family| *family != Family::Blob) {
-let table_bytes = database.number(family, "rocksdb.live-sst-files-size");
-if !stop.load(Ordering::Relaxed) && space.spare_bytes() > table_bytes.min(TABLES_AT_ONCE_BYTES) {
-self.compact(family)?;
-}
-}
-database.db().compact_range_cf(database.internal(), None::<&[u8]>, None::<&[u8]>);
-Ok(())
-}
+    /// Frees the space of all deleted rows and blobs, as far as free space allows files to be
+    /// rewritten. This may rewrite the whole store. The call blocks until that is done, or until the
+    /// end of the step in which `stop` is set.
+    ///
+    /// # Errors
+    /// [`Error::Full`] if space is scarce, or [`Error::Failed`] if a write has failed.
+    pub fn compact_all(&self, stop: &AtomicBool) -> Result<(), Error> {
+        let (database, space) = (self.database(), self.space());
+        space.ensure(crate::blob::offset(BlobFiles::of(database).space_for_tables()))?;
+        self.flush()?;
+        Job::DropGarbage(BlobFiles::of(database).parts()).run(database, stop);
+        for _ in 0..FULL_ROUNDS_MAX {
+            let files = BlobFiles::of(database);
+            let is_blocked = database.verification().damaged_count() > 0 || stop.load(Ordering::Relaxed);
+            let share = files.share_within(space.spare_bytes().saturating_sub(files.space_for_tables()));
+            let Some(share) = share.filter(|_| !is_blocked && files.garbage_bytes > files.bytes / 100) else {
+                break;
+            };
+            Job::Relocate { share, parts: files.parts() }.run(database, stop);
+        }
+        for family in Family::ALL.into_iter().filter(|family| *family != Family::Blob) {
+            let table_bytes = database.number(family, "rocksdb.live-sst-files-size");
+            if !stop.load(Ordering::Relaxed) && space.spare_bytes() > table_bytes.min(TABLES_AT_ONCE_BYTES) {
+                self.compact(family)?;
+            }
+        }
+        database.db().compact_range_cf(database.internal(), None::<&[u8]>, None::<&[u8]>);
+        Ok(())
+    }
 
-/// Returns the size in bytes of the database's files, including the write-ahead log.
-#[must_use]
-pub fn disk_bytes(&self) -> u64 {
-let files = std::fs::read_dir(self.dir().join("db")).into_iter().flatten().flatten();
-files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
-}
+    /// Returns the size in bytes of the database's files, including the write-ahead log.
+    #[must_use]
+    pub fn disk_bytes(&self) -> u64 {
+        let files = std::fs::read_dir(self.dir().join("db")).into_iter().flatten().flatten();
+        files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
+    }
 }
 
 /// A compaction job.
@@ -215,7 +218,7 @@ impl Job {
     /// Runs the job, and returns whether it completed.
     pub(crate) fn run(self, database: &Database, ended: &AtomicBool) -> bool {
         let _only_job = database.compacting().lock();
-let faults = || database.number(Family::Blob, "rocksdb.background-errors");
+        let faults = || database.number(Family::Blob, "rocksdb.background-errors");
         let before = faults();
         // Flush first, because compaction does not see deletions in the memtable. The flush fails
         // while RocksDB is out of space.
@@ -290,13 +293,15 @@ impl BlobFiles {
         if few || self.garbage_bytes / most < self.bytes / 100 {
             return None;
         }
-        self.share_within(RELOCATE_BYTES.max(RELOCATE_TABLE_FACTOR.saturating_mul(self.table_bytes)).min(spare_bytes))
-}
+        self.share_within(
+            RELOCATE_BYTES.max(RELOCATE_TABLE_FACTOR.saturating_mul(self.table_bytes)).min(spare_bytes),
+        )
+    }
 
-/// Returns the fraction of the blob files that has about `bytes`, unless that is less than a file.
-#[allow(clippy::cast_precision_loss)]
-fn share_within(&self, bytes: u64) -> Option<f64> {
-let wanted = bytes / (self.bytes / self.files.max(1)).max(1);
+    /// Returns the fraction of the blob files that has about `bytes`, unless that is less than a file.
+    #[allow(clippy::cast_precision_loss)]
+    fn share_within(&self, bytes: u64) -> Option<f64> {
+        let wanted = bytes / (self.bytes / self.files.max(1)).max(1);
         // Add half a file, because RocksDB rounds the fraction down to whole files.
         (wanted > 0)
             .then(|| (wanted.min(self.files) as f64 + 0.5) / self.files as f64)

@@ -26,10 +26,10 @@ pub(crate) struct Opened {
     pub(crate) db: DB,
     uncached: ReadOptions,
     verification: VerificationCache,
-unpacker: Unpacker,
-recompressing: Mutex<()>,
-compacting: Mutex<()>,
-_lock: Arc<File>,
+    unpacker: Unpacker,
+    recompressing: Mutex<()>,
+    compacting: Mutex<()>,
+    _lock: Arc<File>,
 }
 
 /// The handles of the column families in the order of [`Family::ALL`], and of the internal column
@@ -79,9 +79,9 @@ impl Database {
         uncached.set_verify_checksums(true);
         let verification = VerificationCache::new();
         let unpacker = Unpacker::new(tuning.unpacked_cache_bytes());
-let (recompressing, compacting) = Default::default();
-let opened = Opened { db, uncached, verification, unpacker, recompressing, compacting, _lock: lock };
-Database::try_new(opened, |opened| {
+        let (recompressing, compacting) = Default::default();
+        let opened = Opened { db, uncached, verification, unpacker, recompressing, compacting, _lock: lock };
+        Database::try_new(opened, |opened| {
             let missing = |name: &str| Error::damaged("database", format!("column family {name} is missing"));
             let internal = opened.db.cf_handle(INTERNAL).ok_or_else(|| missing(INTERNAL))?;
             let mut families = [None; Family::ALL.len()];
@@ -107,20 +107,20 @@ Database::try_new(opened, |opened| {
     }
 
     pub(crate) fn unpacker(&self) -> &Unpacker {
-&self.borrow_owner().unpacker
-}
+        &self.borrow_owner().unpacker
+    }
 
-/// Returns the lock that a pass of recompression holds.
-pub(crate) fn recompressing(&self) -> &Mutex<()> {
-&self.borrow_owner().recompressing
-}
+    /// Returns the lock that a pass of recompression holds.
+    pub(crate) fn recompressing(&self) -> &Mutex<()> {
+        &self.borrow_owner().recompressing
+    }
 
-/// Returns the lock that a compaction job holds, because it changes RocksDB's options.
-pub(crate) fn compacting(&self) -> &Mutex<()> {
-&self.borrow_owner().compacting
-}
+    /// Returns the lock that a compaction job holds, because it changes RocksDB's options.
+    pub(crate) fn compacting(&self) -> &Mutex<()> {
+        &self.borrow_owner().compacting
+    }
 
-pub(crate) fn handle(&self, family: Family) -> &ColumnFamily {
+    pub(crate) fn handle(&self, family: Family) -> &ColumnFamily {
         let handles = self.borrow_dependent();
         // `with_handles` fills every slot. The fallback only avoids a panic.
         handles.families.get(family.index()).copied().flatten().unwrap_or(handles.internal)

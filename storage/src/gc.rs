@@ -164,7 +164,7 @@ impl Referrers {
         let scope = u32::from_be_bytes(*rest.first_chunk::<4>()?);
         match scope {
             HOLD_SCOPE => self.holds += 1,
-PACKED_SCOPE => self.is_packed = true,
+            PACKED_SCOPE => self.is_packed = true,
             CANDIDATE_SCOPE => self.candidate_ms = Some(blob::decode_u64(value)?),
             scope => match count::decode(value)? {
                 0 => {}

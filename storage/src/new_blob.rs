@@ -181,11 +181,11 @@ impl NewBlob {
     }
 
     /// Returns whether this is the replacement for a corrupt copy of `hash`.
-pub(crate) fn repairs(&self, hash: &BlobHash) -> bool {
-self.overwrite && self.hash == *hash
-}
+    pub(crate) fn repairs(&self, hash: &BlobHash) -> bool {
+        self.overwrite && self.hash == *hash
+    }
 
-/// Returns false if this spooled blob is itself the stored copy.
+    /// Returns false if this spooled blob is itself the stored copy.
     fn is_elsewhere(&self, stored: &Stored) -> bool {
         !matches!(&self.content, Content::Spooled(owner) if owner.location() == stored.location)
     }
@@ -202,7 +202,7 @@ self.overwrite && self.hash == *hash
             BlobState::Stored(old) if self.overwrite && self.is_elsewhere(&old) => {
                 gc::remove_chunks(database, out, &self.hash, &old);
                 database.verification().forget(&old.location);
-out.delete_cf(database.handle(Family::BlobRef), blob::packed_key(&self.hash));
+                out.delete_cf(database.handle(Family::BlobRef), blob::packed_key(&self.hash));
             }
             // The blob to be repaired has been garbage-collected.
             BlobState::Nothing if self.overwrite => return Ok(known),

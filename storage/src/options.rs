@@ -32,11 +32,11 @@ impl<'a> Tuning<'a> {
     }
 
     /// The size of the cache of unpacked chunks, which comes on top of the block cache.
-pub(crate) fn unpacked_cache_bytes(&self) -> u64 {
-self.settings.cache_bytes as u64 / 4
-}
+    pub(crate) fn unpacked_cache_bytes(&self) -> u64 {
+        self.settings.cache_bytes as u64 / 4
+    }
 
-pub(crate) fn database(&self) -> Options {
+    pub(crate) fn database(&self) -> Options {
         let mut options = Options::default();
         options.create_if_missing(true);
         options.create_missing_column_families(true);

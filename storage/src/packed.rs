@@ -150,7 +150,9 @@ impl Packed<'_> {
     pub(crate) fn unpack(&self, len: usize, dictionary: Option<&DecoderDictionary<'_>>) -> Option<Vec<u8>> {
         let mut segments = Vec::with_capacity(len + SEGMENT_OVERHEAD);
         let decompressed = DECOMPRESSOR.with_borrow_mut(|context| match dictionary {
-            Some(dictionary) => context.decompress_using_ddict(&mut segments, self.frame, dictionary.as_ddict()),
+            Some(dictionary) => {
+                context.decompress_using_ddict(&mut segments, self.frame, dictionary.as_ddict())
+            }
             None => context.decompress(&mut segments, self.frame),
         });
         from_segments(decompressed.ok().and(Some(&segments))?, len)

@@ -66,7 +66,11 @@ pub(crate) struct Rewrite {
 impl Rewrite {
     /// Appends the chunk to a write batch, and after the last chunk the marker.
     pub(crate) fn write(&self, database: &Database, out: &mut WriteBatch) {
-        out.put_cf(database.handle(Family::Blob), blob::chunk_key(&self.stored.location, self.number), &self.value);
+        out.put_cf(
+            database.handle(Family::Blob),
+            blob::chunk_key(&self.stored.location, self.number),
+            &self.value,
+        );
         if self.is_last() {
             out.put_cf(database.handle(Family::BlobRef), blob::packed_key(&self.hash), blob::MARKER_VALUE);
         }
@@ -104,7 +108,9 @@ impl<'a, F: Fn(&Referrers) -> bool> Candidates<'a, F> {
                 break;
             };
             let (mut stored, mut referrers) = (None, Referrers::default());
-            while let Some((rest, value)) = rows.item().and_then(|(key, value)| Some((key.strip_prefix(&hash.0)?, value))) {
+            while let Some((rest, value)) =
+                rows.item().and_then(|(key, value)| Some((key.strip_prefix(&hash.0)?, value)))
+            {
                 match rest {
                     [] => stored = BlobState::decode(&hash, value).and_then(BlobState::stored),
                     rest => drop(referrers.take(rest, value)),
@@ -169,7 +175,8 @@ impl Store {
     /// Trains a dictionary on the node's own mail. Returns `None` if there is too little of it.
     fn train(&self, previous: Option<&Dictionary>) -> Result<Option<Dictionary>, Error> {
         // A successor learns from the mail that has come since the last pass.
-        let mut candidates = Candidates::new(self.database(), |of: &Referrers| previous.is_none() || !of.is_packed);
+        let mut candidates =
+            Candidates::new(self.database(), |of: &Referrers| previous.is_none() || !of.is_packed);
         let mut chosen = Vec::new();
         while let Some(page) = candidates.next_page()?.filter(|_| chosen.len() < SAMPLES_MAX) {
             chosen.extend(page);
@@ -201,7 +208,8 @@ impl<'a> Pass<'a> {
     fn begin(store: &'a Store) -> Result<Pass<'a>, Error> {
         open::raise_format(store.dir())?;
         let mut dictionary = Dictionary::newest(store.database())?;
-        if dictionary.as_ref().is_none_or(|one| one.trained_ms.saturating_add(DICTIONARY_LIFE_MS) < now_ms()) {
+        if dictionary.as_ref().is_none_or(|one| one.trained_ms.saturating_add(DICTIONARY_LIFE_MS) < now_ms())
+        {
             dictionary = store.train(dictionary.as_ref())?.or(dictionary);
         }
         let packer = Packer::new(dictionary.as_ref().map(|one| (one.id, &one.content[..])));
@@ -232,7 +240,8 @@ impl<'a> Pass<'a> {
     }
 
     fn write(&mut self) -> Result<(), Error> {
-        let (mut waiting, database) = (std::mem::take(&mut self.waiting).into_iter().peekable(), self.store.database());
+        let (mut waiting, database) =
+            (std::mem::take(&mut self.waiting).into_iter().peekable(), self.store.database());
         self.waiting_bytes = 0;
         if waiting.peek().is_none() || self.store.space().is_scarce() {
             return Ok(());

@@ -244,10 +244,12 @@ impl Store {
     }
 
     /// Returns whether a commit waits for the committer.
-#[must_use]
-pub fn has_queued_commits(&self) -> bool { self.0.shared.has_commits() }
+    #[must_use]
+    pub fn has_queued_commits(&self) -> bool {
+        self.0.shared.has_commits()
+    }
 
-/// Returns whether the store is in [`CommitMode::Manual`].
+    /// Returns whether the store is in [`CommitMode::Manual`].
     #[must_use]
     pub fn is_manual(&self) -> bool {
         self.0.settings.commit_mode == CommitMode::Manual

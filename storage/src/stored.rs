@@ -98,7 +98,7 @@ impl Blob {
             let number = at / CHUNK_BYTES as u64;
             let chunk_start = number * CHUNK_BYTES as u64;
             let chunk = self.chunk_through(number, true)?;
-let from = offset(at - chunk_start);
+            let from = offset(at - chunk_start);
             let to = offset(end - chunk_start).min(chunk.len());
             at = chunk_start + chunk.len() as u64;
             if chunk.len() as u64 == self.len {
@@ -152,11 +152,11 @@ let from = offset(at - chunk_start);
     }
 
     /// Reads a chunk as it is on disk, without the cache of unpacked chunks.
-pub(crate) fn chunk(&self, number: u64) -> Result<Bytes, Error> {
-self.chunk_through(number, false)
-}
+    pub(crate) fn chunk(&self, number: u64) -> Result<Bytes, Error> {
+        self.chunk_through(number, false)
+    }
 
-fn chunk_through(&self, number: u64, uses_cache: bool) -> Result<Bytes, Error> {
+    fn chunk_through(&self, number: u64, uses_cache: bool) -> Result<Bytes, Error> {
         let location = self.location()?;
         let chunk = match self.chunk_at(&location, number)? {
             Some(chunk) => chunk,
@@ -164,16 +164,20 @@ fn chunk_through(&self, number: u64, uses_cache: bool) -> Result<Bytes, Error> {
         };
         let expected = (self.len - number * CHUNK_BYTES as u64).min(CHUNK_BYTES as u64);
         if chunk.len() as u64 == expected {
-return Ok(chunk);
-}
-let cache = uses_cache.then(|| &self.database.unpacker().chunks);
-if let Some(known) = cache.and_then(|cache| cache.get(&(self.hash, number))).filter(|known| known.len() as u64 == expected) {
-return Ok(known);
-}
-let unpacked = dictionaries::unpack(&self.database, &chunk, offset(expected))?;
-let chunk = Bytes::from(unpacked.ok_or_else(|| self.damaged(&format!("chunk {number} has a wrong length")))?);
-cache.inspect(|cache| cache.insert((self.hash, number), chunk.clone()));
-Ok(chunk)
+            return Ok(chunk);
+        }
+        let cache = uses_cache.then(|| &self.database.unpacker().chunks);
+        if let Some(known) = cache
+            .and_then(|cache| cache.get(&(self.hash, number)))
+            .filter(|known| known.len() as u64 == expected)
+        {
+            return Ok(known);
+        }
+        let unpacked = dictionaries::unpack(&self.database, &chunk, offset(expected))?;
+        let chunk =
+            Bytes::from(unpacked.ok_or_else(|| self.damaged(&format!("chunk {number} has a wrong length")))?);
+        cache.inspect(|cache| cache.insert((self.hash, number), chunk.clone()));
+        Ok(chunk)
     }
 
     fn chunk_at(&self, location: &Location, number: u64) -> Result<Option<Bytes>, Error> {
@@ -200,7 +204,7 @@ Ok(chunk)
     /// Records the blob as corrupt and returns the error.
     fn damaged(&self, reason: &str) -> Error {
         self.database.verification().damaged(&self.hash, self.location.get(), reason);
-self.database.unpacker().chunks.retain(|(hash, _), _| *hash != self.hash);
+        self.database.unpacker().chunks.retain(|(hash, _), _| *hash != self.hash);
         Error::damaged(format!("blob {}", self.hash), reason)
     }
 }

@@ -423,11 +423,12 @@ impl Check<'_> {
                 fault.get_or_insert(format!("chunk {count} is missing"));
             }
             count = count.saturating_add(1);
-let expected = blob::offset(len.unwrap_or(0).saturating_sub(bytes)).min(CHUNK_BYTES);
-let unpacked = (value.len() < expected).then(|| dictionaries::unpack(self.database, value, expected));
-// A chunk that cannot be unpacked is reported for its length.
-let unpacked = unpacked.and_then(|unpacked| unpacked.ok().flatten());
-let value = unpacked.as_deref().unwrap_or(value);
+            let expected = blob::offset(len.unwrap_or(0).saturating_sub(bytes)).min(CHUNK_BYTES);
+            let unpacked =
+                (value.len() < expected).then(|| dictionaries::unpack(self.database, value, expected));
+            // A chunk that cannot be unpacked is reported for its length.
+            let unpacked = unpacked.and_then(|unpacked| unpacked.ok().flatten());
+            let value = unpacked.as_deref().unwrap_or(value);
             bytes += value.len() as u64;
             if len.is_some_and(|len| bytes < len) && value.len() != CHUNK_BYTES {
                 fault.get_or_insert(format!("chunk {} is too short", count - 1));

@@ -39,8 +39,8 @@ pub(super) struct Failover {
     kills: Vec<Kill>,
     /// The number of distinct shards whose leader was killed.
     shards: usize,
-/// Whether the leaders were frozen instead of killed.
-frozen: bool,
+    /// Whether the leaders were frozen instead of killed.
+    frozen: bool,
     wanted_ms: f64,
     verdict: Verdict,
 }
@@ -61,8 +61,8 @@ struct Kill {
 /// Kills a leader `kills` times, or with `freeze` stops it by SIGSTOP.
 pub(super) async fn measure(
     kills: usize,
-freeze: bool,
-nodes: &mut Nodes,
+    freeze: bool,
+    nodes: &mut Nodes,
     bar: &ProgressBar,
 ) -> Result<Failover, BenchError> {
     let accounts = in_turns(&nodes.accounts);
@@ -105,9 +105,9 @@ async fn kill(account: &Account, freeze: bool, nodes: &mut Nodes) -> Result<Kill
     tokio::time::sleep(STEADY).await;
     let killed = Instant::now();
     match nodes.pid(victim).and_then(|pid| Pid::from_raw(pid.cast_signed())).filter(|_| freeze) {
-Some(pid) => kill_process(pid, Signal::STOP).map_err(|error| BenchError::Io(error.into()))?,
-None => nodes.kill(victim),
-}
+        Some(pid) => kill_process(pid, Signal::STOP).map_err(|error| BenchError::Io(error.into()))?,
+        None => nodes.kill(victim),
+    }
     // Deliveries in flight may be acknowledged just after the kill, which does not show recovery.
     let end = killed + SERVICE_MAX;
     while !trickle.goes_on_after(killed + STEADY) && Instant::now() < end {
@@ -119,7 +119,7 @@ None => nodes.kill(victim),
     let before: Vec<_> = delivered.iter().copied().filter(|one| one.at <= killed).collect();
     let gap_before = longest_gap(&before, began, killed);
     nodes.kill(victim);
-nodes.launch(victim).await?;
+    nodes.launch(victim).await?;
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
     let (gap_ms, gap_before_ms, acknowledged) = (ms(gap), ms(gap_before), delivered.len());
     Ok(Kill { node: victim + 1, shard: account.shard, gap_ms, gap_before_ms, acknowledged, failed })
@@ -135,7 +135,9 @@ impl fmt::Display for Failover {
         let gap = self.gap.map_or("-".to_owned(), told);
         writeln!(
             f,
-            "without mail for an account whose leader is {}: {gap}; leaders of {} shards were hit", if self.frozen { "frozen" } else { "killed" }, self.shards
+            "without mail for an account whose leader is {}: {gap}; leaders of {} shards were hit",
+            if self.frozen { "frozen" } else { "killed" },
+            self.shards
         )?;
         let gaps: Vec<String> = self.kills.iter().map(|kill| number(kill.gap_ms)).collect();
         writeln!(f, "  ms of each: {}", gaps.join(" "))?;

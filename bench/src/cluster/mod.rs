@@ -75,9 +75,9 @@ pub(crate) struct Cluster {
     /// failover: number of times that a leader is killed.
     #[arg(long, default_value_t = 20)]
     kills: usize,
-/// failover: freeze the leader with SIGSTOP instead, so that its connections stay open.
-#[arg(long)]
-freeze: bool,
+    /// failover: freeze the leader with SIGSTOP instead, so that its connections stay open.
+    #[arg(long)]
+    freeze: bool,
     /// wipe: amount of stored mail, in GiB.
     #[arg(long, default_value_t = 1.0)]
     gib: f64,

@@ -100,12 +100,12 @@ impl Status {
     }
 
     /// For each group, whether the node has all entries of its leader.
-pub(crate) fn caught_up(&self, number: Number) -> Vec<bool> {
-let is_level = |replica: &Replica| Some(replica.node) == self.id(number) && replica.lag == Some(0);
-self.groups.iter().map(|group| group.members.iter().any(is_level)).collect()
-}
+    pub(crate) fn caught_up(&self, number: Number) -> Vec<bool> {
+        let is_level = |replica: &Replica| Some(replica.node) == self.id(number) && replica.lag == Some(0);
+        self.groups.iter().map(|group| group.members.iter().any(is_level)).collect()
+    }
 
-/// Whether the status reports the node as safe to stop.
+    /// Whether the status reports the node as safe to stop.
     pub(crate) fn safe_to_stop(&self, number: Number) -> bool {
         self.nodes.iter().any(|node| node.number == number && node.safe_to_stop)
     }
@@ -247,25 +247,29 @@ pub(crate) async fn leave_soon(program: &Path, data: &Path, id: u64) -> Result<(
 
 /// Returns the active cluster format.
 pub(crate) async fn format(program: &Path, data: &Path) -> Result<u32, Stop> {
-let text = cluster(program, data, &["status", "--json"], ANSWER_WAIT).await.map_err(finding("status"))?;
-let status: Value = serde_json::from_str(&text).unwrap_or_default();
-let format = status.get("format").and_then(Value::as_u64).and_then(|format| u32::try_from(format).ok());
-format.ok_or_else(|| finding("status")(text))
+    let text = cluster(program, data, &["status", "--json"], ANSWER_WAIT).await.map_err(finding("status"))?;
+    let status: Value = serde_json::from_str(&text).unwrap_or_default();
+    let format = status.get("format").and_then(Value::as_u64).and_then(|format| u32::try_from(format).ok());
+    format.ok_or_else(|| finding("status")(text))
 }
 
 /// Runs `store compact` on a node that may crash meanwhile, so its result is ignored.
 pub(crate) async fn compact_store(program: &Path, data: &Path) {
-let mut command = Command::new(program);
-command.args(["store", "compact", "--data"]).arg(data);
-let _ = finish(command, ANSWER_WAIT).await;
+    let mut command = Command::new(program);
+    command.args(["store", "compact", "--data"]).arg(data);
+    let _ = finish(command, ANSWER_WAIT).await;
 }
 
 /// Makes a stopped node standalone.
 pub(crate) async fn recover(member: &mut Member, random: &mut Random) -> Result<(), Stop> {
-let joining = member.command(random)?;
-let mut command = Command::from(joining.command);
-command.args(["cluster", "recover", "--yes", "--data"]).arg(&joining.data).arg("--config").arg(&joining.config);
-finish(command, MOVE_WAIT).await.map(drop).map_err(finding("recover"))
+    let joining = member.command(random)?;
+    let mut command = Command::from(joining.command);
+    command
+        .args(["cluster", "recover", "--yes", "--data"])
+        .arg(&joining.data)
+        .arg("--config")
+        .arg(&joining.config);
+    finish(command, MOVE_WAIT).await.map(drop).map_err(finding("recover"))
 }
 
 /// Joins a stopped node with an empty data directory to the cluster.

@@ -35,8 +35,8 @@ pub(crate) struct Manner {
     pub(crate) accounts: usize,
     /// False for a standalone node.
     pub(crate) mesh: bool,
-/// Whether the nodes begin with the first cluster format.
-pub(crate) holds_format: bool,
+    /// Whether the nodes begin with the first cluster format.
+    pub(crate) holds_format: bool,
     pub(crate) planted: Option<Planted>,
     /// Present if the load includes outgoing mail.
     pub(crate) outbound: Option<Arc<Outbound>>,
@@ -56,8 +56,8 @@ pub(crate) struct Member {
     pub(crate) flipped: bool,
     /// A fault corrupted files, and no check has passed since.
     pub(crate) suspect: bool,
-/// Whether the next start offers only the first cluster format, as an older program would.
-pub(crate) holds_format: bool,
+    /// Whether the next start offers only the first cluster format, as an older program would.
+    pub(crate) holds_format: bool,
     manner: Manner,
     libraries: [PathBuf; 2],
     running: Option<(Plan, Process)>,
@@ -78,8 +78,8 @@ impl Member {
             life: 0,
             flipped: false,
             suspect: false,
-holds_format: manner.holds_format,
-manner,
+            holds_format: manner.holds_format,
+            manner,
             libraries,
             running: None,
         };
@@ -104,7 +104,7 @@ manner,
             format!("gc_grace = \"{collect}s\""),
             format!("history_retention = \"{collect}s\""),
             format!("spool_threshold = {STAGE_FROM_BYTES}"),
-format!("recompress_after = \"{}s\"", pick(&[5, 3600])),
+            format!("recompress_after = \"{}s\"", pick(&[5, 3600])),
             format!("min_free_space = {MIN_FREE_BYTES}"),
         ];
         let raft = vec![
@@ -129,8 +129,10 @@ format!("recompress_after = \"{}s\"", pick(&[5, 3600])),
                 ],
             );
         }
-        if self.holds_format { settings.entry("cluster").or_default().push("max_format = 1".to_owned()); }
-Plan {
+        if self.holds_format {
+            settings.entry("cluster").or_default().push("max_format = 1".to_owned());
+        }
+        Plan {
             program: self.manner.program.clone(),
             data: self.data(),
             folder: self.manner.folder.clone(),

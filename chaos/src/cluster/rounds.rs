@@ -59,7 +59,8 @@ impl Order {
     /// The faults to draw from.
     pub(crate) fn draw_from(&self) -> Result<Vec<Fault>, ChaosError> {
         let can_recover = self.nodes == super::faults::quorum::RECOVERABLE_NODES;
-let all = Fault::value_variants().iter().copied().filter(|fault| can_recover || *fault != Fault::Recover);
+        let all =
+            Fault::value_variants().iter().copied().filter(|fault| can_recover || *fault != Fault::Recover);
         let possible: Vec<Fault> = all.filter(|fault| self.nodes > 1 || !fault.needs_others()).collect();
         crate::run::named(&possible, &self.faults)
     }
@@ -81,7 +82,7 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         folder: folder.to_owned(),
         accounts: order.accounts,
         mesh: order.nodes > 1,
-holds_format: faults.contains(&Fault::Upgrade),
+        holds_format: faults.contains(&Fault::Upgrade),
         planted: order.planted,
     };
     report.cluster = Some(ClusterReport { nodes: order.nodes, ..ClusterReport::default() });
@@ -148,8 +149,8 @@ async fn draw(cluster: &Cluster, from: &[Fault], round: u64, random: &mut Random
         let all = fault.claim() == Claim::All && (claimed(Claim::All) || claimed(Claim::Victim));
         let taken = fault.claim() == Claim::Victim && claimed(Claim::All);
         // A recovery replaces the cluster, on which any other fault relies.
-let recovers = drawn.first().is_some_and(|(first, _)| [*first, fault].contains(&Fault::Recover));
-if recovers || alone || all || taken || drawn.iter().any(|(other, _)| *other == fault) {
+        let recovers = drawn.first().is_some_and(|(first, _)| [*first, fault].contains(&Fault::Recover));
+        if recovers || alone || all || taken || drawn.iter().any(|(other, _)| *other == fault) {
             continue;
         }
         let free = |number: &usize| {

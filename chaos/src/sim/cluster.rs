@@ -167,9 +167,9 @@ impl Cluster {
         let mut disks = self.0.plan.disks.lock();
         let crashed = disks.freeze(&live.folder).and_then(|()| {
             // A pending commit has usually been written. Its fsync comes after the freeze, and is ignored.
-let is_written = live.store.has_queued_commits() && !random.one_in(8) && live.store.commit_step();
-disks.losses.all += u64::from(loss == Loss::Power);
-disks.losses.before_sync += u64::from(loss == Loss::Power && is_written);
+            let is_written = live.store.has_queued_commits() && !random.one_in(8) && live.store.commit_step();
+            disks.losses.all += u64::from(loss == Loss::Power);
+            disks.losses.before_sync += u64::from(loss == Loss::Power && is_written);
             disks.crash(&live.folder, &self.folder(id, life), loss, random)
         });
         drop(disks);

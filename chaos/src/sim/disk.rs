@@ -25,16 +25,20 @@ pub(super) enum Loss {
 /// What the power losses of a run have hit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) struct Losses {
-/// The power losses of single nodes.
-pub(super) all: u64,
-/// Those that fell between the write of a commit and its fsync.
-pub(super) before_sync: u64,
-/// The unsynced bytes that were discarded.
-pub(super) bytes: u64,
+    /// The power losses of single nodes.
+    pub(super) all: u64,
+    /// Those that fell between the write of a commit and its fsync.
+    pub(super) before_sync: u64,
+    /// The unsynced bytes that were discarded.
+    pub(super) bytes: u64,
 }
 
 impl std::ops::AddAssign for Losses {
-fn add_assign(&mut self, other: Losses) { self.all += other.all; self.before_sync += other.before_sync; self.bytes += other.bytes; }
+    fn add_assign(&mut self, other: Losses) {
+        self.all += other.all;
+        self.before_sync += other.before_sync;
+        self.bytes += other.bytes;
+    }
 }
 
 /// The unit of torn writes.
@@ -65,7 +69,15 @@ impl Disks {
     pub(super) fn new(journal: &Path) -> Disks {
         let journal = journal.to_owned();
         let (synced, contents, at_crash) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Disks { journal, reader: None, unparsed: String::new(), synced, contents, at_crash, losses: Losses::default() }
+        Disks {
+            journal,
+            reader: None,
+            unparsed: String::new(),
+            synced,
+            contents,
+            at_crash,
+            losses: Losses::default(),
+        }
     }
 
     /// Treats all files in a directory as synced.

@@ -98,10 +98,12 @@ impl Nemesis {
             let fault = if several { self.random.pick(&TOGETHER) } else { self.random.pick(&ALONE) };
             let Some(fault) = fault.copied() else { break };
             let Some(node) = self.random.pick(&self.cluster.ids()).copied() else { break };
-            if matches!(fault, Fault::PowerLoss | Fault::PowerLossOfAll) && !self.random.one_in(UNAIMED_ONE_IN) {
-self.wait_for_commit(node).await;
-}
-self.cluster.trace().say(format_args!("fault {fault:?} at node {node}"));
+            if matches!(fault, Fault::PowerLoss | Fault::PowerLossOfAll)
+                && !self.random.one_in(UNAIMED_ONE_IN)
+            {
+                self.wait_for_commit(node).await;
+            }
+            self.cluster.trace().say(format_args!("fault {fault:?} at node {node}"));
             *self.done.entry(format!("{fault:?}")).or_default() += 1;
             self.begin(fault, node);
         }
@@ -110,14 +112,16 @@ self.cluster.trace().say(format_args!("fault {fault:?} at node {node}"));
     }
 
     /// Waits until the node is about to write a commit. At a random moment, it hardly ever is.
-async fn wait_for_commit(&self, node: u64) {
-for _ in 0..AIM_POLLS_MAX {
-if self.cluster.live(node).is_none_or(|live| live.store.has_queued_commits()) { return; }
-tokio::time::sleep(AIM_INTERVAL).await;
-}
-}
+    async fn wait_for_commit(&self, node: u64) {
+        for _ in 0..AIM_POLLS_MAX {
+            if self.cluster.live(node).is_none_or(|live| live.store.has_queued_commits()) {
+                return;
+            }
+            tokio::time::sleep(AIM_INTERVAL).await;
+        }
+    }
 
-fn begin(&mut self, fault: Fault, node: u64) {
+    fn begin(&mut self, fault: Fault, node: u64) {
         let (cluster, network) = (self.cluster.clone(), self.cluster.network().clone());
         let lasts = Duration::from_millis(self.random.within(LASTS_MS));
         let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != node).collect();

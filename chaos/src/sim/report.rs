@@ -111,9 +111,12 @@ impl fmt::Display for Report {
         let faults: Vec<String> =
             self.faults.iter().map(|(fault, times)| format!("{fault} {times}")).collect();
         writeln!(f, "faults: {}", faults.join(", "))?;
-let super::disk::Losses { all, before_sync, bytes } = self.power_losses;
-let percent = 100 * before_sync / all.max(1);
-writeln!(f, "power losses: {all}, {percent} % of them between a commit's write and its fsync; unsynced bytes lost: {bytes}")?;
+        let super::disk::Losses { all, before_sync, bytes } = self.power_losses;
+        let percent = 100 * before_sync / all.max(1);
+        writeln!(
+            f,
+            "power losses: {all}, {percent} % of them between a commit's write and its fsync; unsynced bytes lost: {bytes}"
+        )?;
         let Activity { migrations, membership_changes, repaired_blobs, snapshots } = self.activity;
         writeln!(
             f,

@@ -18,15 +18,15 @@ pub struct ClusterStatus {
     pub migrations: Vec<Migration>,
     /// The rate limit of migrations, in KiB per second.
     pub migration_rate_kib: u32,
-/// The active cluster format.
-#[serde(default)]
-pub format: u32,
-/// Whether shards with few accounts are filled automatically.
-#[serde(default)]
-pub auto_rebalance: bool,
-/// The shards that are being emptied.
-#[serde(default)]
-pub draining_shards: Vec<u32>,
+    /// The active cluster format.
+    #[serde(default)]
+    pub format: u32,
+    /// Whether shards with few accounts are filled automatically.
+    #[serde(default)]
+    pub auto_rebalance: bool,
+    /// The shards that are being emptied.
+    #[serde(default)]
+    pub draining_shards: Vec<u32>,
 }
 
 /// A member of the cluster.
@@ -47,8 +47,8 @@ pub struct ClusterNode {
     /// The round-trip time in microseconds.
     pub round_trip_us: Option<u64>,
     /// The highest cluster format that it offers; `null` if it does not respond.
-pub format: Option<u32>,
-/// The negotiated version of the mesh protocol.
+    pub format: Option<u32>,
+    /// The negotiated version of the mesh protocol.
     pub protocol: Option<u16>,
     /// Whether every group keeps a quorum without this node.
     pub safe_to_stop: bool,
@@ -154,8 +154,8 @@ pub struct ClusterUpdate {
     pub replace_after_ms: Option<u64>,
     /// The rate limit of migrations, in KiB per second.
     pub migration_rate_kib: Option<u32>,
-/// Whether shards with few accounts are filled automatically.
-pub auto_rebalance: Option<bool>,
+    /// Whether shards with few accounts are filled automatically.
+    pub auto_rebalance: Option<bool>,
 }
 
 /// The body of `POST /cluster/tokens`.

@@ -11,13 +11,13 @@ pub struct NodeStatus {
     /// The host name that the node announces to clients.
     pub hostname: String,
     /// What the node waits for before it serves, in English. It is absent otherwise.
-#[serde(default, skip_serializing_if = "Option::is_none")]
-#[schema(nullable = false)]
-pub waiting_for: Option<String>,
-/// The number of deleted accounts whose mail the node is still removing.
-#[serde(default)]
-pub purging_accounts: u64,
-/// The process ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting_for: Option<String>,
+    /// The number of deleted accounts whose mail the node is still removing.
+    #[serde(default)]
+    pub purging_accounts: u64,
+    /// The process ID.
     pub pid: u32,
     /// The start time, in milliseconds since the Unix epoch.
     pub started_ms: u64,
@@ -167,10 +167,10 @@ pub struct Limits {
 pub struct Liveness {
     /// Always true.
     pub live: bool,
-/// What the node waits for before it serves, in English. It is absent otherwise.
-#[serde(default, skip_serializing_if = "Option::is_none")]
-#[schema(nullable = false)]
-pub waiting_for: Option<String>,
+    /// What the node waits for before it serves, in English. It is absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting_for: Option<String>,
 }
 
 /// The response to `GET /health/ready`.
@@ -180,10 +180,10 @@ pub struct Readiness {
     pub ready: bool,
     /// Whether incoming mail is accepted, which also requires free disk space.
     pub accepts_mail: bool,
-/// What the node waits for before it serves, in English. It is absent otherwise.
-#[serde(default, skip_serializing_if = "Option::is_none")]
-#[schema(nullable = false)]
-pub waiting_for: Option<String>,
+    /// What the node waits for before it serves, in English. It is absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting_for: Option<String>,
 }
 
 /// The response to `POST /store/compact`.

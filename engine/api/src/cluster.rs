@@ -143,9 +143,10 @@ pub(super) async fn set(
         let directory = api.directory();
         caller.require_operator(&directory)?;
         if let Some(automatic) = input.auto_rebalance {
-changes.push(Change::SetRebalancing(Rebalancing { automatic, ..directory.rebalancing().clone() }));
-}
-if input.replicas.is_some() || input.replace_after_ms.is_some() {
+            changes
+                .push(Change::SetRebalancing(Rebalancing { automatic, ..directory.rebalancing().clone() }));
+        }
+        if input.replicas.is_some() || input.replace_after_ms.is_some() {
             let present = directory.cluster().ok_or(estafette_directory::Refusal::NoCluster)?;
             changes.push(Change::SetClusterSettings {
                 replicas: input.replicas.unwrap_or(present.replicas),

@@ -20,7 +20,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     security(()),
 )]
 pub(super) async fn live(State(api): State<Api>) -> Json<wire::Liveness> {
-Json(wire::Liveness { live: true, waiting_for: api.waiting_for() })
+    Json(wire::Liveness { live: true, waiting_for: api.waiting_for() })
 }
 
 /// Returns 200 if all groups have a leader and the store has not failed, and 503 otherwise. A full

@@ -378,7 +378,7 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(queue::summary::routes())
         .merge(activity::routes())
         .merge(search_index::routes())
-.merge(store::routes())
+        .merge(store::routes())
         .merge(sessions::routes())
         .merge(shaping::routes())
         .merge(sign_in::session_routes())

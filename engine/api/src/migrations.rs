@@ -104,12 +104,12 @@ pub(super) async fn rebalance(
         }
     }
     let (before, format) = (api.directory().rebalancing().clone(), api.directory().format());
-let has_changed = before.draining != without;
-let change = Change::SetRebalancing(Rebalancing { draining: without.clone(), ..before });
-if has_changed && !input.dry_run && change.format() <= format {
-api.peers.change(caller.actor, caller.origin, change).await?;
-}
-let planned = plan_rebalance(&api.mail, without).await;
+    let has_changed = before.draining != without;
+    let change = Change::SetRebalancing(Rebalancing { draining: without.clone(), ..before });
+    if has_changed && !input.dry_run && change.format() <= format {
+        api.peers.change(caller.actor, caller.origin, change).await?;
+    }
+    let planned = plan_rebalance(&api.mail, without).await;
     let mut started = Vec::new();
     for one in planned {
         if !input.dry_run {

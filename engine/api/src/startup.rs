@@ -70,9 +70,13 @@ impl Startup {
         let mut tasks = JoinSet::new();
         for listener in listeners {
             let router = router.clone();
-            tasks.spawn(async move { serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await });
+            tasks.spawn(async move {
+                serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await
+            });
         }
-        tasks.spawn(async move { serve(|| async { Ok((socket.accept().await?.0, Peer::Local)) }, router).await });
+        tasks.spawn(
+            async move { serve(|| async { Ok((socket.accept().await?.0, Peer::Local)) }, router).await },
+        );
         Ok(Startup { phase, tasks })
     }
 
@@ -93,7 +97,10 @@ async fn live(State(phase): Current) -> Json<wire::Liveness> {
 
 async fn ready(State(phase): Current) -> impl IntoResponse {
     let waiting_for = Some(phase.borrow().describe());
-    (StatusCode::SERVICE_UNAVAILABLE, Json(wire::Readiness { ready: false, accepts_mail: false, waiting_for }))
+    (
+        StatusCode::SERVICE_UNAVAILABLE,
+        Json(wire::Readiness { ready: false, accepts_mail: false, waiting_for }),
+    )
 }
 
 async fn metrics(State(phase): Current) -> impl IntoResponse {

@@ -33,11 +33,11 @@ impl Shared {
     }
 
     /// Describes the quorum that this node lacks, if it lacks one.
-pub(super) fn waiting_for(&self) -> Option<String> {
-self.peers.is_partitioned().then(|| self.peers.describe_quorum())
-}
+    pub(super) fn waiting_for(&self) -> Option<String> {
+        self.peers.is_partitioned().then(|| self.peers.describe_quorum())
+    }
 
-/// Whether every group is running and has a leader.
+    /// Whether every group is running and has a leader.
     pub(super) fn has_leaders(&self) -> bool {
         // A partitioned node still remembers the previous leaders.
         !self.peers.is_partitioned()
@@ -127,8 +127,8 @@ pub(super) async fn status(
         version: env!("CARGO_PKG_VERSION").to_owned(),
         hostname: api.hostname.to_string(),
         waiting_for: api.waiting_for(),
-purging_accounts: api.mail.purging_accounts(),
-pid: std::process::id(),
+        purging_accounts: api.mail.purging_accounts(),
+        pid: std::process::id(),
         started_ms: api.started_ms,
         uptime_seconds: now_ms().saturating_sub(api.started_ms) / 1000,
         health: store_health(api.mail.store().health()),

@@ -19,7 +19,10 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     post, path = "/store/compact", operation_id = "compact_store", tag = "cluster",
     responses((status = 200, description = "Success.", body = wire::StoreCompaction)),
 )]
-pub(super) async fn compact(State(api): State<Api>, caller: Caller) -> Result<Json<wire::StoreCompaction>, ApiError> {
+pub(super) async fn compact(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::StoreCompaction>, ApiError> {
     caller.require_operator(&api.directory())?;
     let backups = Arc::clone(&api.backups);
     let done = api.mail.compact(move || backups.is_reading()).await?;

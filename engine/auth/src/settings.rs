@@ -33,7 +33,7 @@ pub struct Settings {
     pub max_failure_delay: TimeSpan,
     /// The maximum number of passwords that are verified concurrently. Each verification needs
     /// `argon2_memory`. 0 means one per processor, and at least two.
-pub max_concurrent_hashes: usize,
+    pub max_concurrent_hashes: usize,
     /// How long a verified password is cached, which makes reconnecting cheap. A password change
     /// takes effect immediately. 0 disables the cache. Maximum: 1d.
     pub cache_ttl: TimeSpan,
@@ -80,10 +80,13 @@ impl Default for Settings {
 }
 
 impl Settings {
-/// Resolves `max_concurrent_hashes`. With a single permit, one slow hash would stall all logins.
-pub(crate) fn concurrent_hashes(&self) -> usize {
-match self.max_concurrent_hashes { 0 => std::thread::available_parallelism().map_or(1, usize::from).max(2), limit => limit }
-}
+    /// Resolves `max_concurrent_hashes`. With a single permit, one slow hash would stall all logins.
+    pub(crate) fn concurrent_hashes(&self) -> usize {
+        match self.max_concurrent_hashes {
+            0 => std::thread::available_parallelism().map_or(1, usize::from).max(2),
+            limit => limit,
+        }
+    }
 
     /// Returns `argon2_memory` in KiB, the unit of Argon2.
     pub(crate) fn argon2_memory_kib(&self) -> u32 {

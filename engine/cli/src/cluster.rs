@@ -74,9 +74,9 @@ pub enum ClusterCommand {
         /// The rate limit of migrations per second, such as 4MiB
         #[arg(long, value_name = "SIZE", value_parser = units::kibibytes)]
         migration_rate: Option<u32>,
-/// Whether shards with few accounts, such as those of a new node, are filled automatically
-#[arg(long, value_name = "BOOL")]
-auto_rebalance: Option<bool>,
+        /// Whether shards with few accounts, such as those of a new node, are filled automatically
+        #[arg(long, value_name = "BOOL")]
+        auto_rebalance: Option<bool>,
     },
 }
 
@@ -87,7 +87,7 @@ const NODES: [Column<wire::ClusterNode>; 7] = [
     ("STATE", |v| v.state.clone()),
     ("REACHABLE", |v| yes_no(v.reachable)),
     ("FORMAT", |v| optional(v.format)),
-("SAFE TO STOP", |v| v.advice.clone()),
+    ("SAFE TO STOP", |v| v.advice.clone()),
 ];
 
 const GROUPS: [Column<wire::ClusterGroup>; 4] = [
@@ -151,7 +151,7 @@ impl ClusterCommand {
                         replicas,
                         replace_after_ms: replace_after,
                         migration_rate_kib: migration_rate,
-auto_rebalance,
+                        auto_rebalance,
                     };
                     let response: wire::Empty = client.patch("/cluster", &update).await?;
                     context.output.done(&response, "cluster settings changed")
@@ -184,15 +184,15 @@ async fn status(context: &Context, client: &mut Client) -> Result<(), CliError> 
         context.output.line("This node is standalone. Run `estafette cluster init` to create a cluster.")?;
     } else {
         context.output.list(&status.nodes, &NODES)?;
-context.output.line(&format!("Cluster format {} is active.", status.format))?;
+        context.output.line(&format!("Cluster format {} is active.", status.format))?;
         context.output.line("")?;
     }
     context.output.list(&status.groups, &GROUPS)?;
     if !status.draining_shards.is_empty() {
-let shards = joined(status.draining_shards.iter().map(ToString::to_string));
-context.output.line(&format!("Shards that are kept empty: {shards}"))?;
-}
-if !status.migrations.is_empty() {
+        let shards = joined(status.draining_shards.iter().map(ToString::to_string));
+        context.output.line(&format!("Shards that are kept empty: {shards}"))?;
+    }
+    if !status.migrations.is_empty() {
         context.output.line("")?;
         context.output.list(&status.migrations, &migration::IN_PROGRESS)?;
     }

@@ -154,6 +154,6 @@ pub(super) fn sentence(deletion: &wire::Deletion, what: &str) -> String {
             format!("deleted {what}; `estafette deleted restore` undoes this until {}", timestamp(ms))
         }
         None if deletion.purged => format!("deleted {what}"),
-None => format!("deleted {what}; the mail is removed in the background, see `estafette status`"),
+        None => format!("deleted {what}; the mail is removed in the background, see `estafette status`"),
     }
 }

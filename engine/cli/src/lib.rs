@@ -130,9 +130,9 @@ pub enum Command {
     /// Show and rebuild this node's index for searches in mailboxes
     #[command(subcommand)]
     SearchIndex(search_index::SearchIndexCommand),
-/// Maintain the store of this node
-#[command(subcommand)]
-Store(store::StoreCommand),
+    /// Maintain the store of this node
+    #[command(subcommand)]
+    Store(store::StoreCommand),
     /// Manage the delivery queue
     #[command(subcommand)]
     Queue(queue::QueueCommand),
@@ -199,7 +199,7 @@ impl Command {
                 Command::Mailbox(command) => command.run(context).await,
                 Command::History(command) => command.run(context).await,
                 Command::SearchIndex(command) => command.run(context).await,
-Command::Store(command) => command.run(context).await,
+                Command::Store(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,
                 Command::Report(command) => command.run(context).await,

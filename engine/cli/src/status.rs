@@ -12,7 +12,7 @@ const FIELDS: [Column<wire::NodeStatus>; 17] = [
     ("store", |v| v.health.as_str().to_owned()),
     ("accepts mail", |v| yes_no(v.accepts_mail)),
     ("waits for", |v| optional(v.waiting_for.as_ref())),
-("domains", |v| v.domains.to_string()),
+    ("domains", |v| v.domains.to_string()),
     ("accounts", |v| v.accounts.to_string()),
     ("aliases", |v| v.aliases.to_string()),
     ("queue", |v| v.queue.to_string()),
@@ -23,7 +23,7 @@ const FIELDS: [Column<wire::NodeStatus>; 17] = [
         )
     }),
     ("accounts being purged", |v| optional(Some(v.purging_accounts).filter(|count| *count > 0))),
-("disk", |v| optional(v.disk.as_ref().map(disk))),
+    ("disk", |v| optional(v.disk.as_ref().map(disk))),
     ("Bayes classifier", |v| classifier(&v.classifier)),
     ("accounts by shard", |v| {
         joined(v.shards.iter().map(|load| format!("{}: {}", load.shard, load.accounts)))

@@ -57,7 +57,7 @@ impl Membership {
     /// Starts accepting join requests, activating formats and renewing the certificate.
     pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
         self.network.handlers().register_join(self);
-tasks.spawn(crate::upgrade::run(Arc::clone(&self.peers)));
+        tasks.spawn(crate::upgrade::run(Arc::clone(&self.peers)));
         let membership = Arc::clone(self);
         tasks.spawn(async move {
             loop {

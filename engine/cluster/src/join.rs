@@ -49,14 +49,18 @@ impl JoinHandler for Membership {
 
 /// Admits a node, or returns the reason for rejecting it.
 async fn admit(peers: &Peers, from: SocketAddr, request: Bytes) -> Result<Bytes, String> {
-    let (join_request, rest) = postcard::take_from_bytes::<JoinRequest>(&request).ok()
-.filter(|(join_request, _)| join_request.version == VERSION)
-.ok_or("the join request is from an incompatible version")?;
-// The highest format of the new node follows the request, where older members ignore it.
-let (supported, active) = (postcard::from_bytes(rest).unwrap_or(FORMAT_FIRST), peers.directory().read().format());
-if supported < active {
-return Err(format!("the cluster uses format {active}, which this program does not support; upgrade it"));
-}
+    let (join_request, rest) = postcard::take_from_bytes::<JoinRequest>(&request)
+        .ok()
+        .filter(|(join_request, _)| join_request.version == VERSION)
+        .ok_or("the join request is from an incompatible version")?;
+    // The highest format of the new node follows the request, where older members ignore it.
+    let (supported, active) =
+        (postcard::from_bytes(rest).unwrap_or(FORMAT_FIRST), peers.directory().read().format());
+    if supported < active {
+        return Err(format!(
+            "the cluster uses format {active}, which this program does not support; upgrade it"
+        ));
+    }
     let admitted = match admit_known(peers, from, join_request).await {
         Ok(admitted) => admitted,
         Err(Error::Peers(estafette_peers::Error::Refused(refusal))) => return Err(refusal.to_string()),
@@ -134,7 +138,8 @@ pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result
         address,
         label: settings.zone.clone(),
     };
-    let request = Bytes::from(postcard::to_allocvec(&(join_request, FORMAT_NEWEST)).map_err(|_| Error::Token)?);
+    let request =
+        Bytes::from(postcard::to_allocvec(&(join_request, FORMAT_NEWEST)).map_err(|_| Error::Token)?);
     let admitted = request_admission(token, request).await?;
     let node = NodeId(admitted.node);
     let peers = admitted.peers.into_iter().map(|(node, address)| (NodeId(node), address)).collect();

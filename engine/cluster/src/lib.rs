@@ -106,7 +106,7 @@ impl ClusterController {
         tasks.spawn(groups::follow(Arc::clone(self)));
         tasks.spawn(reconciler::run(Arc::clone(self)));
         self.start_migrations(tasks);
-tasks.spawn(migration::automatic::run(Arc::clone(&self.peers)));
+        tasks.spawn(migration::automatic::run(Arc::clone(&self.peers)));
         tasks.spawn(orphans::run(Arc::clone(&self.mail)));
         tasks.spawn(purges::run(Arc::clone(&self.mail)));
         tasks.spawn(repair::fetch_missing(Arc::clone(&self.mail), self.settings.repair_bytes_per_second));

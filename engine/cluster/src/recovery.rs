@@ -92,11 +92,14 @@ pub fn inspect(data: &Path, store: &Store) -> Result<Prospect, Error> {
     }
     let replicas = recovery::replicas(store)?;
     if let Some(Replica { group, .. }) = replicas.iter().find(|replica| replica.is_installing) {
-        return Err(refuse(format!("a snapshot of {group} is half installed; start the server once, and stop it again")));
+        return Err(refuse(format!(
+            "a snapshot of {group} is half installed; start the server once, and stop it again"
+        )));
     }
     let directory = Directory::load(&StoreRows(store)).map_err(failed)?;
     let directory_ms = changed_ms(&replicas, GroupId::CONTROL).filter(|_| !directory.shards().is_empty());
-    let directory_ms = directory_ms.ok_or_else(|| refuse("this node never received the directory; use another"))?;
+    let directory_ms =
+        directory_ms.ok_or_else(|| refuse("this node never received the directory; use another"))?;
     let former_nodes = directory.nodes().filter(|node| Some(node.id) != own).map(|node| FormerMember {
         node: node.id.0,
         address: node.address.clone(),
@@ -108,7 +111,12 @@ pub fn inspect(data: &Path, store: &Store) -> Result<Prospect, Error> {
         changed_ms: changed_ms(&replicas, GroupId::shard(shard.0)),
     });
     let missing_messages = store.missing(None, MISSING_MAX).map_err(failed)?.len();
-    Ok(Prospect { former_nodes: former_nodes.collect(), directory_ms, shards: shards.collect(), missing_messages })
+    Ok(Prospect {
+        former_nodes: former_nodes.collect(),
+        directory_ms,
+        shards: shards.collect(),
+        missing_messages,
+    })
 }
 
 /// Takes the node out of its cluster, and makes it the only voter of its groups. This call blocks.
@@ -156,7 +164,8 @@ pub fn finish(data: &Path, store: &Store, new_uid_validity: bool) -> Result<u64,
     for account in directory.account_ids(AccountId(0)).chain(deleted).collect::<Vec<_>>() {
         let kept = directory.peek_account(account).or_else(|| directory.kept_account(account).cloned());
         let Some(home) = kept.and_then(|account| account.shard) else { continue };
-        let (shard, is_complete) = best_shard(store, directory.shards(), AccountRef { shard: home, account })?;
+        let (shard, is_complete) =
+            best_shard(store, directory.shards(), AccountRef { shard: home, account })?;
         let (changed_ms, mut tx) = (changed_ms(&replicas, GroupId::shard(shard.0)), store.transaction());
         if shard != home {
             let change = Change::AssignShard { account, shard };
@@ -185,7 +194,9 @@ fn best_shard(store: &Store, shards: &[ShardId], home: AccountRef) -> Result<(Sh
     let mut empty = None;
     for shard in std::iter::once(home.shard).chain(shards.iter().copied()) {
         match read::state(store, AccountRef { shard, ..home }).map_err(failed)? {
-            Some((AccountState::Live | AccountState::Sealed | AccountState::Ready, _)) => return Ok((shard, true)),
+            Some((AccountState::Live | AccountState::Sealed | AccountState::Ready, _)) => {
+                return Ok((shard, true));
+            }
             Some(_) => {}
             None => empty = empty.or(Some(shard)),
         }

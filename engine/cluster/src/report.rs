@@ -30,8 +30,8 @@ impl ClusterController {
         }
         let degraded = degraded(self, nodes.iter().map(|node| node.id)).await;
         let peers = self.peers.network().links();
-let formats = nodes.iter().map(async |node| (node.id, self.peers.format_of(node.id).await));
-let formats: BTreeMap<_, _> = futures_util::future::join_all(formats).await.into_iter().collect();
+        let formats = nodes.iter().map(async |node| (node.id, self.peers.format_of(node.id).await));
+        let formats: BTreeMap<_, _> = futures_util::future::join_all(formats).await.into_iter().collect();
         let reports = nodes.iter().map(|node| {
             let peer = peers.get(&node.id);
             let links = peer.map(|peer| peer.links.as_slice()).unwrap_or_default();
@@ -60,7 +60,7 @@ let formats: BTreeMap<_, _> = futures_util::future::join_all(formats).await.into
                     .map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX)),
                 protocol: links.iter().filter_map(|link| link.version).min(),
                 format: formats.get(&node.id).copied().flatten(),
-safe_to_stop,
+                safe_to_stop,
                 advice,
             }
         });
@@ -75,9 +75,9 @@ safe_to_stop,
             groups,
             migrations: moves,
             migration_rate_kib: directory.migration_rate_kib(),
-format: directory.format(),
-auto_rebalance: directory.rebalancing().automatic,
-draining_shards: directory.rebalancing().draining.iter().map(|shard| shard.0).collect(),
+            format: directory.format(),
+            auto_rebalance: directory.rebalancing().automatic,
+            draining_shards: directory.rebalancing().draining.iter().map(|shard| shard.0).collect(),
         }
     }
 }

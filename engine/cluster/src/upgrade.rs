@@ -17,7 +17,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// # Errors
 /// [`Error::Peers`] if the change cannot be committed.
 pub async fn activate_format(peers: &Peers) -> Result<(), Error> {
-    let members = || peers.directory().read().nodes().map(|node| node.id).chain([peers.id()]).collect::<Vec<_>>();
+    let members =
+        || peers.directory().read().nodes().map(|node| node.id).chain([peers.id()]).collect::<Vec<_>>();
     let (active, nodes) = (peers.directory().read().format(), members());
     if active >= FORMAT_NEWEST {
         return Ok(());

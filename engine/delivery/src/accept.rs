@@ -208,8 +208,8 @@ pub struct Acceptor {
 /// The parameters of one delivery.
 struct Options {
     message: EntryId,
-/// The ID by which mailboxes recognise the message.
-first: EntryId,
+    /// The ID by which mailboxes recognise the message.
+    first: EntryId,
     /// Whether recipients in other domains are accepted.
     relay: bool,
     /// Whether this server wrote the message. Quotas do not apply to such mail.
@@ -369,16 +369,20 @@ impl Acceptor {
     /// Like [`Acceptor::accept`], with a given message ID. Mailboxes and queues that already have
     /// this ID ignore the repetition.
     pub async fn accept_as(&self, message: EntryId, incoming: Incoming) -> Accepted {
-self.accept_again(message, message, incoming).await
-}
+        self.accept_again(message, message, incoming).await
+    }
 
-/// Like [`Acceptor::accept_as`], but mailboxes that got the message under the ID `first` ignore it.
-pub async fn accept_again(&self, message: EntryId, first: EntryId, incoming: Incoming) -> Accepted {
+    /// Like [`Acceptor::accept_as`], but mailboxes that got the message under the ID `first` ignore it.
+    pub async fn accept_again(&self, message: EntryId, first: EntryId, incoming: Incoming) -> Accepted {
         let submitter =
             incoming.submitter.and_then(|account| self.directory().read().account(account)?.shard);
         let (relay, wait) = (incoming.submitter.is_some(), self.shards().deadline());
         let place = incoming.place.clone();
-        self.take(incoming, Options { message, first, relay, generated: false, shard: submitter, wait, place }).await
+        self.take(
+            incoming,
+            Options { message, first, relay, generated: false, shard: submitter, wait, place },
+        )
+        .await
     }
 
     /// Delivers a DSN or an auto-reply. Relaying is allowed and quotas are ignored. If the message
@@ -391,9 +395,12 @@ pub async fn accept_again(&self, message: EntryId, first: EntryId, incoming: Inc
     ) -> Vec<Outcome> {
         let (shard, wait) = (Some(shard), self.shards().deadline());
         let place = Place::Inbox;
-        self.take(incoming, Options { message, first: message, relay: true, generated: true, shard, wait, place })
-            .await
-            .outcomes
+        self.take(
+            incoming,
+            Options { message, first: message, relay: true, generated: true, shard, wait, place },
+        )
+        .await
+        .outcomes
     }
 
     async fn take(&self, mut incoming: Incoming, mut options: Options) -> Accepted {

@@ -166,16 +166,16 @@ const ID_MARGIN: u32 = 100_000;
 /// Which accounts the cluster migrates by itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rebalancing {
-/// Whether shards with few accounts are filled from those with many.
-pub automatic: bool,
-/// The shards that are being emptied, and get no new accounts.
-pub draining: Vec<ShardId>,
+    /// Whether shards with few accounts are filled from those with many.
+    pub automatic: bool,
+    /// The shards that are being emptied, and get no new accounts.
+    pub draining: Vec<ShardId>,
 }
 
 impl Default for Rebalancing {
-fn default() -> Rebalancing {
-Rebalancing { automatic: true, draining: Vec::new() }
-}
+    fn default() -> Rebalancing {
+        Rebalancing { automatic: true, draining: Vec::new() }
+    }
 }
 
 /// The cluster records, indexed by ID.
@@ -192,8 +192,8 @@ pub(crate) struct ClusterTables {
     pub(crate) migration_rate_kib: Option<u32>,
     /// The `started_ms` of the latest migration; `None` if none is recorded.
     pub(crate) last_migration: Option<u64>,
-pub(crate) format: Option<u32>,
-pub(crate) rebalancing: Rebalancing,
+    pub(crate) format: Option<u32>,
+    pub(crate) rebalancing: Rebalancing,
 }
 
 impl Directory {
@@ -203,29 +203,29 @@ impl Directory {
     }
 
     /// The active cluster format.
-pub fn format(&self) -> u32 {
-self.cluster.format.unwrap_or(FORMAT_FIRST)
-}
+    pub fn format(&self) -> u32 {
+        self.cluster.format.unwrap_or(FORMAT_FIRST)
+    }
 
-/// Which accounts the cluster migrates by itself.
-pub fn rebalancing(&self) -> &Rebalancing {
-&self.cluster.rebalancing
-}
+    /// Which accounts the cluster migrates by itself.
+    pub fn rebalancing(&self) -> &Rebalancing {
+        &self.cluster.rebalancing
+    }
 
-/// Turns the directory into that of a standalone node, outside any log. Load it again afterwards.
-///
-/// # Errors
-/// If a row cannot be written.
-pub fn dissolve_cluster(mut self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
-crate::rows::membership_ranges().into_iter().try_for_each(|range| rows.delete_range(range))?;
-let mut counters = self.counters;
-for counter in [&mut counters.domain, &mut counters.account, &mut counters.alias] {
-*counter = counter.saturating_add(ID_MARGIN.into());
-}
-self.put(crate::rows::Record::Counters(counters), rows)
-}
+    /// Turns the directory into that of a standalone node, outside any log. Load it again afterwards.
+    ///
+    /// # Errors
+    /// If a row cannot be written.
+    pub fn dissolve_cluster(mut self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
+        crate::rows::membership_ranges().into_iter().try_for_each(|range| rows.delete_range(range))?;
+        let mut counters = self.counters;
+        for counter in [&mut counters.domain, &mut counters.account, &mut counters.alias] {
+            *counter = counter.saturating_add(ID_MARGIN.into());
+        }
+        self.put(crate::rows::Record::Counters(counters), rows)
+    }
 
-/// All nodes, ordered by ID.
+    /// All nodes, ordered by ID.
     pub fn nodes(&self) -> impl Iterator<Item = &ClusterNode> {
         self.cluster.nodes.values()
     }

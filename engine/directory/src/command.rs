@@ -445,13 +445,13 @@ pub enum Change {
         /// The local part of its address there.
         local: LocalPart,
     },
-/// Raises the cluster format. The proposer has checked that every node supports it. Idempotent.
-ActivateFormat {
-/// The new format.
-format: u32,
-},
-/// Chooses which accounts the cluster migrates by itself.
-SetRebalancing(Rebalancing),
+    /// Raises the cluster format. The proposer has checked that every node supports it. Idempotent.
+    ActivateFormat {
+        /// The new format.
+        format: u32,
+    },
+    /// Chooses which accounts the cluster migrates by itself.
+    SetRebalancing(Rebalancing),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -636,14 +636,14 @@ pub type Applied = Result<Reply, Refusal>;
 
 impl Change {
     /// The cluster format that must be active before this change may enter the log.
-pub fn format(&self) -> u32 {
-match self {
-Change::SetRebalancing(_) => FORMAT_RECOMPRESSION,
-_ => FORMAT_FIRST,
-}
-}
+    pub fn format(&self) -> u32 {
+        match self {
+            Change::SetRebalancing(_) => FORMAT_RECOMPRESSION,
+            _ => FORMAT_FIRST,
+        }
+    }
 
-/// A stable action name for the audit log, such as `account.create`.
+    /// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {
             Change::Certificate(change) => change.code(),
@@ -707,8 +707,8 @@ _ => FORMAT_FIRST,
             Change::ImapImport { change, .. } => change.code(),
             Change::RenameDomain { .. } => "domain.rename",
             Change::MoveAccount { .. } => "account.domain",
-Change::ActivateFormat { .. } => "cluster.format",
-Change::SetRebalancing(_) => "cluster.rebalancing",
+            Change::ActivateFormat { .. } => "cluster.format",
+            Change::SetRebalancing(_) => "cluster.rebalancing",
         }
     }
 }

@@ -38,7 +38,8 @@ struct Page<T> {
 
 impl<T> Page<T> {
     fn range(&self, slot: usize) -> std::ops::Range<usize> {
-        let end = |slot: Option<usize>| slot.and_then(|slot| self.ends.get(slot)).map_or(0, |end| *end as usize);
+        let end =
+            |slot: Option<usize>| slot.and_then(|slot| self.ends.get(slot)).map_or(0, |end| *end as usize);
         end(slot.checked_sub(1))..end(Some(slot))
     }
 
@@ -81,7 +82,9 @@ impl<T: DeserializeOwned> Table<T> {
     /// The IDs from `first` on, in ascending order.
     pub(crate) fn ids_from(&self, first: u64) -> impl Iterator<Item = u64> {
         let ids = self.pages.range(place(first).0..).flat_map(|(number, page)| {
-            (0..PAGE).filter(|slot| page.row(*slot).is_some()).map(move |slot| number * PAGE as u64 + slot as u64)
+            (0..PAGE)
+                .filter(|slot| page.row(*slot).is_some())
+                .map(move |slot| number * PAGE as u64 + slot as u64)
         });
         ids.skip_while(move |id| *id < first)
     }
@@ -131,13 +134,20 @@ impl<T: DeserializeOwned> Table<T> {
 
 impl<T> Default for Table<T> {
     fn default() -> Table<T> {
-        Table { pages: BTreeMap::new(), len: 0, decoded_pages: Mutex::default(), decoded_records: AtomicUsize::new(0) }
+        Table {
+            pages: BTreeMap::new(),
+            len: 0,
+            decoded_pages: Mutex::default(),
+            decoded_records: AtomicUsize::new(0),
+        }
     }
 }
 
 impl<T> PartialEq for Table<T> {
     fn eq(&self, other: &Table<T>) -> bool {
-        let same = |((a, one), (b, two)): ((_, &Box<Page<T>>), (_, &Box<Page<T>>))| a == b && one.ends == two.ends && one.rows == two.rows;
+        let same = |((a, one), (b, two)): ((_, &Box<Page<T>>), (_, &Box<Page<T>>))| {
+            a == b && one.ends == two.ends && one.rows == two.rows
+        };
         self.pages.len() == other.pages.len() && self.pages.iter().zip(&other.pages).all(same)
     }
 }

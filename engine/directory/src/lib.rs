@@ -80,7 +80,8 @@ pub use certificates::{
     StoredCertificate,
 };
 pub use cluster::{
-    AuthorityKey, Cluster, ClusterNode, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION, FormerNode, JoinToken, Migration, NodeState, Placement, Rebalancing,
+    AuthorityKey, Cluster, ClusterNode, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION, FormerNode,
+    JoinToken, Migration, NodeState, Placement, Rebalancing,
 };
 pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,

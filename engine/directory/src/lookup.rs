@@ -78,8 +78,9 @@ impl Directory {
 
     /// Looks up an account by username.
     pub fn account_named(&self, username: &Username) -> Option<&Arc<Account>> {
-        let mut candidates = self.usernames.candidates(username.as_str()).filter_map(|id| self.accounts.get(id));
-candidates.find(|account| account.username == *username)
+        let mut candidates =
+            self.usernames.candidates(username.as_str()).filter_map(|id| self.accounts.get(id));
+        candidates.find(|account| account.username == *username)
     }
 
     /// Looks up the account that has an address, even a disabled one. Domain aliases are followed.
@@ -99,19 +100,21 @@ candidates.find(|account| account.username == *username)
 
     fn holder_at(&self, address: &Address) -> Option<Holder> {
         Some(self.holder(*self.names.get(&address.domain)?, &address.local.folded()))
-}
+    }
 
-/// The account and the alias that have the lower-case local part `folded` in a domain.
-pub(crate) fn holder(&self, domain: DomainId, folded: &str) -> Holder {
-let name = (domain, folded);
-let has_it = |account: &&Arc<Account>| {
-account.domain == Some(domain) && account.addresses.iter().any(|address| address.local.folded() == folded)
-};
-let account = self.account_addresses.candidates(name).filter_map(|id| self.accounts.get(id)).find(has_it);
-let mut aliases = self.alias_addresses.candidates(name).filter_map(|id| self.aliases.get(id));
-let alias = aliases.find(|alias| alias.domain == domain && alias.local.folded() == folded);
-Holder { account: account.map(|account| account.id), alias: alias.map(|alias| alias.id) }
-}
+    /// The account and the alias that have the lower-case local part `folded` in a domain.
+    pub(crate) fn holder(&self, domain: DomainId, folded: &str) -> Holder {
+        let name = (domain, folded);
+        let has_it = |account: &&Arc<Account>| {
+            account.domain == Some(domain)
+                && account.addresses.iter().any(|address| address.local.folded() == folded)
+        };
+        let account =
+            self.account_addresses.candidates(name).filter_map(|id| self.accounts.get(id)).find(has_it);
+        let mut aliases = self.alias_addresses.candidates(name).filter_map(|id| self.aliases.get(id));
+        let alias = aliases.find(|alias| alias.domain == domain && alias.local.folded() == folded);
+        Holder { account: account.map(|account| account.id), alias: alias.map(|alias| alias.id) }
+    }
 
     /// Looks up a login name: a username, or any address of the account.
     pub fn login(&self, name: &str) -> Option<Login> {
@@ -207,11 +210,13 @@ Holder { account: account.map(|account| account.id), alias: alias.map(|alias| al
     }
 
     /// The shard with the fewest accounts, excluding `other`. Incoming migrations count, and shards
-/// that are being drained come last.
+    /// that are being drained come last.
     pub fn emptiest_shard_but(&self, other: Option<ShardId>) -> Option<ShardId> {
         let coming = |shard| self.migrations().filter(|migration| migration.to == shard).count() as u64;
         let shards = self.shards.iter().copied().filter(|shard| Some(*shard) != other);
-        shards.min_by_key(|shard| (self.rebalancing().draining.contains(shard), self.shard_load(*shard) + coming(*shard), *shard))
+        shards.min_by_key(|shard| {
+            (self.rebalancing().draining.contains(shard), self.shard_load(*shard) + coming(*shard), *shard)
+        })
     }
 
     /// The numbers of domains, accounts and aliases.
@@ -225,32 +230,32 @@ Holder { account: account.map(|account| account.id), alias: alias.map(|alias| al
     }
 
     /// The IDs of the accounts from `first` on, in ascending order.
-pub fn account_ids(&self, first: AccountId) -> impl Iterator<Item = AccountId> {
-self.accounts.ids_from(first.0).map(AccountId)
-}
+    pub fn account_ids(&self, first: AccountId) -> impl Iterator<Item = AccountId> {
+        self.accounts.ids_from(first.0).map(AccountId)
+    }
 
-/// An ID above that of every account.
-pub fn account_id_end(&self) -> AccountId {
-AccountId(self.counters.account)
-}
+    /// An ID above that of every account.
+    pub fn account_id_end(&self) -> AccountId {
+        AccountId(self.counters.account)
+    }
 
-/// The IDs of all aliases, in ascending order.
-pub fn alias_ids(&self) -> impl Iterator<Item = AliasId> {
-self.aliases.ids_from(0).map(AliasId)
-}
+    /// The IDs of all aliases, in ascending order.
+    pub fn alias_ids(&self) -> impl Iterator<Item = AliasId> {
+        self.aliases.ids_from(0).map(AliasId)
+    }
 
-/// [`Directory::account`] for a scan, which must not displace the accounts that are in use.
-pub fn peek_account(&self, id: AccountId) -> Option<Account> {
-self.accounts.peek(id.0)
-}
+    /// [`Directory::account`] for a scan, which must not displace the accounts that are in use.
+    pub fn peek_account(&self, id: AccountId) -> Option<Account> {
+        self.accounts.peek(id.0)
+    }
 
-/// [`Directory::alias`] for a scan.
-pub fn peek_alias(&self, id: AliasId) -> Option<Alias> {
-self.aliases.peek(id.0)
-}
+    /// [`Directory::alias`] for a scan.
+    pub fn peek_alias(&self, id: AliasId) -> Option<Alias> {
+        self.aliases.peek(id.0)
+    }
 
-/// All accounts, in the order of their IDs. To read more than a few, use
-/// [`crate::View::scan_accounts`].
+    /// All accounts, in the order of their IDs. To read more than a few, use
+    /// [`crate::View::scan_accounts`].
     pub fn all_accounts(&self) -> impl Iterator<Item = &Arc<Account>> {
         self.accounts.values()
     }

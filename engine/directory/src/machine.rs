@@ -55,8 +55,7 @@ impl Machine for DirectoryMachine {
         let bad = |_| MachineError::BadCommand { version: command.first().copied().unwrap_or(0) };
         let command = Command::decode(command).map_err(bad)?;
         let at = At { time_ms: context.time_ms, index: context.index, seed: context.seed };
-        let applied =
-            self.view.apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
+        let applied = self.view.apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
         if applied.is_ok() {
             self.view.notify(|observer, directory| notify(observer, directory, &command.change));
         }

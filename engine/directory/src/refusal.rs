@@ -380,7 +380,7 @@ impl Refusal {
             Refusal::DkimKeyActive { .. } => "dkim-key-active",
             Refusal::DkimKeyPending { .. } => "dkim-key-pending",
             Refusal::InvalidSelector => "invalid-selector",
-Refusal::FormatNotActive { .. } => "format-not-active",
+            Refusal::FormatNotActive { .. } => "format-not-active",
         }
     }
 

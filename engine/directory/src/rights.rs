@@ -33,7 +33,9 @@ impl Directory {
             | Change::PlaceShard { .. }
             | Change::AddShards { .. }
             | Change::SetClusterSettings { .. }
-            | Change::SetMigrationRate { .. } | Change::ActivateFormat { .. } | Change::SetRebalancing(_) => None,
+            | Change::SetMigrationRate { .. }
+            | Change::ActivateFormat { .. }
+            | Change::SetRebalancing(_) => None,
             Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
                 PlanSource::Plan(_) => None,
                 PlanSource::Subdomain { of } => Some(*of),

@@ -77,16 +77,17 @@ pub fn is_membership_key(key: &[u8]) -> bool {
     MEMBERSHIP.into_iter().any(|kind| key.starts_with(&[SPACE, kind as u8]))
 }
 
-const MEMBERSHIP: [Kind; 6] = [Kind::Cluster, Kind::Node, Kind::FormerNode, Kind::JoinToken, Kind::Placement, Kind::Migration];
+const MEMBERSHIP: [Kind; 6] =
+    [Kind::Cluster, Kind::Node, Kind::FormerNode, Kind::JoinToken, Kind::Placement, Kind::Migration];
 
 /// The key ranges of the rows for which [`is_membership_key`] is true.
 pub(crate) fn membership_ranges() -> [Range<Vec<u8>>; 6] {
-MEMBERSHIP.map(|kind| kind.key(&[])..vec![SPACE, kind as u8 + 1])
+    MEMBERSHIP.map(|kind| kind.key(&[])..vec![SPACE, kind as u8 + 1])
 }
 
 /// Decodes a row that was decoded before, or encoded by this program, and so cannot be invalid.
 pub(crate) fn decode_record<T: serde::de::DeserializeOwned>(value: &[u8]) -> Option<T> {
-decode(ROW_VERSION, "a record", value).inspect_err(|error| debug_assert!(false, "{error}")).ok()
+    decode(ROW_VERSION, "a record", value).inspect_err(|error| debug_assert!(false, "{error}")).ok()
 }
 
 #[derive(Clone, Copy)]
@@ -136,8 +137,8 @@ enum Kind {
     SignIn = 36,
     DomainEpoch = 37,
     ImapImport = 60,
-Format = 61,
-Rebalancing = 62,
+    Format = 61,
+    Rebalancing = 62,
 }
 
 impl Kind {
@@ -214,9 +215,9 @@ pub(crate) enum Record {
     MigrationRate(u32),
     /// The `started_ms` of the latest migration.
     LastMigration(u64),
-/// The active cluster format.
-Format(u32),
-Rebalancing(Rebalancing),
+    /// The active cluster format.
+    Format(u32),
+    Rebalancing(Rebalancing),
     Filter(FilterRecord),
     UserRules(UserRulesRecord),
     OwnerSettings(AccountId, OwnerSettings),
@@ -395,8 +396,10 @@ impl Record {
                 (Kind::LastMigration.key(&[]), encode(ROW_VERSION, "the last migration", r)?)
             }
             Record::Format(r) => (Kind::Format.key(&[]), encode(ROW_VERSION, "the cluster format", r)?),
-Record::Rebalancing(r) => (Kind::Rebalancing.key(&[]), encode(ROW_VERSION, "the rebalancing settings", r)?),
-Record::Filter(r) => (RecordName::Filter(r.scope).key(), r.encode()?),
+            Record::Rebalancing(r) => {
+                (Kind::Rebalancing.key(&[]), encode(ROW_VERSION, "the rebalancing settings", r)?)
+            }
+            Record::Filter(r) => (RecordName::Filter(r.scope).key(), r.encode()?),
             Record::UserRules(r) => (
                 RecordName::UserRules(r.account).key(),
                 encode(ROW_VERSION, "the user rules of an account", r)?,
@@ -492,8 +495,8 @@ Record::Filter(r) => (RecordName::Filter(r.scope).key(), r.encode()?),
             Kind::MigrationRate => Record::MigrationRate(decode(ROW_VERSION, "the migration rate", value)?),
             Kind::LastMigration => Record::LastMigration(decode(ROW_VERSION, "the last migration", value)?),
             Kind::Format => Record::Format(decode(ROW_VERSION, "the cluster format", value)?),
-Kind::Rebalancing => Record::Rebalancing(decode(ROW_VERSION, "the rebalancing settings", value)?),
-Kind::Filter => Record::Filter(FilterRecord::decode(value)?),
+            Kind::Rebalancing => Record::Rebalancing(decode(ROW_VERSION, "the rebalancing settings", value)?),
+            Kind::Filter => Record::Filter(FilterRecord::decode(value)?),
             Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
             Kind::OwnerSettings => {
                 decode(ROW_VERSION, "preferences", value).map(|(id, r)| Record::OwnerSettings(id, r))?

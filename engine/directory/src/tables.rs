@@ -44,15 +44,15 @@ pub struct Directory {
     pub(crate) domains: BTreeMap<DomainId, DomainEntry>,
     pub(crate) accounts: Table<Account>,
     pub(crate) aliases: Table<Alias>,
-/// Accounts by username.
-pub(crate) usernames: NameIndex,
-/// Accounts by domain ID and lower-case local part.
-pub(crate) account_addresses: NameIndex,
-/// Aliases, likewise.
-pub(crate) alias_addresses: NameIndex,
+    /// Accounts by username.
+    pub(crate) usernames: NameIndex,
+    /// Accounts by domain ID and lower-case local part.
+    pub(crate) account_addresses: NameIndex,
+    /// Aliases, likewise.
+    pub(crate) alias_addresses: NameIndex,
     /// Domain names and domain aliases.
     pub(crate) names: HashMap<Domain, DomainId>,
-    
+
     /// All operators, with or without a mailbox.
     pub(crate) operators: BTreeSet<AccountId>,
     /// For each account, the records that name it as a destination.
@@ -78,14 +78,12 @@ pub(crate) alias_addresses: NameIndex,
     pub(crate) imap_imports: BTreeMap<AccountId, crate::ImapImport>,
 }
 
-
-
 /// A domain and its indexes.
 #[derive(Debug, PartialEq)]
 pub(crate) struct DomainEntry {
     pub(crate) record: Arc<HostedDomain>,
     pub(crate) accounts: IdSet<AccountId>,
-pub(crate) aliases: IdSet<AliasId>,
+    pub(crate) aliases: IdSet<AliasId>,
     pub(crate) domain_aliases: BTreeSet<Domain>,
     pub(crate) subdomains: BTreeSet<DomainId>,
     pub(crate) usage: Usage,
@@ -154,7 +152,6 @@ pub(crate) enum Mention {
     UserRules(AccountId),
 }
 
-
 impl Directory {
     /// The filter policy that is set at exactly this scope.
     pub fn filter_policy(&self, scope: FilterScope) -> Option<&FilterPolicy> {
@@ -196,22 +193,24 @@ impl Directory {
                 Ok(true)
             })?;
         }
-        for index in [&mut directory.usernames, &mut directory.account_addresses, &mut directory.alias_addresses] {
-index.shrink();
-}
-directory.domains.values_mut().for_each(|entry| entry.accounts.shrink());
-// Collecting fills the nodes of a tree, which insertions in order leave half empty.
-directory.domains = std::mem::take(&mut directory.domains).into_iter().collect();
-directory.prefixes = std::mem::take(&mut directory.prefixes).into_iter().collect();
-Ok(directory)
-}
+        for index in
+            [&mut directory.usernames, &mut directory.account_addresses, &mut directory.alias_addresses]
+        {
+            index.shrink();
+        }
+        directory.domains.values_mut().for_each(|entry| entry.accounts.shrink());
+        // Collecting fills the nodes of a tree, which insertions in order leave half empty.
+        directory.domains = std::mem::take(&mut directory.domains).into_iter().collect();
+        directory.prefixes = std::mem::take(&mut directory.prefixes).into_iter().collect();
+        Ok(directory)
+    }
 
     /// Writes a record to its row and to memory, replacing the previous version.
     pub(crate) fn put(&mut self, record: Record, rows: &mut impl Rows) -> Result<(), Error> {
         let (key, value) = record.row()?;
         self.set(record, &value)?;
-rows.put(key, value)
-}
+        rows.put(key, value)
+    }
 
     fn set(&mut self, record: Record, row: &[u8]) -> Result<(), Error> {
         self.note_set(&record);
@@ -231,14 +230,12 @@ rows.put(key, value)
                     self.unlink_account(&old);
                 }
                 self.link_account(&account)?;
-                
             }
             Record::Alias(alias) => {
                 if let Some(old) = self.aliases.set(alias.id.0, row) {
                     self.unlink_alias(&old);
                 }
                 self.link_alias(&alias)?;
-                
             }
             Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
             Record::Srs(srs) => self.srs = srs,
@@ -265,8 +262,8 @@ rows.put(key, value)
             Record::MigrationRate(kib) => self.cluster.migration_rate_kib = Some(kib),
             Record::LastMigration(name) => self.cluster.last_migration = Some(name),
             Record::Format(format) => self.cluster.format = Some(format),
-Record::Rebalancing(rebalancing) => self.cluster.rebalancing = rebalancing,
-Record::Filter(FilterRecord { scope, policy }) => {
+            Record::Rebalancing(rebalancing) => self.cluster.rebalancing = rebalancing,
+            Record::Filter(FilterRecord { scope, policy }) => {
                 drop(self.filters.insert(scope, Arc::new(policy)));
             }
             Record::UserRules(UserRulesRecord { account, user_rules }) => {
@@ -286,7 +283,6 @@ Record::Filter(FilterRecord { scope, policy }) => {
         }
         Ok(())
     }
-
 
     /// Deletes a record from its row and from memory.
     pub(crate) fn remove(&mut self, name: &RecordName, rows: &mut impl Rows) -> Result<(), Error> {
@@ -365,7 +361,7 @@ Record::Filter(FilterRecord { scope, policy }) => {
         let entry = DomainEntry {
             record: Arc::new(domain),
             accounts: IdSet::new(),
-aliases: IdSet::new(),
+            aliases: IdSet::new(),
             domain_aliases: BTreeSet::new(),
             subdomains: BTreeSet::new(),
             usage: Usage::default(),
@@ -393,8 +389,8 @@ aliases: IdSet::new(),
             for address in &account.addresses {
                 self.account_addresses.insert((domain, address.local.folded().as_str()), id.0);
             }
-            }
-self.usernames.insert(account.username.as_str(), id.0);
+        }
+        self.usernames.insert(account.username.as_str(), id.0);
         if account.role == Role::Operator {
             self.operators.insert(id);
         }
@@ -414,7 +410,7 @@ self.usernames.insert(account.username.as_str(), id.0);
                 self.account_addresses.remove((entry.record.id, address.local.folded().as_str()), id.0);
             }
         }
-self.usernames.remove(account.username.as_str(), id.0);
+        self.usernames.remove(account.username.as_str(), id.0);
         self.operators.remove(&id);
         if let Some(shard) = account.shard
             && let Some(load) = self.shard_load.get_mut(&shard)
@@ -471,7 +467,6 @@ fn remove_mention<K: Ord>(mentions: &mut BTreeMap<K, BTreeSet<Mention>>, of: &K,
         mentions.remove(of);
     }
 }
-
 
 /// The group members and forward destinations of an account, even if those services are disabled.
 pub(crate) fn destinations_of(account: &Account) -> impl Iterator<Item = &Destination> {

@@ -25,8 +25,8 @@ pub struct View(Arc<Shared>);
 struct Shared {
     directory: RwLock<Directory>,
     revision: AtomicU64,
-/// The longest hold of the write lock, in microseconds.
-longest_write_us: AtomicU64,
+    /// The longest hold of the write lock, in microseconds.
+    longest_write_us: AtomicU64,
     observers: RwLock<Vec<Arc<dyn Observer>>>,
 }
 
@@ -36,7 +36,7 @@ impl View {
         View(Arc::new(Shared {
             directory: RwLock::new(directory),
             revision: AtomicU64::new(0),
-longest_write_us: AtomicU64::new(0),
+            longest_write_us: AtomicU64::new(0),
             observers: RwLock::default(),
         }))
     }
@@ -53,35 +53,36 @@ longest_write_us: AtomicU64::new(0),
     }
 
     /// Maps all accounts in the order of their IDs, and keeps the results that are not `None`. The
-/// lock is released at short intervals. The call takes about a second per million accounts.
-pub fn scan_accounts<T>(&self, mut map: impl FnMut(&Account) -> Option<T>) -> Vec<T> {
-let (mut found, mut next) = (Vec::new(), Some(AccountId(0)));
-while let Some(first) = next {
-let directory = self.read();
-let mut ids = directory.account_ids(first);
-found.extend(ids.by_ref().take(SCAN_ACCOUNTS).filter_map(|id| map(&directory.peek_account(id)?)));
-next = ids.next();
-}
-found
-}
+    /// lock is released at short intervals. The call takes about a second per million accounts.
+    pub fn scan_accounts<T>(&self, mut map: impl FnMut(&Account) -> Option<T>) -> Vec<T> {
+        let (mut found, mut next) = (Vec::new(), Some(AccountId(0)));
+        while let Some(first) = next {
+            let directory = self.read();
+            let mut ids = directory.account_ids(first);
+            found.extend(ids.by_ref().take(SCAN_ACCOUNTS).filter_map(|id| map(&directory.peek_account(id)?)));
+            next = ids.next();
+        }
+        found
+    }
 
-/// Frees the decoded accounts and aliases beyond a fixed number. Call this every second or so.
-pub fn trim(&self) {
-let has_excess = |directory: &Directory| directory.accounts.has_excess() || directory.aliases.has_excess();
-while has_excess(&self.read()) {
-let Some(mut directory) = self.0.directory.try_write_for(TRIM_WAIT) else { return };
-let trimmed = (directory.accounts.trim(TRIM_PAGES), directory.aliases.trim(TRIM_PAGES));
-RwLockWriteGuard::unlock_fair(directory);
-drop(trimmed);
-}
-}
+    /// Frees the decoded accounts and aliases beyond a fixed number. Call this every second or so.
+    pub fn trim(&self) {
+        let has_excess =
+            |directory: &Directory| directory.accounts.has_excess() || directory.aliases.has_excess();
+        while has_excess(&self.read()) {
+            let Some(mut directory) = self.0.directory.try_write_for(TRIM_WAIT) else { return };
+            let trimmed = (directory.accounts.trim(TRIM_PAGES), directory.aliases.trim(TRIM_PAGES));
+            RwLockWriteGuard::unlock_fair(directory);
+            drop(trimmed);
+        }
+    }
 
-/// The longest time for which a change has kept readers out, since the start.
-pub fn longest_write(&self) -> Duration {
-Duration::from_micros(self.0.longest_write_us.load(Ordering::Relaxed))
-}
+    /// The longest time for which a change has kept readers out, since the start.
+    pub fn longest_write(&self) -> Duration {
+        Duration::from_micros(self.0.longest_write_us.load(Ordering::Relaxed))
+    }
 
-/// Notifies `observer` of all later changes.
+    /// Notifies `observer` of all later changes.
     pub fn observe(&self, observer: Arc<dyn Observer>) {
         self.0.observers.write().push(observer);
     }
@@ -92,24 +93,24 @@ Duration::from_micros(self.0.longest_write_us.load(Ordering::Relaxed))
     }
 
     /// Changes the directory under the write lock, for the state machine.
-pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Directory) -> T) -> T {
-let (mut directory, since) = (self.0.directory.write(), Instant::now());
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Directory) -> T) -> T {
+        let (mut directory, since) = (self.0.directory.write(), Instant::now());
         // Raised under the lock, so that a reader who sees the new revision also sees the change.
         self.0.revision.fetch_add(1, Ordering::Release);
-let result = change(&mut directory);
-let held_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
-// Waiting readers go first, even if the next slice of writes follows at once.
-RwLockWriteGuard::unlock_fair(directory);
-self.0.longest_write_us.fetch_max(held_us, Ordering::Relaxed);
-result
-}
+        let result = change(&mut directory);
+        let held_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
+        // Waiting readers go first, even if the next slice of writes follows at once.
+        RwLockWriteGuard::unlock_fair(directory);
+        self.0.longest_write_us.fetch_max(held_us, Ordering::Relaxed);
+        result
+    }
 
     /// Replaces the directory after a load or a snapshot.
     pub(crate) fn replace(&self, mut directory: Directory) {
         // The old directory is freed after the lock is released.
-drop(self.change(|current| {
-directory.journal = current.journal.successor();
-std::mem::replace(current, directory)
-}));
+        drop(self.change(|current| {
+            directory.journal = current.journal.successor();
+            std::mem::replace(current, directory)
+        }));
     }
 }

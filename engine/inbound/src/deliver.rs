@@ -34,7 +34,7 @@ pub(crate) struct Delivered {
 
 impl Pipeline<'_> {
     /// Commits each variant to the mailboxes and queues of its recipients, except the `taken` ones and
-/// those that an `earlier` attempt has reached.
+    /// those that an `earlier` attempt has reached.
     pub(crate) async fn deliver(
         &self,
         variants: Vec<Variant<'_>>,
@@ -52,11 +52,15 @@ impl Pipeline<'_> {
             Box::pin(self.log_unstored(message.clone(), taken, details, what)).await;
         }
         let first = EntryId(earlier.map_or(self.id.0, |earlier| earlier.first));
-for (part, Variant { group, blob }) in (0..).zip(variants) {
+        for (part, Variant { group, blob }) in (0..).zip(variants) {
             let mut indexes =
                 group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
-            let has_it = |index: usize| earlier.zip(recipients.addresses.get(index)).is_some_and(|(earlier, to)| earlier.done.contains(to));
-indexes.retain(|index| !taken.contains(index) && !has_it(*index));
+            let has_it = |index: usize| {
+                earlier
+                    .zip(recipients.addresses.get(index))
+                    .is_some_and(|(earlier, to)| earlier.done.contains(to))
+            };
+            indexes.retain(|index| !taken.contains(index) && !has_it(*index));
             let details = recipient_details(&indexes, scan.zip(group), &recipients.resolved);
             if group.is_some_and(|group| group.disposition == Disposition::Delete) {
                 Box::pin(self.log_unstored(

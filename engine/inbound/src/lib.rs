@@ -74,8 +74,8 @@ pub struct Inbound {
     pub limiter: Arc<Limiter>,
     /// Resolves recipients and delivers.
     pub acceptor: Acceptor,
-/// Recognises the retries of deferred messages.
-pub retries: Arc<Retries>,
+    /// Recognises the retries of deferred messages.
+    pub retries: Arc<Retries>,
     /// Is told of delivered mail whose author is known.
     pub observer: Observer,
 }

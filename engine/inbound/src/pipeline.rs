@@ -5,8 +5,8 @@
 
 use crate::deliver::Delivered;
 use crate::large::{Partial, Prefix};
-use crate::{Inbound, replies};
 use crate::retries::{Attempt, Fingerprint};
+use crate::{Inbound, replies};
 use bytes::Bytes;
 use estafette_antispam::{Caller, Group, MailTransaction, Refusal, ResolvedRecipient, ScanInput, ScanResult};
 use estafette_delivery::compose::Text;
@@ -106,10 +106,16 @@ impl Pipeline<'_> {
         let taken = self.take_reports(&variants, scan.as_deref()).await?;
         let blob = variants.first().map(|variant| variant.blob.clone());
         // LMTP has a reply for each recipient.
-let retriable = Fingerprint::of(message).filter(|_| self.kind != Kind::Lmtp).zip(blob.as_ref());
-let earlier = match retriable { Some((key, blob)) => self.inbound.retries.earlier(key, blob).await, None => None };
-let delivered = self.deliver(variants, scan.as_deref(), &recipients, (&taken, earlier.as_ref()), message).await;
-if let Some((key, blob)) = retriable { Box::pin(self.note_attempt(key, blob, earlier, &recipients, &delivered)).await; }
+        let retriable = Fingerprint::of(message).filter(|_| self.kind != Kind::Lmtp).zip(blob.as_ref());
+        let earlier = match retriable {
+            Some((key, blob)) => self.inbound.retries.earlier(key, blob).await,
+            None => None,
+        };
+        let delivered =
+            self.deliver(variants, scan.as_deref(), &recipients, (&taken, earlier.as_ref()), message).await;
+        if let Some((key, blob)) = retriable {
+            Box::pin(self.note_attempt(key, blob, earlier, &recipients, &delivered)).await;
+        }
         self.count_for_reports(scan.as_deref(), &groups, &delivered);
         self.tell_observer(blob.as_ref(), scan.as_deref(), &groups, &recipients, &delivered);
         self.count(admission, blob.filter(|_| delivered.outcomes.iter().all(Outcome::is_done)), &recipients);
@@ -231,20 +237,30 @@ if let Some((key, blob)) = retriable { Box::pin(self.note_attempt(key, blob, ear
     }
 
     /// Records a message that the client will retry, or that it has retried with success.
-async fn note_attempt(&self, key: Fingerprint, blob: &NewBlob, earlier: Option<Attempt>, recipients: &Recipients, delivered: &Delivered) {
-match delivered.outcomes.iter().find(|outcome| !outcome.is_done()) {
-Some(Outcome::Failed(problem)) if problem.is_transient() => {
-let (first, mut done) = earlier.map_or((self.id.0, Default::default()), |earlier| (earlier.first, earlier.done));
-let outcomes = recipients.addresses.iter().zip(&delivered.outcomes);
-done.extend(outcomes.filter(|(_, outcome)| outcome.is_done()).map(|(address, _)| address.clone()));
-self.inbound.retries.deferred(key, blob, first, done).await;
-}
-None if earlier.is_some() => self.inbound.retries.accepted(key),
-_ => {}
-}
-}
+    async fn note_attempt(
+        &self,
+        key: Fingerprint,
+        blob: &NewBlob,
+        earlier: Option<Attempt>,
+        recipients: &Recipients,
+        delivered: &Delivered,
+    ) {
+        match delivered.outcomes.iter().find(|outcome| !outcome.is_done()) {
+            Some(Outcome::Failed(problem)) if problem.is_transient() => {
+                let (first, mut done) =
+                    earlier.map_or((self.id.0, Default::default()), |earlier| (earlier.first, earlier.done));
+                let outcomes = recipients.addresses.iter().zip(&delivered.outcomes);
+                done.extend(
+                    outcomes.filter(|(_, outcome)| outcome.is_done()).map(|(address, _)| address.clone()),
+                );
+                self.inbound.retries.deferred(key, blob, first, done).await;
+            }
+            None if earlier.is_some() => self.inbound.retries.accepted(key),
+            _ => {}
+        }
+    }
 
-/// With one reply for all recipients, a failure of any makes the client retry the whole message.
+    /// With one reply for all recipients, a failure of any makes the client retry the whole message.
     fn reply(&self, delivered: &Delivered) -> Vec<Reply> {
         let reply = |outcome: &Outcome| match outcome {
             Outcome::Done | Outcome::Sieve(_) => Reply::accepted(self.queue_id),

@@ -132,7 +132,13 @@ impl Retries {
     }
 
     /// Records that the message `blob` is being deferred.
-    pub(crate) async fn deferred(&self, key: Fingerprint, blob: &NewBlob, first: [u8; 16], done: BTreeSet<String>) {
+    pub(crate) async fn deferred(
+        &self,
+        key: Fingerprint,
+        blob: &NewBlob,
+        first: [u8; 16],
+        done: BTreeSet<String>,
+    ) {
         let Some(body) = body_hash(blob).await else { return };
         let attempt = Attempt { first, done, body, time_ms: now_ms() };
         if let Ok(record) = postcard::to_extend(&attempt, [&key.0[..], &[VERSION]].concat()) {
@@ -174,11 +180,20 @@ impl Retries {
         for node in nodes.into_iter().filter(|node| peers.reaches(*node)) {
             let oldest = || self.unsent.lock().get(&node)?.front().cloned();
             for record in std::iter::from_fn(oldest).take(UNSENT_MAX) {
-                let call = peers.network().call(node, Service::PartialDelivery, Channel::Entries, vec![record.clone()]);
-                if !matches!(tokio::time::timeout(SEND_INTERVAL, call).await, Ok(Ok(reply)) if reply == ACKNOWLEDGED) {
+                let call = peers.network().call(
+                    node,
+                    Service::PartialDelivery,
+                    Channel::Entries,
+                    vec![record.clone()],
+                );
+                if !matches!(tokio::time::timeout(SEND_INTERVAL, call).await, Ok(Ok(reply)) if reply == ACKNOWLEDGED)
+                {
                     break;
                 }
-                self.unsent.lock().get_mut(&node).and_then(|waiting| waiting.pop_front_if(|first| *first == record));
+                self.unsent
+                    .lock()
+                    .get_mut(&node)
+                    .and_then(|waiting| waiting.pop_front_if(|first| *first == record));
             }
         }
     }
@@ -187,7 +202,9 @@ impl Retries {
         let (store, mut batch) = (self.mail.store(), Batch::new());
         for row in store.scan(Family::SharedState, prefix_range(&[PREFIX]), Direction::Forward)? {
             let row = row?;
-            if Attempt::decode(&row.value).is_none_or(|attempt| attempt.time_ms.saturating_add(KEEP_MS) < now_ms()) {
+            if Attempt::decode(&row.value)
+                .is_none_or(|attempt| attempt.time_ms.saturating_add(KEEP_MS) < now_ms())
+            {
                 batch.delete(Family::SharedState, &row.key);
             }
         }

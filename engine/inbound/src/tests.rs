@@ -28,7 +28,7 @@ async fn service(node: &TestNode) -> SmtpService {
         settings: Settings::default(),
         hostname: "mail.example.org".into(),
         spool_threshold: 1 << 20,
-retries: crate::Retries::new(&mail),
+        retries: crate::Retries::new(&mail),
         notifier: estafette_notify::Notifier::new(&mail, "mail.example.org", None),
         auth: Authenticator::new(
             &login,

@@ -52,9 +52,11 @@ fn read_all<D: Deref<Target = Directory>, I: Copy + Ord, E>(
 
 impl Index {
     /// Whether the index has ever caught up with the directory.
-pub fn is_built(&self) -> bool { self.position.is_some() }
+    pub fn is_built(&self) -> bool {
+        self.position.is_some()
+    }
 
-/// Whether the index includes every change of the directory.
+    /// Whether the index includes every change of the directory.
     pub fn is_current(&self, directory: &Directory) -> bool {
         self.position == Some(directory.journal_position())
     }

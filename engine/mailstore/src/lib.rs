@@ -61,11 +61,10 @@ pub use indexer::IndexStatus;
 pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;
-pub use message_log::{Gathered, Recorder, TracePage};
 pub use maintenance::Compacted;
+pub use message_log::{Gathered, Recorder, TracePage};
 pub use proxy::PROXY_TIMEOUT;
 pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantineOrder, QuarantinePosition};
-pub use maintenance::Compacted;
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{AccountActivity, MailboxInfo, Usage};
 pub use session::{

@@ -89,11 +89,16 @@ impl MailStore {
     }
 
     /// Deletes unreferenced blobs after their grace period, except while `is_paused`. Never returns.
-    pub async fn run_garbage_collection(self: Arc<Self>, is_paused: impl Fn() -> bool + Clone + Send + 'static) {
+    pub async fn run_garbage_collection(
+        self: Arc<Self>,
+        is_paused: impl Fn() -> bool + Clone + Send + 'static,
+    ) {
         loop {
             tokio::time::sleep(GC_INTERVAL).await;
             let is_paused = is_paused.clone();
-            let run = self.in_background(move |store, stop| collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed)));
+            let run = self.in_background(move |store, stop| {
+                collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed))
+            });
             if let Err(error) = run.await {
                 tracing::warn!(%error, "garbage collection of blobs failed");
             }
@@ -116,10 +121,13 @@ impl MailStore {
             return Ok(0);
         }
         let before_ms = now_ms().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
-        let pass = self.in_background(move |store, stop| store.recompress(before_ms, &|| stop.load(Ordering::Relaxed)));
+        let pass = self
+            .in_background(move |store, stop| store.recompress(before_ms, &|| stop.load(Ordering::Relaxed)));
         let done = pass.await?;
-        metrics::counter!("estafette_storage_recompressed_bytes_total", "form" => "original").increment(done.bytes);
-        metrics::counter!("estafette_storage_recompressed_bytes_total", "form" => "stored").increment(done.stored_bytes);
+        metrics::counter!("estafette_storage_recompressed_bytes_total", "form" => "original")
+            .increment(done.bytes);
+        metrics::counter!("estafette_storage_recompressed_bytes_total", "form" => "stored")
+            .increment(done.stored_bytes);
         Ok(done.blobs)
     }
 
@@ -133,7 +141,9 @@ impl MailStore {
         for shard in self.shards.all().into_iter().filter(|shard| self.leads(*shard)) {
             self.expire_shard(shard).await?;
         }
-        let collect = self.in_background(move |store, stop| collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed)));
+        let collect = self.in_background(move |store, stop| {
+            collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed))
+        });
         let (deleted, recompressed) = (collect.await?, self.recompress(Duration::ZERO).await?);
         for group in self.peers.raft().groups() {
             group.compact().await?;
@@ -146,11 +156,14 @@ impl MailStore {
     /// Deletes the mail of accounts that the directory has forgotten. Returns whether all is gone. The
     /// orphan cleanup removes what remains.
     pub async fn purge_accounts(&self, removed: Vec<Removed>) -> bool {
-        let all = removed.into_iter().filter_map(|Removed { account, shard }| Some(AccountRef { shard: shard?, account }));
+        let all = removed
+            .into_iter()
+            .filter_map(|Removed { account, shard }| Some(AccountRef { shard: shard?, account }));
         let all: Vec<_> = all.map(|at| (at, Purging(&self.purging))).collect();
         self.purging.fetch_add(all.len() as u64, Ordering::Relaxed);
         let purges = futures_util::stream::iter(all).map(|(at, counted)| self.purge_account(at, counted));
-        let purges: futures_util::stream::BoxStream<'_, bool> = purges.buffer_unordered(PURGED_AT_ONCE).boxed();
+        let purges: futures_util::stream::BoxStream<'_, bool> =
+            purges.buffer_unordered(PURGED_AT_ONCE).boxed();
         purges.fold(true, |all, one| std::future::ready(all && one)).await
     }
 

@@ -28,9 +28,9 @@ pub struct MailStore {
     pub(crate) indexer: Arc<crate::indexer::Indexer>,
     pub(crate) directory_signal: Arc<crate::sharing::DirectorySignal>,
     /// `None` if recompression is disabled.
-pub(crate) recompress_after: Option<std::time::Duration>,
-pub(crate) purging: std::sync::atomic::AtomicU64,
-locator: AccountLocator,
+    pub(crate) recompress_after: Option<std::time::Duration>,
+    pub(crate) purging: std::sync::atomic::AtomicU64,
+    locator: AccountLocator,
     wakeup: Arc<Wakeup>,
     feedback: OnceLock<Weak<dyn FeedbackObserver>>,
 }
@@ -95,8 +95,8 @@ impl MailStore {
             quarantines: Arc::default(),
             indexer: crate::indexer::Indexer::new(settings.search_index),
             directory_signal: Arc::default(),
-recompress_after: settings.recompress.then(|| settings.recompress_after.get()),
-purging: 0.into(),
+            recompress_after: settings.recompress.then(|| settings.recompress_after.get()),
+            purging: 0.into(),
             wakeup: Arc::default(),
             feedback: OnceLock::new(),
         });
@@ -121,15 +121,22 @@ purging: 0.into(),
     }
 
     /// Lists the accounts of the shards that this node leads. This scans the directory.
-pub async fn led_accounts(&self) -> Vec<AccountRef> {
-let led: Vec<_> = self.shards.all().into_iter().filter(|shard| self.leads(*shard)).collect();
-let directory = self.directory().clone();
-let scan = move || directory.scan_accounts(|account| Some(AccountRef { shard: account.shard.filter(|shard| led.contains(shard))?, account: account.id }));
-// The task fails only by a panic, which has been logged.
-tokio::task::spawn_blocking(scan).await.unwrap_or_default()
-}
+    pub async fn led_accounts(&self) -> Vec<AccountRef> {
+        let led: Vec<_> = self.shards.all().into_iter().filter(|shard| self.leads(*shard)).collect();
+        let directory = self.directory().clone();
+        let scan = move || {
+            directory.scan_accounts(|account| {
+                Some(AccountRef {
+                    shard: account.shard.filter(|shard| led.contains(shard))?,
+                    account: account.id,
+                })
+            })
+        };
+        // The task fails only by a panic, which has been logged.
+        tokio::task::spawn_blocking(scan).await.unwrap_or_default()
+    }
 
-/// The Raft groups of all shards.
+    /// The Raft groups of all shards.
     pub fn shards(&self) -> &Shards {
         &self.shards
     }
@@ -185,19 +192,22 @@ tokio::task::spawn_blocking(scan).await.unwrap_or_default()
     }
 
     /// [`MailStore::read_barrier`] for IMAP and POP3, which may be allowed to read without a quorum.
-pub(crate) async fn session_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
-match self.stale_location(at) { Some(at) => Ok(at), None => self.read_barrier(at).await }
-}
+    pub(crate) async fn session_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
+        match self.stale_location(at) {
+            Some(at) => Ok(at),
+            None => self.read_barrier(at).await,
+        }
+    }
 
-/// Where IMAP and POP3 may read an account as this node last knew it. `None` while the node has a
-/// quorum, unless `cluster.read_only_without_quorum` allows it, or if the account is not here.
-pub fn stale_location(&self, at: AccountRef) -> Option<AccountRef> {
-let at = self.peers.serves_stale_reads().then(|| self.account_ref(at.account))??;
-let state = self.shards.is_local(at.shard).then(|| read::state(&self.store, at).ok())??;
-state.is_some_and(|(state, _)| state == estafette_mailbox::AccountState::Live).then_some(at)
-}
+    /// Where IMAP and POP3 may read an account as this node last knew it. `None` while the node has a
+    /// quorum, unless `cluster.read_only_without_quorum` allows it, or if the account is not here.
+    pub fn stale_location(&self, at: AccountRef) -> Option<AccountRef> {
+        let at = self.peers.serves_stale_reads().then(|| self.account_ref(at.account))??;
+        let state = self.shards.is_local(at.shard).then(|| read::state(&self.store, at).ok())??;
+        state.is_some_and(|(state, _)| state == estafette_mailbox::AccountState::Live).then_some(at)
+    }
 
-/// Commits a command in the account's shard, and returns that shard with the response. An invalid
+    /// Commits a command in the account's shard, and returns that shard with the response. An invalid
     /// command is a [`Response::Refused`], not an error.
     ///
     /// # Errors

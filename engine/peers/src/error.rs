@@ -18,9 +18,9 @@ pub enum Error {
     #[error(transparent)]
     Directory(#[from] estafette_directory::Error),
     /// `cluster recover` was interrupted.
-#[error("the recovery of {} is unfinished; run `estafette cluster recover` again", .0.display())]
-Recovering(PathBuf),
-/// A certificate is invalid, or a connection failed.
+    #[error("the recovery of {} is unfinished; run `estafette cluster recover` again", .0.display())]
+    Recovering(PathBuf),
+    /// A certificate is invalid, or a connection failed.
     #[error(transparent)]
     Mesh(#[from] estafette_mesh::Error),
     /// A file in the data directory cannot be read or written.

@@ -203,14 +203,15 @@ fn has_started(data: &Path) -> bool {
 /// # Errors
 /// [`Error::File`].
 pub fn begin_recovery(data: &Path) -> Result<(), Error> {
-let path = data.join(FOLDER);
-let moved = if is_recovering(data) { Ok(()) } else { std::fs::rename(&path, data.join(RECOVERING_FOLDER)) };
-moved.and_then(|()| std::fs::File::open(data)?.sync_all()).map_err(|source| Error::File { path, source })
+    let path = data.join(FOLDER);
+    let moved =
+        if is_recovering(data) { Ok(()) } else { std::fs::rename(&path, data.join(RECOVERING_FOLDER)) };
+    moved.and_then(|()| std::fs::File::open(data)?.sync_all()).map_err(|source| Error::File { path, source })
 }
 
 /// Whether a recovery has begun in this data directory and has not ended.
 pub fn is_recovering(data: &Path) -> bool {
-data.join(RECOVERING_FOLDER).exists()
+    data.join(RECOVERING_FOLDER).exists()
 }
 
 /// Deletes the node's former identity, and lets it start.
@@ -218,9 +219,9 @@ data.join(RECOVERING_FOLDER).exists()
 /// # Errors
 /// [`Error::File`].
 pub fn end_recovery(data: &Path) -> Result<(), Error> {
-let path = data.join(RECOVERING_FOLDER);
-let removed = std::fs::remove_dir_all(&path).and_then(|()| std::fs::File::open(data)?.sync_all());
-removed.map_err(|source| Error::File { path, source })
+    let path = data.join(RECOVERING_FOLDER);
+    let removed = std::fs::remove_dir_all(&path).and_then(|()| std::fs::File::open(data)?.sync_all());
+    removed.map_err(|source| Error::File { path, source })
 }
 
 /// Checks that a node may start from this data directory.
@@ -231,8 +232,10 @@ pub fn may_start(data: &Path) -> Result<(), Error> {
     if was_removed(data) {
         return Err(Error::Removed(data.to_owned()));
     }
-    if is_recovering(data) { return Err(Error::Recovering(data.to_owned())); }
-match NodeIdentity::read(data)? {
+    if is_recovering(data) {
+        return Err(Error::Recovering(data.to_owned()));
+    }
+    match NodeIdentity::read(data)? {
         Some(identity) if has_started(data) && !Store::is_in(&data.join("store")) => {
             Err(Error::StoreLost(identity.node))
         }

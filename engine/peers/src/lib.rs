@@ -24,7 +24,10 @@ mod settings;
 mod transport;
 
 pub use error::Error;
-pub use identity::{CERTIFICATE_LIFE, NodeIdentity, begin_recovery, end_recovery, is_recovering, mark_removed, may_start, was_removed};
+pub use identity::{
+    CERTIFICATE_LIFE, NodeIdentity, begin_recovery, end_recovery, is_recovering, mark_removed, may_start,
+    was_removed,
+};
 pub use network::{Handlers, JoinHandler, Network, RequestHandler, Service, StreamHandler, StreamService};
 pub use settings::Settings;
 pub use transport::MeshNetwork;
@@ -35,8 +38,8 @@ use estafette_mesh::BoxFuture;
 use estafette_raft::{Channel, GroupClient, GroupId, Node as RaftNode, NodeId, Proposal, Retry, Status};
 use estafette_types::ShardId;
 use futures_util::future::join_all;
-use std::sync::{Arc, OnceLock};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
@@ -58,11 +61,11 @@ pub struct Peers {
     control: GroupClient,
     directory: View,
     quorum_lost: AtomicBool,
-/// Whether the quorum is lost, and `cluster.read_only_without_quorum` has not run out.
-stale_reads: AtomicBool,
-/// That setting.
-stale_reads_for: OnceLock<Duration>,
-format: Arc<format::OfferedFormat>,
+    /// Whether the quorum is lost, and `cluster.read_only_without_quorum` has not run out.
+    stale_reads: AtomicBool,
+    /// That setting.
+    stale_reads_for: OnceLock<Duration>,
+    format: Arc<format::OfferedFormat>,
     /// Round-robin counter for [`Peers::replicas_of`].
     next_replica: AtomicUsize,
 }
@@ -76,23 +79,39 @@ impl Peers {
         directory: View,
     ) -> Arc<Peers> {
         let (quorum_lost, next_replica) = (AtomicBool::new(false), AtomicUsize::new(0));
-        let (stale_reads, stale_reads_for, format) = (AtomicBool::new(false), OnceLock::new(), format::OfferedFormat::new());
-Arc::new(Peers { network, raft, control, directory, quorum_lost, stale_reads, stale_reads_for, format, next_replica })
-}
+        let (stale_reads, stale_reads_for, format) =
+            (AtomicBool::new(false), OnceLock::new(), format::OfferedFormat::new());
+        Arc::new(Peers {
+            network,
+            raft,
+            control,
+            directory,
+            quorum_lost,
+            stale_reads,
+            stale_reads_for,
+            format,
+            next_replica,
+        })
+    }
 
-/// Applies the settings that concern formats and quorum loss. Call it once, before [`Peers::start`].
-pub fn configure(&self, settings: &Settings) {
-let _ = self.stale_reads_for.set(settings.read_only_without_quorum.get());
-self.format.limit(settings.max_format);
-}
+    /// Applies the settings that concern formats and quorum loss. Call it once, before [`Peers::start`].
+    pub fn configure(&self, settings: &Settings) {
+        let _ = self.stale_reads_for.set(settings.read_only_without_quorum.get());
+        self.format.limit(settings.max_format);
+    }
 
     /// Starts the quorum monitor and the reconnection loop, and serves directory barriers.
     pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
         self.network.handlers().register(Service::DirectoryBarrier, self);
         self.network.handlers().register(Service::Format, &self.format);
-tasks.spawn(Arc::clone(self).reconnect());
-let directory = self.directory.clone();
-tasks.spawn(async move { loop { tokio::time::sleep(TRIM_INTERVAL).await; directory.trim(); } });
+        tasks.spawn(Arc::clone(self).reconnect());
+        let directory = self.directory.clone();
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(TRIM_INTERVAL).await;
+                directory.trim();
+            }
+        });
         tasks.spawn(quorum::monitor(Arc::clone(self)));
     }
 

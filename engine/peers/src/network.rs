@@ -34,10 +34,10 @@ pub enum Service {
     /// One read of another account's shared mailboxes.
     SharedMailbox = 7,
     /// The highest cluster format that the node offers.
-Format = 8,
-/// The recipients that got a message although its sender was told to retry.
-PartialDelivery = 9,
-/// Outgoing connections, message rates and slow-downs, for the limits of destinations.
+    Format = 8,
+    /// The recipients that got a message although its sender was told to retry.
+    PartialDelivery = 9,
+    /// Outgoing connections, message rates and slow-downs, for the limits of destinations.
     Shaping = 10,
     /// A request to store the counts for DMARC and TLS reports, or to send those reports.
     Reports = 12,

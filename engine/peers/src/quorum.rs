@@ -30,23 +30,27 @@ impl Peers {
     }
 
     /// Whether this node has no quorum, and for now lets IMAP and POP3 read its own replicas.
-pub fn serves_stale_reads(&self) -> bool {
-self.stale_reads.load(Ordering::Relaxed) && self.has_no_quorum()
-}
+    pub fn serves_stale_reads(&self) -> bool {
+        self.stale_reads.load(Ordering::Relaxed) && self.has_no_quorum()
+    }
 
-/// Describes the quorum of the control group that this node waits for, as the object of "waits for".
-pub fn describe_quorum(&self) -> String {
-let voters = self.control.group().status().voter_ids();
-let missing: Vec<String> = voters.iter().filter(|node| !self.reaches(**node)).map(ToString::to_string).collect();
-let (all, reachable) = (voters.len(), voters.len() - missing.len());
-match all {
-0 => "the leader of the cluster to add it".to_owned(),
-_ if reachable > all / 2 => "the election of a leader".to_owned(),
-_ => format!("a quorum: it reaches {reachable} of {all} voters (unreachable nodes: {})", missing.join(", ")),
-}
-}
+    /// Describes the quorum of the control group that this node waits for, as the object of "waits for".
+    pub fn describe_quorum(&self) -> String {
+        let voters = self.control.group().status().voter_ids();
+        let missing: Vec<String> =
+            voters.iter().filter(|node| !self.reaches(**node)).map(ToString::to_string).collect();
+        let (all, reachable) = (voters.len(), voters.len() - missing.len());
+        match all {
+            0 => "the leader of the cluster to add it".to_owned(),
+            _ if reachable > all / 2 => "the election of a leader".to_owned(),
+            _ => format!(
+                "a quorum: it reaches {reachable} of {all} voters (unreachable nodes: {})",
+                missing.join(", ")
+            ),
+        }
+    }
 
-/// Whether no group of this node has a quorum. A group whose members are unknown may have one.
+    /// Whether no group of this node has a quorum. A group whose members are unknown may have one.
     fn has_no_quorum(&self) -> bool {
         self.raft.groups().iter().all(|group| {
             let voters = group.status().voter_ids();
@@ -62,9 +66,11 @@ pub(crate) async fn monitor(peers: Arc<Peers>) {
         tokio::time::sleep(CHECK_INTERVAL).await;
         failed = if peers.is_joined() && peers.has_no_quorum() { failed.saturating_add(1) } else { 0 };
         let is_lost = failed >= FAILED_CHECKS;
-if failed == 0 { had_quorum = tokio::time::Instant::now(); }
-let is_recent = peers.stale_reads_for.get().is_some_and(|limit| had_quorum.elapsed() < *limit);
-peers.stale_reads.store(is_lost && is_recent, Ordering::Relaxed);
+        if failed == 0 {
+            had_quorum = tokio::time::Instant::now();
+        }
+        let is_recent = peers.stale_reads_for.get().is_some_and(|limit| had_quorum.elapsed() < *limit);
+        peers.stale_reads.store(is_lost && is_recent, Ordering::Relaxed);
         match (peers.quorum_lost.swap(is_lost, Ordering::Relaxed), is_lost) {
             (false, true) => {
                 tracing::warn!("quorum lost: deferring mail and rejecting changes")

@@ -27,14 +27,14 @@ pub struct Settings {
     /// How long a write waits for a Raft leader to accept it. After that, the client gets a
     /// temporary failure. Range: 1ms to 50s.
     pub write_timeout: TimeSpan,
-/// How long a node that has lost its quorum lets IMAP and POP3 clients log in and read the mail that
-/// it holds. Such a node cannot know of newer mail or of revoked passwords. 0 disables this.
-/// Maximum: 7d.
-pub read_only_without_quorum: TimeSpan,
-/// The highest cluster format that this node offers. A format is activated once all nodes offer it,
-/// after which no node can return to an older program. Set this to the active format to keep that
-/// possibility during an upgrade. 0 means the newest.
-pub max_format: u32,
+    /// How long a node that has lost its quorum lets IMAP and POP3 clients log in and read the mail that
+    /// it holds. Such a node cannot know of newer mail or of revoked passwords. 0 disables this.
+    /// Maximum: 7d.
+    pub read_only_without_quorum: TimeSpan,
+    /// The highest cluster format that this node offers. A format is activated once all nodes offer it,
+    /// after which no node can return to an older program. Set this to the active format to keep that
+    /// possibility during an upgrade. 0 means the newest.
+    pub max_format: u32,
 }
 
 impl Default for Settings {
@@ -46,8 +46,8 @@ impl Default for Settings {
             repair_rate: Size::mib(50),
             read_index_timeout: TimeSpan::seconds(2),
             write_timeout: TimeSpan::seconds(8),
-read_only_without_quorum: TimeSpan::seconds(0),
-max_format: 0,
+            read_only_without_quorum: TimeSpan::seconds(0),
+            max_format: 0,
         }
     }
 }
@@ -60,8 +60,12 @@ impl Settings {
     pub fn validate(&self) -> Result<(), OutOfRange> {
         check_range("cluster.listen", self.listen.port > 0, "an address with a port other than 0")?;
         check_range("cluster.repair_rate", self.repair_rate >= Size::kib(64), "at least 64KiB")?;
-        check_range("cluster.read_only_without_quorum", self.read_only_without_quorum <= TimeSpan::days(7), "at most 7d")?;
-let timeouts = TimeSpan::from_millis(1)..=TimeSpan::seconds(50);
+        check_range(
+            "cluster.read_only_without_quorum",
+            self.read_only_without_quorum <= TimeSpan::days(7),
+            "at most 7d",
+        )?;
+        let timeouts = TimeSpan::from_millis(1)..=TimeSpan::seconds(50);
         check_range(
             "cluster.read_index_timeout",
             timeouts.contains(&self.read_index_timeout),

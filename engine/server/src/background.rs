@@ -55,8 +55,8 @@ pub(crate) fn start(
     tasks.spawn(estafette_api::watch_overcommitted(Arc::clone(services)));
     services.backups.start(tasks);
     let backups = Arc::clone(&services.backups);
-tasks.spawn(Arc::clone(mail).run_garbage_collection(move || backups.is_reading()));
-tasks.spawn(Arc::clone(mail).run_recompression());
+    tasks.spawn(Arc::clone(mail).run_garbage_collection(move || backups.is_reading()));
+    tasks.spawn(Arc::clone(mail).run_recompression());
     estafette_api::sample_metrics(services, tasks);
     estafette_api::refresh_lists(services, config.node.preload_lists, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));

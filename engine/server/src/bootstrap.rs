@@ -63,7 +63,7 @@ pub(crate) async fn initialize(
         services.peers.system_change(Change::SetShards { shards }).await?;
     }
     estafette_cluster::activate_format(&services.peers).await?;
-let mut settings = services.peers.directory().read().settings().clone();
+    let mut settings = services.peers.directory().read().settings().clone();
     let separator = config.smtp.recipient_delimiter.chars().next();
     if settings.detail_separator != separator {
         settings.detail_separator = separator;

@@ -163,7 +163,8 @@ impl Node {
         let data = &options.data;
         let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, limits.streams)?);
         let startup = listeners::start_provisional(&config, data)?;
-let services = Arc::new(services::open(&config, data, store, &network, |phase| startup.enter(phase)).await?);
+        let services =
+            Arc::new(services::open(&config, data, store, &network, |phase| startup.enter(phase)).await?);
         let peers = &services.peers;
         let unattended = options.ready_file.is_some() || options.demo_accounts.is_some();
         // A cluster member receives the directory by replication.
@@ -190,7 +191,7 @@ let services = Arc::new(services::open(&config, data, store, &network, |phase| s
         ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut tasks);
         let protocols = Protocols::new(&services, &config);
         startup.end().await;
-let bound =
+        let bound =
             listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks)?;
         services.certificates.start_renewal(&mut tasks);
         let sender = background::start(&services, &config, data, Arc::clone(&certificates), &mut tasks)?;
@@ -222,7 +223,7 @@ let bound =
         }
         let failure = self.wait_for_stop(&mut signals).await;
         tracing::info!("shutting down; draining sessions");
-crate::systemd::notify("STOPPING=1");
+        crate::systemd::notify("STOPPING=1");
         self.shutdown.begin();
         let _ = self.stop.send(true);
         self.bound.drained().await;

@@ -34,7 +34,7 @@ pub(crate) async fn open(
     data: &Path,
     store: Store,
     network: &Arc<MeshNetwork>,
-enter: impl Fn(Phase),
+    enter: impl Fn(Phase),
 ) -> Result<Services, StartError> {
     let (id, joined) = (network.local_node().unwrap_or(FIRST_NODE), network.local_node().is_some());
     let raft = RaftNode::connected(store.clone(), id, Arc::clone(network) as _, raft_settings(config, data))?;
@@ -51,13 +51,13 @@ enter: impl Fn(Phase),
     let peers = Peers::new(Arc::clone(network) as _, Arc::new(raft), control, directory);
     let membership = Membership::new(Arc::clone(&peers), Arc::clone(network), config.cluster.clone());
     peers.configure(&config.cluster);
-membership.connect().await?;
-enter(Phase::Quorum(Arc::clone(&peers)));
+    membership.connect().await?;
+    enter(Phase::Quorum(Arc::clone(&peers)));
     wait_for_leader(peers.control().group(), joined.then_some(CONTROL_TIMEOUT)).await?;
     wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT)).await?;
 
     enter(Phase::Shards);
-let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
+    let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
     let auth = {
         let (login, peers, group) = (config.login.clone(), Arc::clone(&peers), shared_state.clone());
         spawn_blocking(move || Authenticator::new(&login, cache, peers, group, failures)).await??

@@ -19,8 +19,10 @@ fn message(number: usize, attachment_bytes: usize) -> Vec<u8> {
         blake3::Hasher::new().update(&seed.to_be_bytes()).finalize_xof().fill(&mut bytes);
         base64::engine::general_purpose::STANDARD.encode(bytes)
     };
-    let lines: Vec<_> = noise(number, attachment_bytes).as_bytes().chunks(76).map(|line| [line, b"\r\n"].concat()).collect();
-    [format!("X-Common: {}\r\nSubject: {number}\r\n\r\n", noise(usize::MAX, 600)).as_bytes(), &lines.concat()].concat()
+    let lines: Vec<_> =
+        noise(number, attachment_bytes).as_bytes().chunks(76).map(|line| [line, b"\r\n"].concat()).collect();
+    [format!("X-Common: {}\r\nSubject: {number}\r\n\r\n", noise(usize::MAX, 600)).as_bytes(), &lines.concat()]
+        .concat()
 }
 
 fn put(store: &Store, messages: &[Vec<u8>]) -> Vec<BlobHash> {

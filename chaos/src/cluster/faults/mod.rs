@@ -81,14 +81,14 @@ pub(crate) enum Fault {
     Snapshot,
     /// Migrate accounts to other shards.
     Moves,
-/// Activate the newest cluster format by a rolling restart, with one node rolled back on the way.
-Upgrade,
-/// Simulate power loss while a node recompresses its mail.
-Recompress,
-/// Kill all nodes but one, and restart them later.
-QuorumLoss,
-/// Destroy two of three nodes, run `cluster recover` on the third, and join new ones.
-Recover,
+    /// Activate the newest cluster format by a rolling restart, with one node rolled back on the way.
+    Upgrade,
+    /// Simulate power loss while a node recompresses its mail.
+    Recompress,
+    /// Kill all nodes but one, and restart them later.
+    QuorumLoss,
+    /// Destroy two of three nodes, run `cluster recover` on the third, and join new ones.
+    Recover,
 }
 
 /// The nodes whose process or disk a fault affects.
@@ -106,7 +106,7 @@ impl Fault {
             Fault::Cut | Fault::CutOneWay | Fault::Flap | Fault::Loss | Fault::SlowLink => Claim::Nothing,
             Fault::Membership | Fault::Moves => Claim::Nothing,
             Fault::PowerLossAll | Fault::Rolling | Fault::Snapshot => Claim::All,
-Fault::Upgrade | Fault::QuorumLoss | Fault::Recover => Claim::All,
+            Fault::Upgrade | Fault::QuorumLoss | Fault::Recover => Claim::All,
             _ => Claim::Victim,
         }
     }
@@ -114,7 +114,11 @@ Fault::Upgrade | Fault::QuorumLoss | Fault::Recover => Claim::All,
     /// Whether the fault changes the membership or may destroy a replica. A cluster survives only
     /// one such fault at a time.
     pub(crate) fn alone_of_its_kind(self) -> bool {
-        self.flips() || matches!(self, Fault::Wipe | Fault::Snapshot | Fault::Membership | Fault::Rolling | Fault::Upgrade)
+        self.flips()
+            || matches!(
+                self,
+                Fault::Wipe | Fault::Snapshot | Fault::Membership | Fault::Rolling | Fault::Upgrade
+            )
     }
 
     /// Whether the fault flips bits in files.
@@ -126,7 +130,7 @@ Fault::Upgrade | Fault::QuorumLoss | Fault::Recover => Claim::All,
     pub(crate) fn needs_others(self) -> bool {
         let network = self.claim() == Claim::Nothing;
         network || self.flips() || matches!(self, Fault::Wipe | Fault::Snapshot | Fault::QuorumLoss)
-}
+    }
 
     /// Whether all messages on the victim must be verified byte for byte afterwards.
     pub(crate) fn rereads(self) -> bool {
@@ -157,10 +161,10 @@ Fault::Upgrade | Fault::QuorumLoss | Fault::Recover => Claim::All,
             Fault::Wipe => wipe::comes_back(scene).await,
             Fault::Snapshot => snapshot::leader_killed(scene).await,
             Fault::Moves => moves::there_and_on(scene).await,
-Fault::Upgrade => rolling::upgrade(scene).await,
-Fault::Recompress => recompress::interrupted(scene).await,
-Fault::QuorumLoss => quorum::lost_for_a_while(scene).await,
-Fault::Recover => quorum::lost_for_good(scene).await,
+            Fault::Upgrade => rolling::upgrade(scene).await,
+            Fault::Recompress => recompress::interrupted(scene).await,
+            Fault::QuorumLoss => quorum::lost_for_a_while(scene).await,
+            Fault::Recover => quorum::lost_for_good(scene).await,
         }
     }
 }

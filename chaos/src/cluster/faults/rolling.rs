@@ -27,7 +27,10 @@ pub(super) async fn restart(mut scene: Scene) -> Result<(), Stop> {
 pub(super) async fn upgrade(mut scene: Scene) -> Result<(), Stop> {
     let (cluster, last) = (scene.cluster.clone(), scene.cluster.nodes);
     let format = || patiently(async || control::format(cluster.program(), &cluster.data(last)).await);
-    let unexpected = |format| Finding::Command { command: "estafette cluster status".into(), output: format!("format {format}") };
+    let unexpected = |format| Finding::Command {
+        command: "estafette cluster status".into(),
+        output: format!("format {format}"),
+    };
     let before = format().await?;
     let mut steps: Vec<_> = (1..last).map(|number| (number, false)).collect();
     steps.extend([(1, true), (last, last == 1)]);

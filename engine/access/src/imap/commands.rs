@@ -53,8 +53,8 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
             let selection = session.select(&name).await?;
             let recent = session.recent(selection.id, &selection.uids, claim_recent).await?;
             let mut selected = Box::new(convert::selected(shown, selection, recent));
-selected.read_only = session.is_read_only();
-Response::Selected(selected)
+            selected.read_only = session.is_read_only();
+            Response::Selected(selected)
         }
         Request::Metadata { name } => {
             let name = name.as_ref().map(existing_name).transpose()?;

@@ -49,8 +49,11 @@ impl ImapService {
         let at = AccountRef { shard, account: account.id };
         let mail = &self.access.mail;
         let jmap_access = self.login.is_valid_for_jmap(&mail.peers().directory().read());
-        let location = match mail.stale_location(at) { Some(at) => Location::Local(at), None => mail.open_account(at).await? };
-Ok(match location {
+        let location = match mail.stale_location(at) {
+            Some(at) => Location::Local(at),
+            None => mail.open_account(at).await?,
+        };
+        Ok(match location {
             Location::Local(at) => {
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));
                 Response::LoggedIn { append_limit: self.access.imap.max_append_size.bytes(), jmap_access }

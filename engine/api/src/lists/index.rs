@@ -99,7 +99,9 @@ pub fn refresh_lists(services: &Arc<Services>, preload: bool, tasks: &mut JoinSe
         let (mut query, mut pause) = (Query::first(AccountSort::Created, BATCH), FIRST_PAUSE);
         loop {
             tokio::time::sleep(pause).await;
-if !preload && !services.lists.index.read().await.is_built() { continue; }
+            if !preload && !services.lists.index.read().await.is_built() {
+                continue;
+            }
             let found = services.lists.read().await.accounts(&query, None, None, None);
             refresh(&services, found.ids).await;
             query.after = found.next;

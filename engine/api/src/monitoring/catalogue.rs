@@ -65,10 +65,18 @@ const NODE: &[Metric] = &[
         &[],
         "1 if the node accepts mail: every Raft group has a leader, and the store is writable.",
     ),
-    gauge("estafette_starting", &[("waiting_for", &["directory", "quorum", "shards"])], "1 while the node starts. The series is absent afterwards."),
-gauge("estafette_directory_longest_write_seconds", &[], "The longest time for which a change has locked the directory, since the start."),
-gauge("estafette_purging_accounts", &[], "Deleted accounts whose mail this node is still removing."),
-counter(
+    gauge(
+        "estafette_starting",
+        &[("waiting_for", &["directory", "quorum", "shards"])],
+        "1 while the node starts. The series is absent afterwards.",
+    ),
+    gauge(
+        "estafette_directory_longest_write_seconds",
+        &[],
+        "The longest time for which a change has locked the directory, since the start.",
+    ),
+    gauge("estafette_purging_accounts", &[], "Deleted accounts whose mail this node is still removing."),
+    counter(
         "estafette_dns_lookups_total",
         &[("result", &["answered", "failed"])],
         "DNS look-ups that missed the cache, except the spam filter's. An absent name counts as answered.",
@@ -422,7 +430,7 @@ const FILTER: &[Metric] = &[
 ];
 
 const CLUSTER: &[Metric] = &[
-gauge("estafette_cluster_format", &[], "The active cluster format."),
+    gauge("estafette_cluster_format", &[], "The active cluster format."),
     gauge(
         "estafette_cluster_has_quorum",
         &[],
@@ -539,7 +547,11 @@ const BACKUPS: &[Metric] = &[
 ];
 
 const STORAGE: &[Metric] = &[
-counter("estafette_storage_recompressed_bytes_total", &[("form", &["original", "stored"])], "The size of the blobs that were recompressed, and the space that they take."),
+    counter(
+        "estafette_storage_recompressed_bytes_total",
+        &[("form", &["original", "stored"])],
+        "The size of the blobs that were recompressed, and the space that they take.",
+    ),
     gauge("estafette_storage_failed", &[], "1 if the store has stopped accepting writes after a failure."),
     gauge(
         "estafette_storage_database_corrupt",

@@ -127,15 +127,15 @@ pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8"
 
 /// Renders the metrics of a node that is starting.
 pub(crate) fn render_startup(waiting_for: &'static str) -> String {
-let current = PrometheusBuilder::new().build_recorder();
-metrics::with_local_recorder(&current, || {
-describe();
-metrics::gauge!("estafette_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
-metrics::gauge!("estafette_accepting_mail").set(0);
-metrics::gauge!("estafette_starting", "waiting_for" => waiting_for).set(1);
-process::record();
-});
-recorder().render() + &current.handle().render()
+    let current = PrometheusBuilder::new().build_recorder();
+    metrics::with_local_recorder(&current, || {
+        describe();
+        metrics::gauge!("estafette_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
+        metrics::gauge!("estafette_accepting_mail").set(0);
+        metrics::gauge!("estafette_starting", "waiting_for" => waiting_for).set(1);
+        process::record();
+    });
+    recorder().render() + &current.handle().render()
 }
 
 fn render(api: &Api) -> String {

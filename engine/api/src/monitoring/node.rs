@@ -16,10 +16,11 @@ pub(super) fn record(api: &Api) {
     for (kind, count) in [("domains", domains), ("accounts", accounts), ("aliases", aliases)] {
         gauge!("estafette_directory_entries", "kind" => kind).set(count as f64);
     }
-    gauge!("estafette_directory_longest_write_seconds").set(api.peers.directory().longest_write().as_secs_f64());
-gauge!("estafette_cluster_format").set(api.directory().format());
-gauge!("estafette_purging_accounts").set(api.mail.purging_accounts() as f64);
-// The directory lists no nodes until a cluster is initialized.
+    gauge!("estafette_directory_longest_write_seconds")
+        .set(api.peers.directory().longest_write().as_secs_f64());
+    gauge!("estafette_cluster_format").set(api.directory().format());
+    gauge!("estafette_purging_accounts").set(api.mail.purging_accounts() as f64);
+    // The directory lists no nodes until a cluster is initialized.
     gauge!("estafette_cluster_nodes").set(nodes.max(1) as f64);
 
     gauge!("estafette_storage_disk_min_free_bytes").set(api.min_free_bytes as f64);

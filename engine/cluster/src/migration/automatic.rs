@@ -31,7 +31,8 @@ type Pair = (ShardId, ShardId);
 
 /// The accounts of each shard once the current migrations have finished.
 fn loads(directory: &Directory) -> BTreeMap<ShardId, u64> {
-    let mut loads: BTreeMap<_, _> = directory.shards().iter().map(|shard| (*shard, directory.shard_load(*shard))).collect();
+    let mut loads: BTreeMap<_, _> =
+        directory.shards().iter().map(|shard| (*shard, directory.shard_load(*shard))).collect();
     for migration in directory.migrations() {
         loads.entry(migration.from).and_modify(|load| *load = load.saturating_sub(1));
         loads.entry(migration.to).and_modify(|load| *load += 1);
@@ -40,7 +41,12 @@ fn loads(directory: &Directory) -> BTreeMap<ShardId, u64> {
 }
 
 /// Chooses two shards, preferably the `current` ones, and says how many accounts should move.
-fn choose(loads: &BTreeMap<ShardId, u64>, draining: &[ShardId], automatic: bool, current: Option<Pair>) -> Option<(Pair, u64)> {
+fn choose(
+    loads: &BTreeMap<ShardId, u64>,
+    draining: &[ShardId],
+    automatic: bool,
+    current: Option<Pair>,
+) -> Option<(Pair, u64)> {
     let load = |shard: ShardId| loads.get(&shard).copied().unwrap_or(0);
     let staying = || loads.keys().copied().filter(|shard| !draining.contains(shard));
     let mean = loads.values().sum::<u64>().div_ceil(staying().count().max(1) as u64);
@@ -71,12 +77,14 @@ struct Rebalancer {
 impl Rebalancer {
     fn plan(&mut self, peers: &Peers) -> Option<(Pair, Vec<AccountId>)> {
         let directory = peers.directory().read();
-        let is_healthy = directory.nodes().all(|node| node.state != NodeState::Active || peers.reaches(node.id));
+        let is_healthy =
+            directory.nodes().all(|node| node.state != NodeState::Active || peers.reaches(node.id));
         // Before this format, an operator could not turn rebalancing off.
         if !is_healthy || directory.format() < FORMAT_RECOMPRESSION {
             return None;
         }
-        let (settings, free) = (directory.rebalancing(), WAITING_MAX.saturating_sub(directory.migrations().count()));
+        let (settings, free) =
+            (directory.rebalancing(), WAITING_MAX.saturating_sub(directory.migrations().count()));
         let automatic = settings.automatic && directory.cluster().is_some();
         let chosen = choose(&loads(&directory), &settings.draining, automatic, self.pair);
         self.pair = chosen.map(|(pair, _)| pair);
@@ -95,7 +103,8 @@ impl Rebalancer {
 
 pub(crate) async fn run(peers: Arc<Peers>) {
     let mut rebalancer = Rebalancer::default();
-    let voters = async |shard: ShardId| peers.leader_status(GroupId::shard(shard.0)).await.map(|status| status.voters);
+    let voters =
+        async |shard: ShardId| peers.leader_status(GroupId::shard(shard.0)).await.map(|status| status.voters);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let planned = peers.control().group().is_leader().then(|| rebalancer.plan(&peers)).flatten();

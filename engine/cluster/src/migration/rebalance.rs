@@ -38,15 +38,17 @@ pub struct Planned {
 /// account whose usage is unknown stays. The shards in `without` are emptied.
 pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> {
     let directory = mail.directory();
-let shards = directory.read().shards().to_vec();
-let accounts: Vec<_> = sample(directory).into_iter().filter_map(|id| {
-let directory = directory.read();
-let account = directory.peek_account(id)?;
-                let at = AccountRef { shard: account.shard?, account: account.id };
-                let moving = directory.migration_of(account.id).map(|moving| moving.to);
-                Some((at, account.username.to_string(), moving))
-            })
-            .collect();
+    let shards = directory.read().shards().to_vec();
+    let accounts: Vec<_> = sample(directory)
+        .into_iter()
+        .filter_map(|id| {
+            let directory = directory.read();
+            let account = directory.peek_account(id)?;
+            let at = AccountRef { shard: account.shard?, account: account.id };
+            let moving = directory.migration_of(account.id).map(|moving| moving.to);
+            Some((at, account.username.to_string(), moving))
+        })
+        .collect();
     let at: Vec<AccountRef> = accounts.iter().map(|(at, ..)| *at).collect();
     let usage = mail.usage(&at).await;
     let work = move || {
@@ -74,15 +76,21 @@ let account = directory.peek_account(id)?;
 
 /// The IDs of all accounts, or of [`SAMPLE_MAX`] of them.
 fn sample(directory: &View) -> BTreeSet<AccountId> {
-/// Multiples of the golden ratio spread evenly, and share no period with the assignment of shards.
-const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
-let (count, end) = { let directory = directory.read(); (directory.counts().1, directory.account_id_end()) };
-if count <= SAMPLE_MAX as usize {
-return directory.read().account_ids(AccountId(0)).collect();
-}
-let (start, scale) = (estafette_storage::now_ms(), |point: u64| (u128::from(point) * u128::from(end.0)) >> 64);
-let points = (0..SAMPLE_MAX).map(|turn| scale(start.wrapping_add(turn.into()).wrapping_mul(STEP)));
-points.filter_map(|point| directory.read().account_ids(AccountId(u64::try_from(point).ok()?)).next()).collect()
+    /// Multiples of the golden ratio spread evenly, and share no period with the assignment of shards.
+    const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
+    let (count, end) = {
+        let directory = directory.read();
+        (directory.counts().1, directory.account_id_end())
+    };
+    if count <= SAMPLE_MAX as usize {
+        return directory.read().account_ids(AccountId(0)).collect();
+    }
+    let (start, scale) =
+        (estafette_storage::now_ms(), |point: u64| (u128::from(point) * u128::from(end.0)) >> 64);
+    let points = (0..SAMPLE_MAX).map(|turn| scale(start.wrapping_add(turn.into()).wrapping_mul(STEP)));
+    points
+        .filter_map(|point| directory.read().account_ids(AccountId(u64::try_from(point).ok()?)).next())
+        .collect()
 }
 
 /// The load of each shard that may receive accounts.

@@ -120,13 +120,13 @@ impl Draft<'_> {
     }
 
     pub(super) fn activate_format(&mut self, format: u32) -> Reply {
-let before = self.directory.format();
-self.audit.changed("format", Some(before), Some(format.max(before)));
-self.put(Record::Format(format.max(before)));
-Reply::Done
-}
+        let before = self.directory.format();
+        self.audit.changed("format", Some(before), Some(format.max(before)));
+        self.put(Record::Format(format.max(before)));
+        Reply::Done
+    }
 
-pub(super) fn create_token(
+    pub(super) fn create_token(
         &mut self,
         secret_hash: &[u8; 32],
         valid_ms: u64,

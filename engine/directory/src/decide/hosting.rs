@@ -95,7 +95,7 @@ impl Draft<'_> {
 
     fn set_account_aside(&mut self, id: AccountId) -> Result<Reply, Refusal> {
         self.keep_account(self.directory.need_account(id)?, false);
-self.detach_account(id)?;
+        self.detach_account(id)?;
         self.keep_references(&BTreeSet::from([id]), None);
         Ok(Reply::Done)
     }
@@ -106,7 +106,7 @@ self.detach_account(id)?;
         for account in entry.accounts.iter().filter_map(|id| directory.account(*id)) {
             self.keep_account(account, true);
         }
-        
+
         let names = [&entry.record.name].into_iter().chain(&entry.domain_aliases);
         let dkim = names.filter_map(|name| {
             Some(DkimRecord { name: name.clone(), keys: directory.dkim.get(name)?.clone() })
@@ -120,8 +120,8 @@ self.detach_account(id)?;
             dkim: dkim.collect(),
         };
         self.put(Record::Hosting(HostingRecord::DeletedDomain(Box::new(deleted))));
-self.detach_domain(id)?;
-self.keep_references(&entry.accounts.iter().copied().collect(), Some(id));
+        self.detach_domain(id)?;
+        self.keep_references(&entry.accounts.iter().copied().collect(), Some(id));
         Ok(Reply::Done)
     }
 

@@ -57,33 +57,33 @@ enum Write {
 
 /// What remains of a command after its writes: the audit entry and the reply.
 struct Conclusion {
-counters: Counters,
-actor: String,
-audit: AuditDraft,
-reply: Reply,
+    counters: Counters,
+    actor: String,
+    audit: AuditDraft,
+    reply: Reply,
 }
 
 impl View {
-/// [`Directory::apply`] on the shared directory, which only the caller changes.
-///
-/// The decision needs no write lock. Many writes, as for a large domain, are made in slices, between
-/// which readers see a part of them. So a command that keeps an object writes its new record before
-/// it removes the old one.
-pub(crate) fn apply(&self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
-let decided = self.read().decide_all(at, command);
-let (writes, conclusion) = match decided {
-Ok(decided) => decided,
-Err(refusal) => return Ok(Err(refusal)),
-};
-let mut writes = writes.into_iter();
-while writes.len() > SLICE_WRITES {
-self.change(|directory| directory.write_all(writes.by_ref().take(SLICE_WRITES), rows))?;
-}
-self.change(|directory| {
-directory.write_all(writes, rows)?;
-directory.conclude(at, command, conclusion, rows)
-})
-}
+    /// [`Directory::apply`] on the shared directory, which only the caller changes.
+    ///
+    /// The decision needs no write lock. Many writes, as for a large domain, are made in slices, between
+    /// which readers see a part of them. So a command that keeps an object writes its new record before
+    /// it removes the old one.
+    pub(crate) fn apply(&self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
+        let decided = self.read().decide_all(at, command);
+        let (writes, conclusion) = match decided {
+            Ok(decided) => decided,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        let mut writes = writes.into_iter();
+        while writes.len() > SLICE_WRITES {
+            self.change(|directory| directory.write_all(writes.by_ref().take(SLICE_WRITES), rows))?;
+        }
+        self.change(|directory| {
+            directory.write_all(writes, rows)?;
+            directory.conclude(at, command, conclusion, rows)
+        })
+    }
 }
 
 /// The pending writes of a command.
@@ -114,22 +114,38 @@ impl Directory {
     /// If a row cannot be encoded or written. Memory and rows may then differ, so the directory
     /// must be loaded again.
     pub fn apply(&mut self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
-        let (writes, conclusion) = match self.decide_all(at, command) { Ok(decided) => decided, Err(refusal) => return Ok(Err(refusal)), };
-self.write_all(writes.into_iter(), rows)?;
-self.conclude(at, command, conclusion, rows)
-}
+        let (writes, conclusion) = match self.decide_all(at, command) {
+            Ok(decided) => decided,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        self.write_all(writes.into_iter(), rows)?;
+        self.conclude(at, command, conclusion, rows)
+    }
 
-fn decide_all(&self, at: &At, command: &Command) -> Result<(Vec<Write>, Conclusion), Refusal> {
-let (Draft { counters, writes, audit, actor, .. }, reply) = self.decide(at.time_ms, command)?;
-Ok((writes, Conclusion { counters, actor, audit, reply }))
-}
+    fn decide_all(&self, at: &At, command: &Command) -> Result<(Vec<Write>, Conclusion), Refusal> {
+        let (Draft { counters, writes, audit, actor, .. }, reply) = self.decide(at.time_ms, command)?;
+        Ok((writes, Conclusion { counters, actor, audit, reply }))
+    }
 
-fn write_all(&mut self, mut writes: impl Iterator<Item = Write>, rows: &mut impl Rows) -> Result<(), Error> {
-writes.try_for_each(|write| match write { Write::Put(record) => self.put(record, rows), Write::Remove(name) => self.remove(&name, rows), })
-}
+    fn write_all(
+        &mut self,
+        mut writes: impl Iterator<Item = Write>,
+        rows: &mut impl Rows,
+    ) -> Result<(), Error> {
+        writes.try_for_each(|write| match write {
+            Write::Put(record) => self.put(record, rows),
+            Write::Remove(name) => self.remove(&name, rows),
+        })
+    }
 
-fn conclude(&mut self, at: &At, command: &Command, conclusion: Conclusion, rows: &mut impl Rows) -> Result<Applied, Error> {
-let Conclusion { mut counters, actor, audit, reply } = conclusion;
+    fn conclude(
+        &mut self,
+        at: &At,
+        command: &Command,
+        conclusion: Conclusion,
+        rows: &mut impl Rows,
+    ) -> Result<Applied, Error> {
+        let Conclusion { mut counters, actor, audit, reply } = conclusion;
         if matches!(command.change, Change::Hosting(_)) {
             self.reattach(rows)?;
         }
@@ -191,9 +207,9 @@ let Conclusion { mut counters, actor, audit, reply } = conclusion;
             }
         };
         if command.change.format() > self.format() {
-return Err(Refusal::FormatNotActive { format: command.change.format() });
-}
-let audit = self.audit_draft(&command.change);
+            return Err(Refusal::FormatNotActive { format: command.change.format() });
+        }
+        let audit = self.audit_draft(&command.change);
         let by_operator = match command.actor {
             Actor::System | Actor::Console => true,
             Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
@@ -336,8 +352,8 @@ impl Draft<'_> {
             Change::RestartMigration(migration) => self.restart_migration(*migration),
             Change::SetMigrationRate { kib_per_second } => self.set_migration_rate(*kib_per_second),
             Change::ActivateFormat { format } => Ok(self.activate_format(*format)),
-Change::SetRebalancing(rebalancing) => self.set_rebalancing(rebalancing),
-Change::ChangeFilter { scope, change } => self.change_filter(*scope, change, None),
+            Change::SetRebalancing(rebalancing) => self.set_rebalancing(rebalancing),
+            Change::ChangeFilter { scope, change } => self.change_filter(*scope, change, None),
             Change::ChangeFilterOptions { scope, change, options } => {
                 self.change_filter(*scope, change, Some(options))
             }
@@ -432,7 +448,7 @@ fn at(local: &LocalPart, domain: &HostedDomain) -> String {
 }
 
 impl Directory {
-fn holder_in(&self, entry: &DomainEntry, local: &LocalPart) -> Holder {
-self.holder(entry.record.id, &local.folded())
-}
+    fn holder_in(&self, entry: &DomainEntry, local: &LocalPart) -> Holder {
+        self.holder(entry.record.id, &local.folded())
+    }
 }

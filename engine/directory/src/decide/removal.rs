@@ -88,8 +88,11 @@ impl<'a> Draft<'a> {
             return Err(Refusal::HasSubdomains);
         }
         self.directory.need_operator(|account| account.domain != Some(id))?;
-        let mut deletion =
-            Deletion { accounts: entry.accounts.iter().copied().collect(), aliases: entry.aliases.iter().copied().collect(), domain: Some(id) };
+        let mut deletion = Deletion {
+            accounts: entry.accounts.iter().copied().collect(),
+            aliases: entry.aliases.iter().copied().collect(),
+            domain: Some(id),
+        };
         self.check_administrators(&deletion, self.directory.root_of(&entry.record))?;
         self.audit.object = entry.record.name.to_string();
         self.audit.changed("accounts", Some(entry.accounts.len()), None);

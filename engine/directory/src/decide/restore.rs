@@ -59,12 +59,11 @@ impl Draft<'_> {
         account: &Account,
         is_absent: &impl Fn(AccountId) -> bool,
     ) -> Vec<(AccountId, Reference)> {
-        
         self.audit.deleted_or_restored.push(account.id);
         let mut restored = account.clone();
         restored.retain_destinations(|to| stays(to, is_absent));
         self.put(Record::Account(restored));
-self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account.id)));
+        self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account.id)));
         in_account(account, is_absent)
     }
 
@@ -108,7 +107,7 @@ self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account.id)));
         self.audit.set("accounts", accounts.len());
         self.take_prefix(&domain)?;
         self.put(Record::Domain(domain));
-self.remove(RecordName::Hosting(HostingKey::DeletedDomain(id)));
+        self.remove(RecordName::Hosting(HostingKey::DeletedDomain(id)));
         for name in &deleted.domain_aliases {
             self.put(Record::DomainAlias(DomainAlias { name: name.clone(), domain: id }));
         }

@@ -181,16 +181,16 @@ impl Draft<'_> {
     }
 
     pub(super) fn set_rebalancing(&mut self, new: &Rebalancing) -> Result<Reply, Refusal> {
-check_count(new.draining.len())?;
-new.draining.iter().try_for_each(|shard| self.directory.need_shard(*shard))?;
-let before = self.directory.rebalancing();
-self.audit.changed("automatic", Some(before.automatic), Some(new.automatic));
-self.audit.changed("draining", Some(words(&before.draining)), Some(words(&new.draining)));
-self.put(Record::Rebalancing(new.clone()));
-Ok(Reply::Done)
-}
+        check_count(new.draining.len())?;
+        new.draining.iter().try_for_each(|shard| self.directory.need_shard(*shard))?;
+        let before = self.directory.rebalancing();
+        self.audit.changed("automatic", Some(before.automatic), Some(new.automatic));
+        self.audit.changed("draining", Some(words(&before.draining)), Some(words(&new.draining)));
+        self.put(Record::Rebalancing(new.clone()));
+        Ok(Reply::Done)
+    }
 
-/// Returns true if this migration is in progress, and false if it has already ended with the
+    /// Returns true if this migration is in progress, and false if it has already ended with the
     /// account in the shard `end`. Refuses in any other case.
     fn is_in_progress(&mut self, migration: Migration, end: ShardId) -> Result<bool, Refusal> {
         let account = self.directory.need_account(migration.account)?;

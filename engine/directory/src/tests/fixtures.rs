@@ -527,8 +527,8 @@ fn changes_of_manager() -> Vec<Change> {
         Change::ImapImport { account, change: Box::new(crate::ImapImportChange::Cancel) },
         Change::RenameDomain { domain, name: name("example.net") },
         Change::MoveAccount { account, domain, local: local("j") },
-Change::ActivateFormat { format: 300 },
-Change::SetRebalancing(crate::Rebalancing { automatic: true, draining: vec![ShardId(300)] }),
+        Change::ActivateFormat { format: 300 },
+        Change::SetRebalancing(crate::Rebalancing { automatic: true, draining: vec![ShardId(300)] }),
     ]
 }
 
@@ -643,7 +643,7 @@ fn refusals() -> Vec<Refusal> {
         Credential(crate::CredentialRefusal::InvalidLink),
         Owner(crate::OwnerRefusal::ReservedName { name: a() }),
         Denied(crate::Denial::ForwardOutside(a())),
-FormatNotActive { format: 300 },
+        FormatNotActive { format: 300 },
     ]
 }
 

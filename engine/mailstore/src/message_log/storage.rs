@@ -36,8 +36,9 @@ pub(super) async fn run(mail: Arc<MailStore>) {
 async fn sample(mail: &MailStore, shard: ShardId) -> Result<(), Error> {
     let (directory, view) = (mail.directory().clone(), mail.store.view());
     let work = move || -> Result<Vec<Command>, Error> {
-        let accounts = directory.scan_accounts(|account| (account.shard == Some(shard)).then_some((account.domain, account.id)));
-let mut usage = Vec::with_capacity(accounts.len());
+        let accounts = directory
+            .scan_accounts(|account| (account.shard == Some(shard)).then_some((account.domain, account.id)));
+        let mut usage = Vec::with_capacity(accounts.len());
         for (domain, account) in accounts {
             let (bytes, _) = read::usage(&view, AccountRef { shard, account })?;
             usage.push((Party { domain, account: Some(account) }, bytes));

@@ -106,9 +106,11 @@ impl AccountSession {
     }
 
     /// Whether the node has no quorum and lets the session only read.
-pub fn is_read_only(&self) -> bool { self.mail.peers.serves_stale_reads() }
+    pub fn is_read_only(&self) -> bool {
+        self.mail.peers.serves_stale_reads()
+    }
 
-/// Whether only other nodes serve the account now, so that the client must reconnect.
+    /// Whether only other nodes serve the account now, so that the client must reconnect.
     pub fn is_remote(&self) -> bool {
         self.mail.remote_location(self.at).is_some()
     }

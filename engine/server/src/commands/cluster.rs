@@ -18,9 +18,10 @@ pub(super) enum ClusterCommand {
         token: String,
         /// The settings file of this node
         #[arg(long)]
-        config: Option<PathBuf>, },
-/// Continue with this stopped node alone, after most nodes were lost for good
-Recover(super::recover::RecoverArguments),
+        config: Option<PathBuf>,
+    },
+    /// Continue with this stopped node alone, after most nodes were lost for good
+    Recover(super::recover::RecoverArguments),
 }
 
 impl ClusterCommand {
@@ -28,7 +29,7 @@ impl ClusterCommand {
         match self {
             ClusterCommand::Client(command) => Ok(command.run(context, estafette_peers::was_removed)?),
             ClusterCommand::Recover(arguments) => arguments.run(context),
-ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
+            ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
         }
     }
 }

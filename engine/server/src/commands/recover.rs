@@ -40,19 +40,24 @@ impl RecoverArguments {
             describe(&prospect).iter().try_for_each(|line| context.output.line(line))?;
         }
         if self.dry_run {
-            return Ok(if context.output.is_json() { print_json(&prospect)? });
+            return Ok(if context.output.is_json() {
+                print_json(&prospect)?
+            });
         }
         if !self.yes {
             estafette_cli::ask(EFFECT)?;
         }
         recovery::begin(data, &store)?;
         block_on(async {
-            let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, 1).map_err(StartError::from)?);
+            let network =
+                Arc::new(MeshNetwork::new(data, config.cluster.listen, 1).map_err(StartError::from)?);
             let services = crate::services::open(&config, data, store.clone(), &network, drop).await?;
             Ok::<_, CommandError>(recovery::replay(&services.mail).await?)
         })?;
         let lost = recovery::finish(data, &store, self.new_uid_validity)?;
-        let mut sentence = "this node is standalone now; start it, run `estafette cluster init`, and join new nodes".to_owned();
+        let mut sentence =
+            "this node is standalone now; start it, run `estafette cluster init`, and join new nodes"
+                .to_owned();
         if lost > 0 {
             sentence += &format!("\n{lost} accounts are empty; restore their mail from a backup");
         }
@@ -75,7 +80,10 @@ fn describe(prospect: &Prospect) -> Vec<String> {
         format!("  shard {} ({} accounts): {state}", one.shard, one.accounts)
     }));
     if prospect.missing_messages > 0 {
-        lines.push(format!("The content of {} messages has not reached this node.", prospect.missing_messages));
+        lines.push(format!(
+            "The content of {} messages has not reached this node.",
+            prospect.missing_messages
+        ));
     }
     lines.push("These nodes are shut out. Never start them again with their present data:".to_owned());
     lines.extend(prospect.former_nodes.iter().map(|one| {

@@ -74,13 +74,15 @@ pub(crate) struct NodeConfig {
     /// which uses io_uring where it is permitted. With io_uring, sessions do not count against the
     /// limit on open files.
     pub(crate) io: IoConfig,
-/// Whether the index behind the manager's lists is built at the start. Otherwise the first request
-/// for a list builds it. Disable this to save memory on a node that serves only mail.
-pub(crate) preload_lists: bool,
+    /// Whether the index behind the manager's lists is built at the start. Otherwise the first request
+    /// for a list builds it. Disable this to save memory on a node that serves only mail.
+    pub(crate) preload_lists: bool,
 }
 
 impl Default for NodeConfig {
-fn default() -> NodeConfig { NodeConfig { hostname: String::new(), shards: 0, threads: 0, io: IoConfig::Auto, preload_lists: true } }
+    fn default() -> NodeConfig {
+        NodeConfig { hostname: String::new(), shards: 0, threads: 0, io: IoConfig::Auto, preload_lists: true }
+    }
 }
 
 /// The I/O driver for sessions.

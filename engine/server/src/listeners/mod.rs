@@ -55,19 +55,29 @@ pub(crate) struct Protocols {
 impl Protocols {
     pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
         Protocols {
-            inbound: Current::new(inbound(services, config, Default::default(), Retries::new(&services.mail))),
+            inbound: Current::new(inbound(
+                services,
+                config,
+                Default::default(),
+                Retries::new(&services.mail),
+            )),
             access: Current::new(access(services, config)),
         }
     }
 
     pub(crate) fn reload(&self, services: &Services, config: &Config) {
         let old = self.inbound.get();
-self.inbound.set(inbound(services, config, Arc::clone(&old.observer), Arc::clone(&old.retries)));
+        self.inbound.set(inbound(services, config, Arc::clone(&old.observer), Arc::clone(&old.retries)));
         self.access.set(access(services, config));
     }
 }
 
-fn inbound(services: &Services, config: &Config, observer: estafette_inbound::Observer, retries: Arc<Retries>) -> Inbound {
+fn inbound(
+    services: &Services,
+    config: &Config,
+    observer: estafette_inbound::Observer,
+    retries: Arc<Retries>,
+) -> Inbound {
     Inbound {
         settings: config.smtp.clone(),
         hostname: Arc::clone(&services.hostname),
@@ -79,7 +89,9 @@ fn inbound(services: &Services, config: &Config, observer: estafette_inbound::Ob
         notifier: Arc::clone(&services.notifier),
         limiter: Arc::clone(&services.limiter),
         acceptor: Acceptor::of(&services.mail, &services.hostname),
-        observer, retries, }
+        observer,
+        retries,
+    }
 }
 
 fn access(services: &Services, config: &Config) -> Access {
@@ -163,14 +175,15 @@ fn bind_first(
 
 /// Answers on the control socket and on `listen.http` until the node has started.
 pub(crate) fn start_provisional(config: &Config, data: &Path) -> Result<Startup, StartError> {
-let mut listeners = Vec::new();
-// Nobody could know a port that the system chooses.
-for endpoint in config.listen.http.iter().filter(|endpoint| endpoint.port != 0) {
-for socket in bind_first(*endpoint, 1, PROVISIONAL_WRITE_TIMEOUT)? {
-listeners.push(tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?);
-}
-}
-Startup::serve(data, listeners).map_err(|source| StartError::File { path: socket_path(data), source })
+    let mut listeners = Vec::new();
+    // Nobody could know a port that the system chooses.
+    for endpoint in config.listen.http.iter().filter(|endpoint| endpoint.port != 0) {
+        for socket in bind_first(*endpoint, 1, PROVISIONAL_WRITE_TIMEOUT)? {
+            listeners
+                .push(tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?);
+        }
+    }
+    Startup::serve(data, listeners).map_err(|source| StartError::File { path: socket_path(data), source })
 }
 
 /// Binds all listeners and the control socket, and starts serving them.
@@ -188,7 +201,7 @@ pub(crate) fn start(
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
     let Protocols { inbound, access } = protocols;
-inbound.get().retries.start(tasks);
+    inbound.get().retries.start(tasks);
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
         ("submission", Kind::Submission, &listen.submission, false),
