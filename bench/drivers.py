@@ -1,0 +1,63 @@
+"""The parts that `bench/directory` and `bench/disk` share."""
+
+import contextlib
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests" / "clients"))
+from nodes import PROGRAM  # noqa: E402
+
+BENCH = os.environ.get("ESTAFETTE_BENCH") or pathlib.Path(shutil.which(PROGRAM) or PROGRAM).with_name("estafette-bench")
+COMMAND_SECONDS_MAX = 900
+MIB = 2**20
+STARTED = time.monotonic()
+
+
+def progress(text):
+    print(f"[{time.monotonic() - STARTED:.0f} s] {text}", file=sys.stderr, flush=True)
+
+
+def table(title, header, rows):
+    """Prints a Markdown table."""
+    lines = [header, ["---"] + ["---:"] * (len(header) - 1), *rows]
+    print(f"\n{title}\n", *("| " + " | ".join(map(str, line)) + " |" for line in lines), sep="\n", flush=True)
+
+
+def run(*command):
+    """Runs a command that must succeed, and returns its output."""
+    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=COMMAND_SECONDS_MAX)
+    if done.returncode:
+        sys.exit(f"{' '.join(map(str, command[:3]))} has failed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
+    return done.stdout
+
+
+def cli(node, *arguments):
+    return run(PROGRAM, *arguments, "--data", node.data)
+
+
+def wait_until(condition, seconds, interval=0.2):
+    """Returns the seconds until `condition` held, or None if it did not hold within `seconds`."""
+    start = time.monotonic()
+    while not condition():
+        if time.monotonic() - start > seconds:
+            return None
+        time.sleep(interval)
+    return time.monotonic() - start
+
+
+@contextlib.contextmanager
+def running(server):
+    """Runs a node or a cluster. After a failure, prints the end of its log."""
+    try:
+        yield server.start()
+    except BaseException:
+        for node in server.nodes:
+            if node.process:
+                print(node.log()[-3000:], file=sys.stderr)
+                node.kill()
+        raise
+    server.stop()
