@@ -316,7 +316,7 @@ impl Committer {
                 return Work::End;
             }
             let timeout = match self.unsynced_since {
-                None if reserve_complete && self.abandoned.is_empty() && !self.compaction.has_garbage() => {
+                None if reserve_complete && self.abandoned.is_empty() && !self.compaction.needs_polling() => {
                     self.shared.filled.wait(&mut queue);
                     continue;
                 }

@@ -7,7 +7,8 @@
 //!
 //! - [`Job::DropGarbage`] runs when much was deleted, or space is scarce. It compacts the SST files
 //!   that refer to deleted blobs, so that dead blob files are removed. RocksDB would do that only
-//!   after further writes, which may not come, and which a full disk prevents.
+//!   after further writes, which may not come, and which a full disk prevents. If more was deleted
+//!   than all rows of mail take, those are compacted too.
 //! - [`Job::Relocate`] runs when a large share of all blob files is garbage. It moves the live
 //!   blobs out of some of the oldest files. In the long run it writes about 2.5 bytes per reclaimed
 //!   byte, or 9 when space is scarce, regardless of the store's size.
@@ -31,8 +32,10 @@ use crate::key::prefix_range;
 use crate::options::BLOB_FILE_BYTES;
 use crate::store::Store;
 
-/// The amount of deleted data that justifies a compaction: one blob file.
-const DROP_GARBAGE_BYTES: u64 = BLOB_FILE_BYTES;
+/// The amount of deleted data that justifies a compaction or a relocation.
+const DROP_GARBAGE_BYTES: u64 = BLOB_FILE_BYTES / 4;
+/// The column families that shrink when mail is deleted, besides that of the blobs.
+const MAIL_FAMILIES: [Family; 3] = [Family::Search, Family::Row, Family::BlobRef];
 /// With enough space, a compaction rewrites at most so many bytes of SST files per deleted byte.
 const DROP_TABLE_FACTOR: u64 = 4;
 /// The maximum number of individually tracked locations. Beyond it, the whole key space is
@@ -47,6 +50,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// scarce.
 const GARBAGE_PERCENT_MAX: u64 = 30;
 const GARBAGE_PERCENT_SCARCE_MAX: u64 = 10;
+
 /// The bytes of blob files that one job relocates. It is raised to a multiple of the size of the
 /// SST files, which each job rewrites.
 const RELOCATE_BYTES: u64 = 2 << 30;
@@ -107,8 +111,14 @@ impl BlobCompactor {
     }
 
     /// Returns whether enough was deleted to justify a compaction when space becomes scarce.
-    pub(crate) fn has_garbage(&self) -> bool {
+    fn has_garbage(&self) -> bool {
         self.removed_bytes >= DROP_GARBAGE_BYTES
+    }
+
+    /// Returns whether [`BlobCompactor::maintain`] must be called even without further commits. One job
+    /// can make the next one due.
+    pub(crate) fn needs_polling(&self) -> bool {
+        self.has_garbage() || self.thread.is_some()
     }
 
     /// Starts a job if one is due.
@@ -128,6 +138,11 @@ impl BlobCompactor {
         let is_worthwhile =
             self.counted_bytes >= DROP_GARBAGE_BYTES.max(files.table_bytes / DROP_TABLE_FACTOR);
         let is_due = is_worthwhile || (self.has_garbage() && scarce);
+        let row_bytes: u64 = MAIL_FAMILIES
+            .iter()
+            .map(|family| shared.database.number(*family, "rocksdb.live-sst-files-size"))
+            .sum();
+        let with_rows = is_worthwhile && !scarce && row_bytes <= self.counted_bytes.min(spare_bytes);
         let job = if is_due && shared.space.free_bytes() > files.space_for_tables() {
             tracing::info!(bytes = self.removed_bytes, "compacting to reclaim the space of deleted blobs");
             Job::DropGarbage(self.take_ranges(&files))
@@ -141,7 +156,13 @@ impl BlobCompactor {
         };
         self.next = Instant::now() + JOB_INTERVAL;
         let (database, ended) = (Arc::clone(&shared.database), Arc::clone(&self.ended));
-        let work = move || job.run(&database, &ended);
+        let work = move || {
+            let is_complete = job.run(&database, &ended);
+            if is_complete && with_rows {
+                compact_rows(&database);
+            }
+            is_complete
+        };
         self.thread = thread::Builder::new().name("reclaim".into()).spawn(work).ok();
     }
 
@@ -164,6 +185,18 @@ impl BlobCompactor {
             database.db().cancel_all_background_work(false);
         }
         let _ = thread.join();
+    }
+}
+
+/// Frees the write-ahead log, and the rows and index entries of deleted mail.
+fn compact_rows(database: &Database) {
+    let handles: Vec<_> =
+        Family::ALL.into_iter().map(|family| database.handle(family)).chain([database.internal()]).collect();
+    match database.db().flush_cfs_opt(&handles, &rocksdb::FlushOptions::default()) {
+        Ok(()) => MAIL_FAMILIES
+            .into_iter()
+            .for_each(|family| database.compact(family, &(Vec::new()..Vec::new()), false)),
+        Err(error) => tracing::warn!(%error, "cannot flush rows; their compaction is left to later writes"),
     }
 }
 
@@ -289,7 +322,7 @@ impl BlobFiles {
     /// `None` if no job is due.
     pub(crate) fn share_to_relocate(&self, spare_bytes: u64, scarce: bool) -> Option<f64> {
         let most = if scarce { GARBAGE_PERCENT_SCARCE_MAX } else { GARBAGE_PERCENT_MAX };
-        let few = self.garbage_bytes < 2 * BLOB_FILE_BYTES || self.versions > VERSIONS_MAX;
+        let few = self.garbage_bytes < DROP_GARBAGE_BYTES || self.versions > VERSIONS_MAX;
         if few || self.garbage_bytes / most < self.bytes / 100 {
             return None;
         }

@@ -31,7 +31,7 @@ use crate::watermark::{Watermark, WatermarkFile};
 /// change logs.
 pub const FORMAT: u32 = 2;
 /// The version of a data directory that may hold packed chunks. It is otherwise equal to [`FORMAT`].
-const FORMAT_PACKED: u32 = 3;
+pub(crate) const FORMAT_PACKED: u32 = 3;
 
 pub(crate) struct Opened {
     pub(crate) database: Database,

@@ -55,6 +55,7 @@ class Node:
         self.wrapper = list(wrapper)
         self.number = number
         self.demo = demo
+        self.program = PROGRAM
         listen = {name: "127.0.0.1:0" for name in
                   ("smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "managesieve",
                    "http", "https")}
@@ -82,7 +83,7 @@ class Node:
         demo = ["--demo", "--demo-accounts", str(self.accounts_wanted)] if self.demo and self.number in (None, 1) else []
         with open(self.log_file, "ab") as log:
             self.process = subprocess.Popen(
-                self.wrapper + [PROGRAM, "serve", "--data", str(self.data), "--config", str(self.config_file), *demo,
+                self.wrapper + [self.program, "serve", "--data", str(self.data), "--config", str(self.config_file), *demo,
                                 "--ready-file", str(self.ready_file), "--io", IO],
                 stdout=log, stderr=log, env=os.environ | self.environment)
 
@@ -157,7 +158,7 @@ class Node:
 
     def command(self, *arguments, check=True, input=None):
         """Runs a CLI command against this server."""
-        return subprocess.run([PROGRAM, *arguments, "--data", str(self.data)], capture_output=True, text=True,
+        return subprocess.run([self.program, *arguments, "--data", str(self.data)], capture_output=True, text=True,
                               check=check, timeout=COMMAND_SECONDS_MAX, input=input)
 
     def join(self, token):

@@ -6,18 +6,16 @@ import imaplib
 import json
 import re
 import smtplib
-import threading
 import time
 
 import pytest
 
 import mail
-from clustered import advice, deliver, equal, found, group_of, leader, text
+from clustered import (FAILOVER_SECONDS_MAX, Senders, advice, deliver, equal, found, group_of, leader,
+                       nothing_lost_or_doubled, text)
 from imap_talk import Talk
 from mail import wait_for
 
-# Without service for accounts of a node that was killed (the goal is 3 s on a machine that is not busy).
-FAILOVER_SECONDS_MAX = 20
 # Who has no majority says so within this.
 REFUSAL_SECONDS_MAX = 20
 
@@ -27,56 +25,6 @@ def account(shared_cluster):
     """An account that no other test uses."""
     shared_cluster.given = getattr(shared_cluster, "given", 0) + 1
     return shared_cluster.accounts[shared_cluster.given]
-
-
-class Senders:
-    """Delivers through some nodes until stopped. Records the accepted messages and the longest
-    stall.
-    """
-
-    def __init__(self, nodes, account):
-        self.account, self.accepted, self.doubtful, self.longest = account, [], [], 0
-        self.stopping = threading.Event()
-        self.threads = [threading.Thread(target=self.run, args=(node,), daemon=True) for node in nodes]
-
-    def __enter__(self):
-        for thread in self.threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.stopping.set()
-        for thread in self.threads:
-            thread.join(60)
-
-    def run(self, node):
-        last, turn = time.monotonic(), 0
-        while not self.stopping.is_set():
-            message = text(f"{node.number} {turn}")
-            turn += 1
-            try:
-                deliver(node, self.account, message)
-                self.accepted.append(message)
-                self.longest, last = max(self.longest, time.monotonic() - last), time.monotonic()
-            except smtplib.SMTPException:
-                # Deferred: it may have been stored, and is not sent again.
-                self.doubtful.append(message)
-            except OSError:
-                self.doubtful.append(message)
-            time.sleep(0.02)
-
-    def more(self, count=20, seconds=FAILOVER_SECONDS_MAX):
-        """Waits until this many more messages have been accepted."""
-        wanted = len(self.accepted) + count
-        wait_for(lambda: len(self.accepted) >= wanted, f"{count} more deliveries", seconds)
-
-
-def nothing_lost_or_doubled(cluster, account, senders):
-    for node in cluster.nodes:
-        there = found(node, account)
-        assert len(set(there)) == len(there), f"node {node.number} has messages twice"
-        assert set(senders.accepted) <= set(there), f"node {node.number} lacks {set(senders.accepted) - set(there)}"
-        assert set(there) <= set(senders.accepted) | set(senders.doubtful), node.number
 
 
 def test_service_continues_when_the_leader_is_killed(cluster, account):

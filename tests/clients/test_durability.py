@@ -270,3 +270,11 @@ def test_three_nodes(tmp_path):
     assert report["reported"]["resynced"] > 0
     assert report["outbound"]["relayed"] > 0 and report["outbound"]["bounced"] > 0
     shutil.rmtree(tmp_path / "chaos")
+
+
+@needs_gcc
+@pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+@needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
+@pytest.mark.parametrize("fault", ["upgrade", "recompress", "quorum-loss", "recover"])
+def test_faults_of_the_whole_cluster(tmp_path, fault):
+    run(tmp_path, [fault], 1, "--nodes", "3")

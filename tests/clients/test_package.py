@@ -73,7 +73,8 @@ class Service:
         [command] = directive(self.machine, "ExecStart")
         self.process = self.machine.start(self.privileges, [*shlex.split(command), "--io", IO],
                                           {"NOTIFY_SOCKET": "/run/notify"}, self.log)
-        assert self.notifications.recv(100) == b"READY=1"
+        states = (self.notifications.recv(1000) for _ in range(10))
+        assert next(state for state in states if not state.startswith(b"STATUS=")).startswith(b"READY=1\n")
 
     def reload(self):
         """Returns whether all commands succeeded."""

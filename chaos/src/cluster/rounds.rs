@@ -204,7 +204,10 @@ impl Round {
             found => found,
         };
         let end = Instant::now();
-        let history = load.stop().await;
+        let mut history = load.stop().await;
+        if self.drawn.iter().any(|(fault, _)| *fault == Fault::Recover) {
+            history.allow_forgotten_states();
+        }
         let seen = probes.stop().await;
         of_round.seconds = begin.elapsed().as_secs();
         count(of_round, &history, &seen, (begin, end));

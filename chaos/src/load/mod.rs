@@ -109,6 +109,15 @@ pub(crate) struct History {
     pub(crate) resynced: u64,
 }
 
+impl History {
+    /// Accepts that JMAP clients had to start over, as they must after a recovery.
+    pub(crate) fn allow_forgotten_states(&mut self) {
+        self.unseen.retain(
+            |one| !matches!(one, Violation::Unreported { what, .. } if what.starts_with(resync::FORGOTTEN)),
+        );
+    }
+}
+
 impl Load {
     /// Starts `sessions` delivery sessions, half SMTP and half LMTP, plus one client each that
     /// deletes, flags and resynchronizes.

@@ -25,6 +25,8 @@ const EMAILS_MAX: usize = 10_000;
 /// The number of newest emails whose keywords are compared.
 const KEYWORDS_MAX: usize = 500;
 const VANISHED: &str = "* VANISHED ";
+/// How a violation begins if the server cannot calculate the changes at all.
+pub(super) const FORGOTTEN: &str = "everything after state";
 
 /// The number of comparisons, and those that failed.
 #[derive(Debug, Default)]
@@ -166,8 +168,7 @@ impl Resyncer {
         let response = request(server, "POST /jmap/api", &body.to_string()).await?;
         let at = |pointer: &str| response.pointer(&format!("/methodResponses/{pointer}"));
         if at("0/1/type").is_some_and(|kind| kind == "cannotCalculateChanges") {
-            let what =
-                self.emails.remove(&account).map(|old| format!("everything after state {}", old.state));
+            let what = self.emails.remove(&account).map(|old| format!("{FORGOTTEN} {}", old.state));
             self.record(account, asked, what);
             return Ok(());
         }

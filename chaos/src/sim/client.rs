@@ -425,7 +425,7 @@ impl Client {
         };
         let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };
         self.cluster.history().items.insert(EntryId(message), there);
-        let answer = sort(live.ask(live.queue.enqueue(item, vec![body])).await);
+        let answer = sort(Box::pin(live.ask(live.queue.enqueue(item, vec![body]))).await);
         let reported = told_of(&answer);
         let mut history = self.cluster.history();
         history.count(reported);

@@ -37,7 +37,8 @@ impl Phase {
         }
     }
 
-    fn describe(&self) -> String {
+    /// The object of "waits for".
+    pub fn describe(&self) -> String {
         match self {
             Phase::Loading => "its directory to be loaded".to_owned(),
             Phase::Quorum(peers) => peers.describe_quorum(),

@@ -119,7 +119,11 @@ pub fn print_error(code: &str, message: &str, json: bool) {
     let _ = writeln!(std::io::stderr(), "{}", line.unwrap_or_else(|| format!("error: {message}")));
 }
 
-pub(crate) fn print_json(value: &impl Serialize) -> Result<(), CliError> {
+/// Prints a value as JSON.
+///
+/// # Errors
+/// Fails if standard output cannot be written.
+pub fn print_json(value: &impl Serialize) -> Result<(), CliError> {
     let mut out = std::io::stdout().lock();
     serde_json::to_writer_pretty(&mut out, value).map_err(std::io::Error::from)?;
     Ok(writeln!(out)?)
@@ -179,7 +183,7 @@ pub(crate) fn set_flags(flags: &[(bool, &str)]) -> String {
 }
 
 /// Renders milliseconds since the Unix epoch in UTC. Zero, which means never, gives an empty cell.
-pub(crate) fn timestamp(ms: u64) -> String {
+pub fn timestamp(ms: u64) -> String {
     let format = format_description!("[year]-[month]-[day] [hour]:[minute]:[second]");
     let seconds = i64::try_from(ms / 1000).ok().filter(|_| ms > 0);
     optional(

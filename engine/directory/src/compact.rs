@@ -145,10 +145,9 @@ impl<T> Default for Table<T> {
 
 impl<T> PartialEq for Table<T> {
     fn eq(&self, other: &Table<T>) -> bool {
-        let same = |((a, one), (b, two)): ((_, &Box<Page<T>>), (_, &Box<Page<T>>))| {
-            a == b && one.ends == two.ends && one.rows == two.rows
-        };
-        self.pages.len() == other.pages.len() && self.pages.iter().zip(&other.pages).all(same)
+        let mut pairs = self.pages.values().zip(other.pages.values());
+        self.pages.keys().eq(other.pages.keys())
+            && pairs.all(|(one, two)| one.ends == two.ends && one.rows == two.rows)
     }
 }
 

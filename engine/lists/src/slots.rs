@@ -110,6 +110,14 @@ impl Postings {
         }
     }
 
+    /// Frees the spare capacity.
+    pub(crate) fn shrink(&mut self) {
+        match self {
+            Postings::Dense(bitmap) => bitmap.0.shrink_to_fit(),
+            Postings::Sparse(slots) => slots.shrink_to_fit(),
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         match self {
             Postings::Dense(bitmap) => bitmap.0.iter().all(|word| *word == 0),

@@ -6,7 +6,7 @@
 
 use crate::entries::AccountState;
 use crate::slots::{Bitmap, Postings, Slot};
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 /// The length of the longest indexed substring, in bytes.
 const GRAM_MAX: usize = 3;
@@ -126,7 +126,7 @@ impl<E: Entry> Table<E> {
     /// Builds a table from entries with distinct IDs, much faster than repeated [`Table::set`].
     pub(crate) fn new(entries: Vec<E>) -> Table<E> {
         let slots: HashMap<u64, Slot> = entries.iter().map(E::id).zip(0..).collect();
-        let mut postings: HashMap<Term, Postings> = HashMap::new();
+        let mut postings: HashMap<Term, Postings> = HashMap::default();
         let mut all = Vec::with_capacity(entries.len());
         for (entry, slot) in entries.iter().zip(0..) {
             all.push(slot);
@@ -134,6 +134,7 @@ impl<E: Entry> Table<E> {
                 postings.entry(term).or_default().insert(slot);
             }
         }
+        postings.values_mut().for_each(Postings::shrink);
         let entries: Vec<Option<E>> = entries.into_iter().map(Some).collect();
         let sorted = |sort: &E::Sort| {
             let mut order = all.clone();

@@ -163,8 +163,11 @@ impl Node {
         let data = &options.data;
         let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, limits.streams)?);
         let startup = listeners::start_provisional(&config, data)?;
-        let services =
-            Arc::new(services::open(&config, data, store, &network, |phase| startup.enter(phase)).await?);
+        let enter = |phase: estafette_api::Phase| {
+            crate::systemd::notify(&format!("STATUS=Waiting for {}", phase.describe()));
+            startup.enter(phase);
+        };
+        let services = Arc::new(services::open(&config, data, store, &network, enter).await?);
         let peers = &services.peers;
         let unattended = options.ready_file.is_some() || options.demo_accounts.is_some();
         // A cluster member receives the directory by replication.

@@ -10,9 +10,7 @@ use std::time::{Duration, Instant};
 use proptest::prelude::*;
 
 use super::{commit, mark, open, settings};
-use crate::{
-    Batch, Direction, Error, FORMAT, Family, Health, Mark, Read, Settings, Store, Transaction, count,
-};
+use crate::{Batch, Direction, Error, Family, Health, Mark, Read, Settings, Store, Transaction, count};
 
 type Rows = Vec<(Vec<u8>, Vec<u8>)>;
 
@@ -207,7 +205,7 @@ fn newer_format_and_second_opener_are_refused() {
         "{error}"
     );
     drop(store);
-    std::fs::write(dir.path().join("FORMAT"), format!("{}\n", FORMAT + 1)).unwrap();
+    std::fs::write(dir.path().join("FORMAT"), format!("{}\n", crate::open::FORMAT_PACKED + 1)).unwrap();
     assert!(
         matches!(Store::open(dir.path(), settings()), Err(Error::NewerFormat { found, known, .. }) if found == known + 1)
     );

@@ -307,3 +307,13 @@ fn shards_are_added_with_new_numbers() {
     assert_eq!(chosen, [4, 5, 6]);
     assert_eq!(bench.reloaded(), bench.directory);
 }
+
+#[test]
+fn a_change_waits_for_its_format_and_a_format_never_falls() {
+    let mut bench = cluster(3);
+    let change = || Change::SetRebalancing(crate::Rebalancing { automatic: false, draining: Vec::new() });
+    assert_eq!(bench.ask(change()), Err(Refusal::FormatNotActive { format: 2 }));
+    bench.done(Change::ActivateFormat { format: 2 });
+    bench.done(Change::ActivateFormat { format: 1 });
+    bench.done(change());
+}

@@ -40,9 +40,10 @@ impl RecoverArguments {
             describe(&prospect).iter().try_for_each(|line| context.output.line(line))?;
         }
         if self.dry_run {
-            return Ok(if context.output.is_json() {
-                print_json(&prospect)?
-            });
+            if context.output.is_json() {
+                print_json(&prospect)?;
+            }
+            return Ok(());
         }
         if !self.yes {
             estafette_cli::ask(EFFECT)?;

@@ -90,6 +90,6 @@ async fn serve(config: Config, source: Source, options: StartOptions) -> Result<
         ready.write(path).map_err(failed(path))?;
     }
     tracing::info!("server ready");
-    crate::systemd::notify("READY=1");
+    crate::systemd::notify("READY=1\nSTATUS=Serving");
     node.run(signals, source).await
 }

@@ -5,6 +5,7 @@
 mod account_csv;
 mod autodiscover_request;
 mod backup_object;
+mod blob_chunk;
 mod dane_chain;
 mod dav_object;
 mod dav_request;
@@ -105,6 +106,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("managesieve_session", managesieve_session::run),
     ("mesh_frame", mesh_frame::run),
     ("backup_object", backup_object::run),
+    ("blob_chunk", blob_chunk::run),
     ("dane_chain", dane_chain::run),
     ("mta_sts_policy", mta_sts_policy::run),
     ("mime_convert", mime_convert::run),

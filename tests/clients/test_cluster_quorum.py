@@ -1,0 +1,247 @@
+"""Tests a node that has no quorum: its start, read-only access, the retry of deferred mail, and
+`cluster recover`.
+"""
+
+import contextlib
+import imaplib
+import itertools
+import json
+import poplib
+import shutil
+import signal
+import smtplib
+import time
+import urllib.error
+import urllib.request
+
+import pytest
+
+import mail
+from clustered import CONFIG, configure, deliver, equal, found, group_of, leader, text
+from imap_talk import Talk
+from mail import wait_for
+from nodes import Cluster, free_port
+
+READ_ONLY_SECONDS = 12
+# A node waits for a minute to learn the outcome of a delivery.
+OUTCOME_SECONDS_MAX = 90
+PASSWORD = "a rather long phrase"
+
+
+@pytest.fixture
+def own_cluster(tmp_path):
+    """Three nodes that have not been started yet."""
+    made = Cluster(tmp_path, nodes=3, accounts=6, shards=2, config=CONFIG)
+    yield made
+    made.stop()
+
+
+def page(port, path):
+    """Returns the status and the body of an HTTP response, or None if nothing listens."""
+    try:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+    except OSError:
+        return None
+
+
+def is_partitioned(node):
+    return "quorum" in (page(node.address("http")[1], "/health/live") or (0, ""))[1]
+
+
+def test_a_node_that_starts_without_a_quorum_says_what_it_waits_for(own_cluster):
+    first, second, _ = own_cluster.nodes
+    port = free_port("127.0.0.1")
+    settings = first.config_file.read_text()
+    first.config_file.write_text(settings.replace('\nhttp = ["127.0.0.1:0"]', f'\nhttp = ["127.0.0.1:{port}"]'))
+    own_cluster.start().stop()
+    first.launch()
+    reason = "a quorum: it reaches 1 of 3 voters (unreachable nodes: 2, 3)"
+    wait_for(lambda: reason in (page(port, "/health/live") or (0, ""))[1], "an explanation")
+    assert page(port, "/health/live")[0] == 200
+    status, body = page(port, "/health/ready")
+    assert status == 503 and json.loads(body)["waiting_for"] == reason
+    status, body = page(port, "/metrics")
+    assert status == 200 and 'estafette_starting{waiting_for="quorum"} 1' in body, body
+    done = first.command("status", check=False)
+    assert done.returncode != 0 and reason in done.stderr, done
+    first.stop()
+
+    for node in first, second:
+        node.launch()
+    for node in first, second:
+        node.wait_ready()
+    wait_for(lambda: page(port, "/health/ready")[0] == 200, "readiness")
+    assert json.loads(page(port, "/health/live")[1]) == {"live": True}
+
+
+def test_a_node_without_a_quorum_serves_reads_for_a_limited_time(own_cluster):
+    last, *others = own_cluster.nodes
+    configure(last, f"read_only_without_quorum = '{READ_ONLY_SECONDS}s'")
+    own_cluster.start()
+    account = own_cluster.accounts[1]
+    deliver(last, account, text("before"))
+    assert found(last, account) == [text("before")]
+    for node in others:
+        node.kill()
+    wait_for(lambda: is_partitioned(last), "the loss of the quorum")
+
+    with Talk(last, account) as talk:
+        _, end = talk.command("SELECT INBOX")
+        assert end.startswith(b"OK [READ-ONLY]"), end
+        assert b"A line" in b"".join(talk.ok("FETCH 1 BODY[]"))
+        assert talk.ok('LIST "" *') and talk.ok("STATUS INBOX (MESSAGES)")
+        assert talk.search("SEARCH SUBJECT before") == [1]
+        talk.no(r"STORE 1 +FLAGS (\Deleted)")
+        talk.no("CREATE box", b"[UNAVAILABLE]")
+    client = mail.pop3(last, account)
+    assert b"A line" in client.retr(1)[1]
+    client.dele(1)
+    with pytest.raises(poplib.error_proto):
+        client.quit()
+    with pytest.raises(imaplib.IMAP4.error):
+        mail.imap(last, account | {"password": "wrong"})
+
+    def is_refused():
+        time.sleep(0.5)
+        try:
+            mail.imap(last, account).logout()
+        except imaplib.IMAP4.error as error:
+            return "UNAVAILABLE" in str(error)
+
+    wait_for(is_refused, "the end of read-only access", 2 * READ_ONLY_SECONDS)
+    own_cluster.nodes[1].start()
+    wait_for(lambda: not is_refused(), "a login")
+    assert found(last, account) == [text("before")]
+
+
+def letter(number):
+    return f"Message-ID: <{number}@elsewhere.test>\r\n".encode() + text(f"letter {number}")
+
+
+def copies(cluster, accounts, message):
+    return [found(cluster.any(), account).count(message) for account in accounts]
+
+
+def assert_retry_completes(cluster, node, accounts, message):
+    with mail.smtp(node) as client:
+        # After it has been accepted, an equal message is a new one.
+        for count in 1, 2:
+            assert client.sendmail("a@elsewhere.test", [account["address"] for account in accounts], message) == {}
+            assert copies(cluster, accounts, message) == [count] * len(accounts)
+
+
+def defer(node, accounts, message, fault):
+    """Sends a message with a fault between its envelope and its content."""
+    with smtplib.SMTP(*node.address("smtp"), timeout=OUTCOME_SECONDS_MAX) as client:
+        client.ehlo("mx.elsewhere.test")
+        assert client.mail("a@elsewhere.test")[0] == 250
+        assert {client.rcpt(account["address"])[0] for account in accounts} == {250}
+        fault()
+        assert client.data(message)[0] == 451
+
+
+def test_the_retry_of_a_deferred_message_reaches_only_the_other_recipients(tmp_path):
+    """Of five nodes, two fail that make up the quorum of some shards."""
+    cluster = Cluster(tmp_path, nodes=5, accounts=1, shards=1, config=CONFIG)
+    try:
+        cluster.start()
+        accounts = [{"address": f"r{n}@{cluster.domain}", "username": f"r{n}@{cluster.domain}", "password": PASSWORD} for n in range(5)]
+        for account in accounts:
+            cluster.command("account", "create", account["address"], "--password-stdin", input=PASSWORD)
+        members = {group["group"]: {member["node"] for member in group["members"]} for group in cluster.status()["groups"]}
+        holders = [members[group_of(cluster, account)] for account in accounts]
+        pair = next(set(pair) for pair in itertools.combinations(holders[0], 2) if any(not set(pair) <= one for one in holders))
+        failed = [node for node in cluster.nodes if node.number in pair]
+        here, there, _ = (node for node in cluster.nodes if node not in failed)
+        defer(here, accounts, letter(1), lambda: [node.kill() for node in failed])
+        for node in failed:
+            node.start()
+        cluster.settle()
+        assert any(copies(cluster, accounts, letter(1))), "no copy was left, so nothing was shown"
+        assert_retry_completes(cluster, there, accounts, letter(1))
+    finally:
+        cluster.stop()
+
+
+def test_the_retry_of_a_delivery_with_an_unknown_outcome_is_ignored(own_cluster):
+    """The leader logs the delivery while its followers are frozen, and it is committed after the 451."""
+    accounts = own_cluster.start().accounts[1:]
+    node = leader(own_cluster, group_of(own_cluster, accounts[0]))
+    one, two = (other for other in own_cluster.nodes if other is not node)
+    try:
+        defer(node, accounts, letter(1), lambda: [other.process.send_signal(signal.SIGSTOP) for other in (one, two)])
+    finally:
+        # Without the second follower, only the node with the longest log can be elected.
+        two.kill()
+        one.process.send_signal(signal.SIGCONT)
+    wait_for(lambda: page(node.address("http")[1], "/health/ready")[0] == 200, "a quorum")
+    wait_for(lambda: any(copies(own_cluster, accounts, letter(1))), "a copy, without which nothing is shown")
+    two.start()
+    assert_retry_completes(own_cluster.settle(), one, accounts, letter(1))
+
+
+def recover(node, *options):
+    return node.command("cluster", "recover", "--config", str(node.config_file), *options, check=False)
+
+
+def identifiers(node, account):
+    """Returns the UIDVALIDITY and the UIDs of the inbox."""
+    client = mail.imap(node, account)
+    client.select("INBOX", readonly=True)
+    validity, uids = client.response("UIDVALIDITY")[1], client.uid("SEARCH", "ALL")[1][0].split()
+    client.logout()
+    return validity, [int(uid) for uid in uids]
+
+
+def test_a_survivor_recovers_and_founds_a_new_cluster(own_cluster):
+    own_cluster.start()
+    first, second, survivor = own_cluster.nodes
+    accounts = own_cluster.accounts[1:]
+    for account in accounts:
+        deliver(first, account, text("kept"))
+    equal(own_cluster)
+    assert "running" in (refused := recover(survivor, "--yes")).stderr and refused.returncode != 0, refused
+    survivor.kill()
+
+    def lose():
+        with contextlib.suppress(smtplib.SMTPException):
+            deliver(first, accounts[0], text("lost"))
+            return True
+
+    wait_for(lose, "a delivery without the survivor")
+    validity, uids = identifiers(first, accounts[0])
+    first.kill()
+
+    shown = recover(survivor, "--dry-run").stdout
+    assert "are lost if only other nodes have them" in shown and shown.count("STILL ACCEPTS") == 1, shown
+    assert "--yes" in (unconfirmed := recover(survivor)).stderr and unconfirmed.returncode != 0, unconfirmed
+    assert len(json.loads(recover(survivor, "--dry-run", "--json").stdout)["former_nodes"]) == 2
+    assert "standalone now" in (done := recover(survivor, "--yes")).stdout, done
+    assert "not a member" in recover(survivor, "--yes").stderr
+    survivor.start()
+    for account in accounts:
+        deliver(survivor, account, text("afterwards"))
+        assert found(survivor, account) == [text("kept"), text("afterwards")]
+    now_validity, (kept, new) = identifiers(survivor, accounts[0])
+    assert (now_validity, kept) == (validity, uids[0]) and new > max(uids)
+    with Talk(survivor, accounts[0]) as talk:
+        talk.select("INBOX")
+        assert [talk.search(f"SEARCH SUBJECT {word}") for word in ("kept", "lost", "afterwards")] == [[1], [], [2]]
+
+    # The second node still runs with its old data, and keeps trying to connect.
+    token = survivor.command("cluster", "init").stdout.strip()
+    for node in first, second:
+        if node is second:
+            assert is_partitioned(second), "a former member has reached the new cluster"
+            second.kill()
+        shutil.rmtree(node.data)
+        node.demo = False
+        assert (joined := node.join(token or survivor.command("cluster", "token").stdout.strip())).returncode == 0, joined
+        node.start()
+        token = None
+    equal(own_cluster)
+    for node in own_cluster.nodes:
+        assert found(node, accounts[0]) == [text("kept"), text("afterwards")]

@@ -1,0 +1,5 @@
+//! Packed chunks: any bytes are restored exactly, and any bytes can be read as segments.
+
+pub fn run(data: &[u8]) {
+    assert!(estafette_storage::survives_packing(data));
+}
