@@ -127,9 +127,10 @@ def copies(cluster, accounts, message):
 
 def assert_retry_completes(cluster, node, accounts, message):
     with mail.smtp(node) as client:
-        # After it has been accepted, an equal message is a new one.
+        # The sender splits the envelope. After it has been accepted, an equal message is a new one.
         for count in 1, 2:
-            assert client.sendmail("a@elsewhere.test", [account["address"] for account in accounts], message) == {}
+            for account in accounts:
+                client.sendmail("a@elsewhere.test", [account["address"]], message)
             assert copies(cluster, accounts, message) == [count] * len(accounts)
 
 

@@ -73,6 +73,7 @@ def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(make_cluster
         restart(first, is_new=True)
         wait_for(lambda: all(report(node, "cluster", "status")["format"] == 2 for node in cluster.nodes), "format 2")
         assert report(first, "store", "compact")["recompressed_messages"] > 0
+        assert not cluster.status()["auto_rebalance"]
         senders.more(10)
     nothing_lost_or_doubled(cluster, account, senders)
     equal(cluster)

@@ -149,6 +149,7 @@ TESTS = {
     "test_jmap_access.py::test_a_hold_keeps_mail_in_the_queue_and_a_disabled_account_sends_no_delayed_mail": "full any_driver",
     "test_jmap_access.py::test_a_second_factor_shuts_the_password_out_but_a_due_change_does_not": "full three_nodes any_driver",
     "test_jmap_access.py::test_what_ends_an_imap_session_ends_jmap": "full three_nodes any_driver",
+    "test_large_domain.py": "full any_driver",
     "test_large.py": "full serial",
     "test_limits.py": "default three_nodes any_driver",
     "test_limits.py::test_counts_and_holds_survive_a_restart": "full three_nodes any_driver",

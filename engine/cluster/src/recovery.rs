@@ -13,11 +13,11 @@ use crate::Error;
 use estafette_directory::{Actor, At, Change, Command, Directory, Origin, StoreRows, TransactionRows};
 use estafette_mailbox::backup::{Reopening, reopen};
 use estafette_mailbox::{AccountRef, AccountState, read};
-use estafette_mailstore::MailStore;
+use estafette_mailstore::{DEFERRED_PREFIX, MailStore};
 use estafette_peers::{FIRST_NODE, NodeIdentity};
 use estafette_raft::GroupId;
 use estafette_raft::recovery::{self, Replica};
-use estafette_storage::{Store, now_ms};
+use estafette_storage::{Family, Store, now_ms, prefix_range};
 use estafette_types::{AccountId, ShardId};
 use serde::Serialize;
 use std::net::{TcpStream, ToSocketAddrs};
@@ -86,7 +86,7 @@ fn is_listening(address: &str) -> bool {
 /// # Errors
 /// [`Error::Recovery`] if the node is standalone, was removed, or lacks the directory.
 pub fn inspect(data: &Path, store: &Store) -> Result<Prospect, Error> {
-    let own = NodeIdentity::read(data)?.map(|identity| identity.node);
+    let own = NodeIdentity::read_even_recovering(data)?.map(|identity| identity.node);
     if estafette_peers::was_removed(data) || (own.is_none() && !estafette_peers::is_recovering(data)) {
         return Err(refuse("this node is not a member of a cluster"));
     }
@@ -158,6 +158,8 @@ pub fn finish(data: &Path, store: &Store, new_uid_validity: bool) -> Result<u64,
     let load = || Directory::load(&StoreRows(store)).map_err(failed);
     let mut tx = store.transaction();
     load()?.dissolve_cluster(&mut TransactionRows(&mut tx)).map_err(failed)?;
+    // They may say that a recipient has a message which is lost now.
+    tx.delete_range(Family::SharedState, prefix_range(&[DEFERRED_PREFIX]));
     store.apply(tx).map_err(failed)?;
     let (mut directory, replicas, mut lost) = (load()?, recovery::replicas(store)?, 0);
     let deleted = directory.deleted_accounts().map(|deleted| deleted.account.id);
@@ -189,17 +191,22 @@ pub fn finish(data: &Path, store: &Store, new_uid_validity: bool) -> Result<u64,
 }
 
 /// Chooses the shard of an account, and says whether it has all rows of the account. After an
-/// interrupted migration, that need not be the shard that the directory names.
+/// interrupted migration, that is the complete copy with the newest change, wherever the directory points.
 fn best_shard(store: &Store, shards: &[ShardId], home: AccountRef) -> Result<(ShardId, bool), Error> {
-    let mut empty = None;
+    let (mut newest, mut empty) = (None, None);
     for shard in std::iter::once(home.shard).chain(shards.iter().copied()) {
-        match read::state(store, AccountRef { shard, ..home }).map_err(failed)? {
-            Some((AccountState::Live | AccountState::Sealed | AccountState::Ready, _)) => {
-                return Ok((shard, true));
-            }
-            Some(_) => {}
-            None => empty = empty.or(Some(shard)),
+        let Some(row) = read::account(store, AccountRef { shard, ..home }).map_err(failed)? else {
+            empty = empty.or(Some(shard));
+            continue;
+        };
+        if row.state == AccountState::Live && shard == home.shard {
+            return Ok((shard, true));
+        }
+        let is_complete =
+            matches!(row.state, AccountState::Live | AccountState::Sealed | AccountState::Ready);
+        if is_complete && newest.is_none_or(|(_, last)| last < row.log.last) {
+            newest = Some((shard, row.log.last));
         }
     }
-    Ok((empty.unwrap_or(home.shard), false))
+    Ok(newest.map_or((empty.unwrap_or(home.shard), false), |(shard, _)| (shard, true)))
 }

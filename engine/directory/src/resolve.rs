@@ -193,7 +193,7 @@ impl<'a> Overlay<'a> {
         let Some(domain) = self.domain_named(&address.domain).and_then(|id| self.domain(id)) else {
             return Found::NotLocal;
         };
-        if domain.suspended && !self.all_on {
+        if (domain.suspended || self.directory.changing.contains(&domain.id)) && !self.all_on {
             return Found::Suspended;
         }
         let folded = address.local.folded();

@@ -40,6 +40,8 @@ pub struct Directory {
     /// The domains of each plan, without their subdomains.
     pub(crate) plan_domains: BTreeMap<PlanId, BTreeSet<DomainId>>,
     pub(crate) journal: Journal,
+    /// The domains that a command in slices has only partly written. Their mail is deferred.
+    pub(crate) changing: Vec<DomainId>,
     pub(crate) prefixes: BTreeMap<String, Prefix>,
     pub(crate) domains: BTreeMap<DomainId, DomainEntry>,
     pub(crate) accounts: Table<Account>,

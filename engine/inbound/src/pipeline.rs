@@ -245,17 +245,13 @@ impl Pipeline<'_> {
         recipients: &Recipients,
         delivered: &Delivered,
     ) {
-        match delivered.outcomes.iter().find(|outcome| !outcome.is_done()) {
-            Some(Outcome::Failed(problem)) if problem.is_transient() => {
-                let (first, mut done) =
-                    earlier.map_or((self.id.0, Default::default()), |earlier| (earlier.first, earlier.done));
-                let outcomes = recipients.addresses.iter().zip(&delivered.outcomes);
-                done.extend(
-                    outcomes.filter(|(_, outcome)| outcome.is_done()).map(|(address, _)| address.clone()),
-                );
-                self.inbound.retries.deferred(key, blob, first, done).await;
+        match (delivered.outcomes.iter().find(|outcome| !outcome.is_done()), earlier) {
+            (Some(Outcome::Failed(problem)), earlier) if problem.is_transient() => {
+                let outcomes =
+                    recipients.addresses.iter().zip(delivered.outcomes.iter().map(Outcome::is_done));
+                self.inbound.retries.deferred(key, blob, (self.id.0, earlier), outcomes.collect()).await;
             }
-            None if earlier.is_some() => self.inbound.retries.accepted(key),
+            (None, Some(earlier)) => self.inbound.retries.accepted(key, earlier, &recipients.addresses),
             _ => {}
         }
     }

@@ -11,7 +11,7 @@
 //! body. A lost record causes a duplicate, never a loss.
 
 use bytes::Bytes;
-use estafette_mailstore::MailStore;
+use estafette_mailstore::{DEFERRED_PREFIX as PREFIX, MailStore};
 use estafette_mesh::BoxFuture;
 use estafette_msglog::Message;
 use estafette_peers::{RequestHandler, Service};
@@ -24,7 +24,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-const PREFIX: u8 = b'P';
 const VERSION: u8 = 1;
 /// How long senders retry (RFC 5321 §4.5.4.1).
 const KEEP_MS: u64 = 5 * 24 * 3600 * 1000;
@@ -57,6 +56,8 @@ pub(crate) struct Attempt {
     pub(crate) first: [u8; 16],
     /// The recipients whose delivery is complete.
     pub(crate) done: BTreeSet<String>,
+    /// The recipients for which the sender has had no 250. It may retry them in several transactions.
+    owed: BTreeSet<String>,
     body: [u8; 32],
     time_ms: u64,
 }
@@ -131,24 +132,45 @@ impl Retries {
         (Box::pin(body_hash(blob)).await? == attempt.body).then_some(attempt)
     }
 
-    /// Records that the message `blob` is being deferred.
+    /// Records that the message `blob` with the queue ID `id` is being deferred. Each of `recipients`
+    /// comes with whether its delivery is complete.
     pub(crate) async fn deferred(
         &self,
         key: Fingerprint,
         blob: &NewBlob,
-        first: [u8; 16],
-        done: BTreeSet<String>,
+        (id, earlier): ([u8; 16], Option<Attempt>),
+        recipients: Vec<(&String, bool)>,
     ) {
         let Some(body) = body_hash(blob).await else { return };
-        let attempt = Attempt { first, done, body, time_ms: now_ms() };
-        if let Ok(record) = postcard::to_extend(&attempt, [&key.0[..], &[VERSION]].concat()) {
-            self.publish(record.into());
+        let mut attempt = earlier.unwrap_or(Attempt {
+            first: id,
+            done: BTreeSet::new(),
+            owed: BTreeSet::new(),
+            body,
+            time_ms: now_ms(),
+        });
+        for (address, is_done) in recipients {
+            attempt.owed.insert(address.clone());
+            attempt.done.extend(is_done.then(|| address.clone()));
         }
+        self.update(key, &attempt);
     }
 
-    /// Records that the retry was accepted, after which an equal message is a new one.
-    pub(crate) fn accepted(&self, key: Fingerprint) {
-        self.publish(Bytes::copy_from_slice(&key.0));
+    /// Records that a retry was accepted for `recipients`. Once that is so for all, an equal message is a
+    /// new one.
+    pub(crate) fn accepted(&self, key: Fingerprint, mut attempt: Attempt, recipients: &[String]) {
+        for address in recipients {
+            attempt.owed.remove(address);
+        }
+        self.update(key, &attempt);
+    }
+
+    fn update(&self, key: Fingerprint, attempt: &Attempt) {
+        if attempt.owed.is_empty() {
+            self.publish(Bytes::copy_from_slice(&key.0));
+        } else if let Ok(record) = postcard::to_extend(attempt, [&key.0[..], &[VERSION]].concat()) {
+            self.publish(record.into());
+        }
     }
 
     fn publish(&self, record: Bytes) {

@@ -6,7 +6,9 @@
 
 use crate::entries::AccountState;
 use crate::slots::{Bitmap, Postings, Slot};
-use foldhash::HashMap;
+use foldhash::fast::RandomState;
+
+type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
 
 /// The length of the longest indexed substring, in bytes.
 const GRAM_MAX: usize = 3;

@@ -76,3 +76,6 @@ pub use settings::Settings;
 pub use shard::{ShardMachine, Shards};
 pub use spool::Spool;
 pub use store::{FeedbackObserver, ImportedMessage, Location, MailStore};
+
+/// The first key byte of the records of deferred messages, in the shared-state column family.
+pub const DEFERRED_PREFIX: u8 = b'P';

@@ -95,7 +95,19 @@ impl NodeIdentity {
     /// # Errors
     /// [`Error::File`]; [`Error::BadIdentity`] if the file is corrupt or of a newer version.
     pub fn read(data: &Path) -> Result<Option<NodeIdentity>, Error> {
-        let path = NodeIdentity::path(data);
+        NodeIdentity::read_file(NodeIdentity::path(data))
+    }
+
+    /// Like [`NodeIdentity::read`], but also finds the identity that an unfinished recovery has set aside.
+    ///
+    /// # Errors
+    /// As for [`NodeIdentity::read`].
+    pub fn read_even_recovering(data: &Path) -> Result<Option<NodeIdentity>, Error> {
+        let folder = if is_recovering(data) { RECOVERING_FOLDER } else { FOLDER };
+        NodeIdentity::read_file(data.join(folder).join(FILE))
+    }
+
+    fn read_file(path: PathBuf) -> Result<Option<NodeIdentity>, Error> {
         let text = match std::fs::read(&path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             text => text.map_err(|source| Error::File { path: path.clone(), source })?,

@@ -79,7 +79,7 @@ impl Rebalancer {
         let directory = peers.directory().read();
         let is_healthy =
             directory.nodes().all(|node| node.state != NodeState::Active || peers.reaches(node.id));
-        // Before this format, an operator could not turn rebalancing off.
+
         if !is_healthy || directory.format() < FORMAT_RECOMPRESSION {
             return None;
         }

@@ -123,6 +123,10 @@ impl Draft<'_> {
         let before = self.directory.format();
         self.audit.changed("format", Some(before), Some(format.max(before)));
         self.put(Record::Format(format.max(before)));
+        // The operator of an older cluster may have placed accounts by hand, and could not turn this off.
+        if (before..format).contains(&crate::FORMAT_FIRST) && self.directory.cluster().is_some() {
+            self.put(Record::Rebalancing(crate::Rebalancing { automatic: false, draining: Vec::new() }));
+        }
         Reply::Done
     }
 

@@ -75,11 +75,21 @@ impl View {
             Ok(decided) => decided,
             Err(refusal) => return Ok(Err(refusal)),
         };
+        if writes.len() > SLICE_WRITES {
+            let domain_of = |write: &Write| match write {
+                Write::Put(Record::Domain(domain)) => Some(domain.id),
+                Write::Remove(RecordName::Domain(id)) => Some(*id),
+                _ => None,
+            };
+            let changing = writes.iter().filter_map(domain_of).collect();
+            self.change(|directory| directory.changing = changing);
+        }
         let mut writes = writes.into_iter();
         while writes.len() > SLICE_WRITES {
             self.change(|directory| directory.write_all(writes.by_ref().take(SLICE_WRITES), rows))?;
         }
         self.change(|directory| {
+            directory.changing.clear();
             directory.write_all(writes, rows)?;
             directory.conclude(at, command, conclusion, rows)
         })

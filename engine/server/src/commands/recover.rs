@@ -27,7 +27,7 @@ pub(super) struct RecoverArguments {
     yes: bool,
     /// Give all mailboxes a new UIDVALIDITY instead of a margin in their UIDs
     #[arg(long)]
-    new_uid_validity: bool,
+    new_uidvalidity: bool,
 }
 
 impl RecoverArguments {
@@ -55,15 +55,14 @@ impl RecoverArguments {
             let services = crate::services::open(&config, data, store.clone(), &network, drop).await?;
             Ok::<_, CommandError>(recovery::replay(&services.mail).await?)
         })?;
-        let lost = recovery::finish(data, &store, self.new_uid_validity)?;
-        let mut sentence =
-            "this node is standalone now; start it, run `estafette cluster init`, and join new nodes"
-                .to_owned();
+        let lost = recovery::finish(data, &store, self.new_uidvalidity)?;
         if lost > 0 {
-            sentence += &format!("\n{lost} accounts are empty; restore their mail from a backup");
+            context.output.line(&format!("{lost} accounts are empty; restore their mail from a backup"))?;
         }
+        let sentence =
+            "this node is standalone now; start it, run `estafette cluster init`, and join new nodes";
         let result = serde_json::json!({ "found": prospect, "accounts_without_mail": lost });
-        context.output.done(&result, &sentence).map_err(|error: CliError| error.into())
+        context.output.done(&result, sentence).map_err(|error: CliError| error.into())
     }
 }
 
@@ -74,7 +73,7 @@ fn describe(prospect: &Prospect) -> Vec<String> {
     ];
     lines.extend(prospect.shards.iter().map(|one| {
         let state = match one.changed_ms {
-            None => "NOT ON THIS NODE, all of their mail is lost".to_owned(),
+            None => "NOT ON THIS NODE, their mail and the queued mail are lost".to_owned(),
             Some(0) => "no change known".to_owned(),
             Some(time_ms) => timestamp(time_ms),
         };
