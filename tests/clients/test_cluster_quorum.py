@@ -4,7 +4,6 @@
 
 import contextlib
 import imaplib
-import itertools
 import json
 import poplib
 import shutil
@@ -134,18 +133,19 @@ def assert_retry_completes(cluster, node, accounts, message):
             assert copies(cluster, accounts, message) == [count] * len(accounts)
 
 
-def defer(node, accounts, message, fault):
-    """Sends a message with a fault between its envelope and its content."""
+def defer(node, accounts, message, frozen):
+    """Sends a message, and freezes some nodes between its envelope and its content."""
     with smtplib.SMTP(*node.address("smtp"), timeout=OUTCOME_SECONDS_MAX) as client:
         client.ehlo("mx.elsewhere.test")
         assert client.mail("a@elsewhere.test")[0] == 250
         assert {client.rcpt(account["address"])[0] for account in accounts} == {250}
-        fault()
+        for other in frozen:
+            other.process.send_signal(signal.SIGSTOP)
         assert client.data(message)[0] == 451
 
 
 def test_the_retry_of_a_deferred_message_reaches_only_the_other_recipients(tmp_path):
-    """Of five nodes, two fail that make up the quorum of some shards."""
+    """Of five nodes, the two followers of one shard hang. Other shards keep their quorum."""
     cluster = Cluster(tmp_path, nodes=5, accounts=1, shards=1, config=CONFIG)
     try:
         cluster.start()
@@ -153,13 +153,16 @@ def test_the_retry_of_a_deferred_message_reaches_only_the_other_recipients(tmp_p
         for account in accounts:
             cluster.command("account", "create", account["address"], "--password-stdin", input=PASSWORD)
         members = {group["group"]: {member["node"] for member in group["members"]} for group in cluster.status()["groups"]}
-        holders = [members[group_of(cluster, account)] for account in accounts]
-        pair = next(set(pair) for pair in itertools.combinations(holders[0], 2) if any(not set(pair) <= one for one in holders))
-        failed = [node for node in cluster.nodes if node.number in pair]
-        here, there, _ = (node for node in cluster.nodes if node not in failed)
-        defer(here, accounts, letter(1), lambda: [node.kill() for node in failed])
-        for node in failed:
-            node.start()
+        groups = [group_of(cluster, account) for account in accounts]
+        followers = {group: members[group] - {leader(cluster, group).number} for group in groups}
+        group = next(one for one in groups if any(not followers[one] <= members[other] for other in groups))
+        here, frozen = leader(cluster, group), [node for node in cluster.nodes if node.number in followers[group]]
+        there = next(node for node in cluster.nodes if node.number not in members[group])
+        try:
+            defer(here, accounts, letter(1), frozen)
+        finally:
+            for node in frozen:
+                node.process.send_signal(signal.SIGCONT)
         cluster.settle()
         assert any(copies(cluster, accounts, letter(1))), "no copy was left, so nothing was shown"
         assert_retry_completes(cluster, there, accounts, letter(1))
@@ -173,7 +176,7 @@ def test_the_retry_of_a_delivery_with_an_unknown_outcome_is_ignored(own_cluster)
     node = leader(own_cluster, group_of(own_cluster, accounts[0]))
     one, two = (other for other in own_cluster.nodes if other is not node)
     try:
-        defer(node, accounts, letter(1), lambda: [other.process.send_signal(signal.SIGSTOP) for other in (one, two)])
+        defer(node, accounts, letter(1), [one, two])
     finally:
         # Without the second follower, only the node with the longest log can be elected.
         two.kill()
