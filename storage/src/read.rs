@@ -254,6 +254,8 @@ impl<'a> Cursor<'a> {
         if let Some(snapshot) = snapshot {
             options.set_snapshot(snapshot);
         }
+        // Every node loads the whole directory into memory, and the cache would hold a second copy.
+        options.fill_cache(family != Family::Directory);
         options.set_iterate_lower_bound(range.start);
         if !range.end.is_empty() {
             options.set_iterate_upper_bound(range.end);

@@ -159,7 +159,11 @@ impl<T: DeserializeOwned + fmt::Debug> fmt::Debug for Table<T> {
 
 /// IDs by the hash of a name. The name itself is only in the record, so the caller compares it.
 #[derive(Debug, Default, PartialEq)]
-pub(crate) struct NameIndex(BTreeSet<(u64, u64)>);
+pub(crate) struct NameIndex {
+    entries: BTreeSet<(u64, u64)>,
+    /// The insertions of a load, which become visible with [`NameIndex::end_load`].
+    loading: Option<Vec<(u64, u64)>>,
+}
 
 /// The key is random, so that nobody can choose names that collide. It affects no result.
 fn hash(name: impl Hash) -> u64 {
@@ -169,22 +173,29 @@ fn hash(name: impl Hash) -> u64 {
 
 impl NameIndex {
     pub(crate) fn insert(&mut self, name: impl Hash, id: u64) {
-        self.0.insert((hash(name), id));
+        match &mut self.loading {
+            Some(loading) => loading.push((hash(name), id)),
+            None => drop(self.entries.insert((hash(name), id))),
+        }
     }
 
     pub(crate) fn remove(&mut self, name: impl Hash, id: u64) {
-        self.0.remove(&(hash(name), id));
+        self.entries.remove(&(hash(name), id));
     }
 
     /// The IDs of the records that may have this name.
     pub(crate) fn candidates<N: Hash>(&self, name: N) -> impl Iterator<Item = u64> + use<'_, N> {
         let hash = hash(name);
-        self.0.range((hash, 0)..=(hash, u64::MAX)).map(|(_, id)| *id)
+        self.entries.range((hash, 0)..=(hash, u64::MAX)).map(|(_, id)| *id)
     }
 
-    /// Rebuilds the tree with full nodes, which saves a third of its memory.
-    pub(crate) fn shrink(&mut self) {
-        self.0 = std::mem::take(&mut self.0).into_iter().collect();
+    /// Collects the next insertions. Sorting them once is faster, and leaves the tree's nodes full.
+    pub(crate) fn begin_load(&mut self) {
+        self.loading = Some(Vec::new());
+    }
+
+    pub(crate) fn end_load(&mut self) {
+        self.entries.append(&mut self.loading.take().into_iter().flatten().collect());
     }
 }
 
@@ -198,7 +209,9 @@ impl<T: Ord> IdSet<T> {
     }
 
     pub(crate) fn insert(&mut self, id: T) {
-        if let Err(at) = self.0.binary_search(&id) {
+        if self.0.last().is_none_or(|last| *last < id) {
+            self.0.push(id);
+        } else if let Err(at) = self.0.binary_search(&id) {
             self.0.insert(at, id);
         }
     }

@@ -105,9 +105,9 @@ pub struct StoreRows<'a>(pub &'a dyn Read);
 impl RowSource for StoreRows<'_> {
     fn scan(&self, range: Range<Vec<u8>>, backwards: bool, visit: &mut Visit<'_>) -> Result<(), Error> {
         let direction = if backwards { Direction::Backward } else { Direction::Forward };
-        for row in self.0.scan(Family::Directory, range, direction)? {
-            let row = row?;
-            if !visit(&row.key, &row.value)? {
+        let mut scan = self.0.scan(Family::Directory, range, direction)?;
+        while let Some(goes_on) = scan.next_with(&mut *visit) {
+            if !goes_on?? {
                 break;
             }
         }

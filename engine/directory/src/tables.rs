@@ -187,6 +187,7 @@ impl Directory {
     /// If the store fails, a row cannot be decoded, or a record refers to one that does not exist.
     pub fn load(rows: &dyn RowSource) -> Result<Directory, Error> {
         let mut directory = Directory::default();
+        directory.name_indexes().into_iter().for_each(NameIndex::begin_load);
         for range in record_ranges() {
             rows.scan(range, false, &mut |key, value| {
                 if let Some(record) = Record::read(key, value)? {
@@ -195,16 +196,16 @@ impl Directory {
                 Ok(true)
             })?;
         }
-        for index in
-            [&mut directory.usernames, &mut directory.account_addresses, &mut directory.alias_addresses]
-        {
-            index.shrink();
-        }
+        directory.name_indexes().into_iter().for_each(NameIndex::end_load);
         directory.domains.values_mut().for_each(|entry| entry.accounts.shrink());
         // Collecting fills the nodes of a tree, which insertions in order leave half empty.
         directory.domains = std::mem::take(&mut directory.domains).into_iter().collect();
         directory.prefixes = std::mem::take(&mut directory.prefixes).into_iter().collect();
         Ok(directory)
+    }
+
+    fn name_indexes(&mut self) -> [&mut NameIndex; 3] {
+        [&mut self.usernames, &mut self.account_addresses, &mut self.alias_addresses]
     }
 
     /// Writes a record to its row and to memory, replacing the previous version.

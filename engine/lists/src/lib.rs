@@ -44,6 +44,9 @@ use unicode_normalization::char::is_combining_mark;
 /// Prepares a text for searching and sorting: in lower case, without accents, and with a space for
 /// each control character.
 pub fn fold(text: &str) -> String {
+    if text.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ') {
+        return text.to_ascii_lowercase();
+    }
     let plain = text.nfd().filter(|c| !is_combining_mark(*c));
     plain.flat_map(char::to_lowercase).map(|c| if c.is_control() { ' ' } else { c }).collect()
 }

@@ -86,7 +86,13 @@ impl Postings {
         match self {
             Postings::Dense(bitmap) => bitmap.insert(slot),
             Postings::Sparse(slots) => {
-                if let Err(position) = slots.binary_search(&slot) {
+                // A rebuild inserts in ascending order, and often the same slot again.
+                if slots.last() == Some(&slot) {
+                    return;
+                }
+                if slots.last() < Some(&slot) {
+                    slots.push(slot);
+                } else if let Err(position) = slots.binary_search(&slot) {
                     slots.insert(position, slot);
                 }
                 let bits = slots.len() * Slot::BITS as usize;

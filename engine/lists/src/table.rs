@@ -20,8 +20,8 @@ const SORTED_MAX: usize = 512;
 /// A property by which entries are found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Term {
-    /// A substring of the text, padded with 0xFF, which UTF-8 never contains.
-    Gram([u8; GRAM_MAX]),
+    /// The bytes of a substring of the text, padded with 0xFF, which UTF-8 never contains.
+    Gram(u32),
     Domain(u64),
     Plan(u32),
     State(AccountState),
@@ -109,9 +109,8 @@ impl<E: Entry> Default for Table<E> {
 }
 
 fn gram(bytes: &[u8]) -> Term {
-    let mut padded = [0xFF; GRAM_MAX];
-    padded.iter_mut().zip(bytes).for_each(|(to, from)| *to = *from);
-    Term::Gram(padded)
+    let at = |index: usize| bytes.get(index).copied().unwrap_or(0xFF);
+    Term::Gram(u32::from_le_bytes([at(0), at(1), at(2), 0]))
 }
 
 fn grams(text: &str) -> impl Iterator<Item = Term> {
@@ -132,9 +131,9 @@ impl<E: Entry> Table<E> {
         let mut all = Vec::with_capacity(entries.len());
         for (entry, slot) in entries.iter().zip(0..) {
             all.push(slot);
-            for term in grams(entry.text()).chain(entry.tags()) {
-                postings.entry(term).or_default().insert(slot);
-            }
+            grams(entry.text())
+                .chain(entry.tags())
+                .for_each(|term| postings.entry(term).or_default().insert(slot));
         }
         postings.values_mut().for_each(Postings::shrink);
         let entries: Vec<Option<E>> = entries.into_iter().map(Some).collect();

@@ -63,6 +63,15 @@ struct Conclusion {
     reply: Reply,
 }
 
+impl Conclusion {
+    /// Adds the audit entry to the history of each deleted or restored account. There can be many, and
+    /// this needs no lock.
+    fn index_accounts(&self, at: &At, rows: &mut impl Rows) -> Result<(), Error> {
+        let key = |id: &AccountId| index_key(AuditScope::Account(*id), (at.time_ms, self.counters.audit));
+        self.audit.deleted_or_restored.iter().try_for_each(|id| rows.put(key(id), Vec::new()))
+    }
+}
+
 impl View {
     /// [`Directory::apply`] on the shared directory, which only the caller changes.
     ///
@@ -75,6 +84,7 @@ impl View {
             Ok(decided) => decided,
             Err(refusal) => return Ok(Err(refusal)),
         };
+        conclusion.index_accounts(at, rows)?;
         if writes.len() > SLICE_WRITES {
             let domain_of = |write: &Write| match write {
                 Write::Put(Record::Domain(domain)) => Some(domain.id),
@@ -128,6 +138,7 @@ impl Directory {
             Ok(decided) => decided,
             Err(refusal) => return Ok(Err(refusal)),
         };
+        conclusion.index_accounts(at, rows)?;
         self.write_all(writes.into_iter(), rows)?;
         self.conclude(at, command, conclusion, rows)
     }
@@ -186,8 +197,7 @@ impl Directory {
         let (key, value) = audit_row(&entry)?;
         rows.put(key, value)?;
         let domains = [entry.domain, audit.parent].into_iter().flatten().map(AuditScope::Domain);
-        let accounts = audit.account.into_iter().chain(audit.deleted_or_restored);
-        for scope in domains.chain(accounts.map(AuditScope::Account)) {
+        for scope in domains.chain(audit.account.map(AuditScope::Account)) {
             rows.put(index_key(scope, (entry.time_ms, entry.sequence)), Vec::new())?;
         }
         self.expire_audit(at.time_ms, &mut counters, rows)?;
