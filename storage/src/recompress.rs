@@ -9,6 +9,9 @@
 //!   garbage collection.
 //! - The store's format is raised before the first packed chunk is written.
 
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
 use rocksdb::WriteBatch;
 
 use crate::batch::Batch;
@@ -42,6 +45,9 @@ const DICTIONARY_MAX_BYTES: usize = 1 << 20;
 const DICTIONARY_DIVISOR: usize = 16;
 /// The age at which a dictionary gets a successor, because mail changes.
 const DICTIONARY_LIFE_MS: u64 = 90 * 24 * 3600 * 1000;
+
+/// How often a pass that waits for training checks whether it should stop.
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The result of [`Store::recompress`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -155,7 +161,7 @@ impl Store {
             for (hash, stored) in page.into_iter().take_while(|_| !should_stop()) {
                 let pass = match &mut pass {
                     Some(pass) => pass,
-                    None => pass.insert(Pass::begin(self)?),
+                    None => pass.insert(Pass::begin(self, &should_stop)?),
                 };
                 match pass.add(hash, stored) {
                     Ok(()) | Err(Error::Missing { .. } | Error::Damaged { .. }) => {}
@@ -173,7 +179,11 @@ impl Store {
     }
 
     /// Trains a dictionary on the node's own mail. Returns `None` if there is too little of it.
-    fn train(&self, previous: Option<&Dictionary>) -> Result<Option<Dictionary>, Error> {
+    fn train(
+        &self,
+        previous: Option<&Dictionary>,
+        should_stop: &dyn Fn() -> bool,
+    ) -> Result<Option<Dictionary>, Error> {
         // A successor learns from the mail that has come since the last pass.
         let mut candidates =
             Candidates::new(self.database(), |of: &Referrers| previous.is_none() || !of.is_packed);
@@ -185,7 +195,7 @@ impl Store {
             return Ok(None);
         }
         let (mut samples, mut sizes) = (Vec::new(), Vec::new());
-        for (hash, stored) in chosen.into_iter().take(SAMPLES_MAX) {
+        for (hash, stored) in chosen.into_iter().take(SAMPLES_MAX).take_while(|_| !should_stop()) {
             let beginning = self.uncached_blob(hash, stored).read(0..SAMPLE_BYTES).unwrap_or_default();
             if let Some(sample) = beginning.first().and_then(|beginning| packed::segments(beginning)) {
                 sizes.push(sample.len());
@@ -193,8 +203,7 @@ impl Store {
             }
         }
         let size = DICTIONARY_MAX_BYTES.min(samples.len() / DICTIONARY_DIVISOR);
-        // Training fails if the samples have nothing in common, and then no dictionary would help.
-        let Ok(content) = zstd::dict::from_continuous(&samples, &sizes, size) else { return Ok(None) };
+        let Some(content) = train_unless_stopped(samples, sizes, size, should_stop) else { return Ok(None) };
         let id = previous.map_or(1, |previous| previous.id + 1);
         let (dictionary, mut out) = (Dictionary { id, trained_ms: now_ms(), content }, WriteBatch::default());
         dictionary.write(self.database(), &mut out);
@@ -204,13 +213,34 @@ impl Store {
     }
 }
 
+/// Training takes seconds of CPU time, or minutes on a busy machine, and cannot be interrupted. It
+/// therefore gets a thread that a shutdown can abandon. It fails if the samples have nothing in common,
+/// and then no dictionary would help.
+fn train_unless_stopped(
+    samples: Vec<u8>,
+    sizes: Vec<usize>,
+    size: usize,
+    should_stop: &dyn Fn() -> bool,
+) -> Option<Vec<u8>> {
+    let (sender, receiver) = mpsc::channel();
+    let train = move || drop(sender.send(zstd::dict::from_continuous(&samples, &sizes, size)));
+    std::thread::Builder::new().name("train".into()).spawn(train).ok()?;
+    while !should_stop() {
+        match receiver.recv_timeout(STOP_POLL_INTERVAL) {
+            Err(RecvTimeoutError::Timeout) => {}
+            trained => return trained.ok()?.ok(),
+        }
+    }
+    None
+}
+
 impl<'a> Pass<'a> {
-    fn begin(store: &'a Store) -> Result<Pass<'a>, Error> {
+    fn begin(store: &'a Store, should_stop: &dyn Fn() -> bool) -> Result<Pass<'a>, Error> {
         open::raise_format(store.dir())?;
         let mut dictionary = Dictionary::newest(store.database())?;
         if dictionary.as_ref().is_none_or(|one| one.trained_ms.saturating_add(DICTIONARY_LIFE_MS) < now_ms())
         {
-            dictionary = store.train(dictionary.as_ref())?.or(dictionary);
+            dictionary = store.train(dictionary.as_ref(), should_stop)?.or(dictionary);
         }
         let packer = Packer::new(dictionary.as_ref().map(|one| (one.id, &one.content[..])));
         Ok(Pass { store, packer, waiting: Vec::new(), waiting_bytes: 0, done: Recompressed::default() })
@@ -257,5 +287,26 @@ impl<'a> Pass<'a> {
             fail::fail_point!("storage::recompress");
         }
         Ok(database.flush(Family::Blob)?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stop_does_not_wait_for_training() {
+        let samples: Vec<String> =
+            (0..500).map(|n| format!("Subject: order {n}\r\n\r\nThank you for order {n}.")).collect();
+        let train = |stop: bool| {
+            train_unless_stopped(
+                samples.concat().into_bytes(),
+                samples.iter().map(String::len).collect(),
+                1024,
+                &|| stop,
+            )
+        };
+        assert!(train(false).is_some());
+        assert_eq!(train(true), None);
     }
 }

@@ -441,7 +441,7 @@ def test_check_finds_damaged_data(new_server, tmp_path):
         client.sendmail("a@elsewhere.test", [account["address"], node.accounts[1]["address"]],
                         b"Subject: x\r\n\r\n" + lines.replace(b"\n", b"\r\n"))
     running = node.command("check", check=False)
-    assert running.returncode == 1 and "stop it before" in running.stderr
+    assert running.returncode == 1 and "stop it first" in running.stderr
     node.stop()
     good = node.command("check", "--json")
     report = json.loads(good.stdout)

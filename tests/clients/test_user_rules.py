@@ -343,7 +343,8 @@ def test_filing_twice_is_all_or_nothing(node, people):
         client.rset()
     client.quit()
     assert answers == [250, 452]
-    assert len(subjects(node, person, "Kept")) == len(subjects(node, person)) == 1
+    # The inbox also gets a quota warning.
+    assert subjects(node, person, "Kept").count("long") == subjects(node, person).count("long") == 1
     assert str(ask(node, "GET", "/queue")).count("twice@outside.test") == 1
 
 
