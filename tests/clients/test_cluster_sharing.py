@@ -30,7 +30,7 @@ def node_of(cluster, account):
 def server(tmp_path_factory):
     made = Cluster(tmp_path_factory.mktemp("sharing"), nodes=3, accounts=48, shards=1, config=CONFIG).start()
     try:
-        made.command("cluster", "set", "--replicas", "1")
+        made.command("cluster", "set", "--replicas", "1", "--auto-rebalance", "false")
         wait_for(lambda: sorted(holders(made).values()) == [[1], [2], [3]], "one shard per node", SPREAD_SECONDS_MAX)
         yield made
     finally:
@@ -41,7 +41,8 @@ def server(tmp_path_factory):
 def pair(server):
     """Two accounts on different nodes. Each new account goes to the emptiest shard."""
     by_node = {}
-    for _ in range(8):
+    # Automatic rebalancing leaves a difference of up to 32 accounts.
+    for _ in range(40):
         address = f"member{next(NUMBERS)}@{server.domain}"
         made = run(server, "account", "create", address, "--quota", "100M")
         account = {"address": address, "username": made["account"]["username"], "password": made["password"]}
