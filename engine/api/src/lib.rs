@@ -116,14 +116,12 @@ use estafette_auth::Authenticator;
 use estafette_cluster::{ClusterController, Membership};
 use estafette_dav_server::Dav;
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
-use estafette_directory::Directory;
 use estafette_jmap_server::Jmap;
 use estafette_limits::Limiter;
 use estafette_mailstore::MailStore;
 use estafette_peers::Peers;
 use estafette_raft::Group;
 use estafette_storage::now_ms;
-use parking_lot::RwLockReadGuard;
 use std::sync::{Arc, LazyLock};
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
@@ -238,7 +236,7 @@ impl std::ops::Deref for Shared {
 
 impl Shared {
     /// Locks the local replica of the directory. The guard must not be held across an await.
-    fn directory(&self) -> RwLockReadGuard<'_, Directory> {
+    fn directory(&self) -> estafette_directory::ReadGuard<'_> {
         self.peers.directory().read()
     }
 }

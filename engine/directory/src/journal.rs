@@ -1,7 +1,7 @@
 //! Remembers which records changed lately, so that an index outside the directory can follow it.
 //!
 //! The journal is local to a node and is never stored. A reader that has fallen behind by more than
-//! [`JOURNAL_MAX`] entries, or whose directory was replaced, must start afresh.
+//! the journal keeps, or whose directory was replaced, must start afresh.
 
 use crate::model::{AliasId, PlanId, PlanSource};
 use crate::rows::{Record, RecordName};
@@ -10,8 +10,11 @@ use estafette_types::{AccountId, DomainId};
 use std::collections::VecDeque;
 use std::fmt;
 
-/// The number of entries that the journal keeps.
-pub const JOURNAL_MAX: usize = 16_384;
+/// The number of entries that the journal of a small directory keeps.
+pub const JOURNAL_MIN: usize = 16_384;
+/// A large directory keeps one entry for so many accounts. A change to a whole domain then forces no
+/// rebuild, unless following it would cost about as much.
+const ACCOUNTS_PER_ENTRY: usize = 4;
 
 /// A record that was added, changed or removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,11 +60,14 @@ impl Journal {
     }
 
     fn push(&mut self, touched: Touched) {
-        if self.entries.len() == JOURNAL_MAX {
-            self.entries.pop_front();
-            self.start += 1;
-        }
         self.entries.push_back(touched);
+    }
+
+    /// Drops the oldest entries beyond the limit for a directory of so many accounts.
+    fn trim(&mut self, accounts: usize) {
+        let excess = self.entries.len().saturating_sub(JOURNAL_MIN.max(accounts / ACCOUNTS_PER_ENTRY));
+        self.entries.drain(..excess);
+        self.start += excess as u64;
     }
 }
 
@@ -97,6 +103,7 @@ impl Directory {
             }
             _ => {}
         }
+        self.journal.trim(self.accounts.len());
     }
 
     /// Notes a record that is about to be removed.
@@ -112,6 +119,7 @@ impl Directory {
             }
             _ => {}
         }
+        self.journal.trim(self.accounts.len());
     }
 
     /// Notes a domain, and takes it from the domains of its present plan.
@@ -125,5 +133,20 @@ impl Directory {
                 self.plan_domains.remove(&plan);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_journal_of_a_large_directory_covers_a_large_domain() {
+        let mut journal = Journal::default();
+        (0..20_000).for_each(|id| journal.push(Touched::Account(AccountId(id))));
+        journal.trim(1_000_000);
+        assert_eq!((journal.start, journal.end()), (0, 20_000));
+        journal.trim(1_000);
+        assert_eq!((journal.entries.len(), journal.end()), (JOURNAL_MIN, 20_000));
     }
 }

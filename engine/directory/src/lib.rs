@@ -106,7 +106,7 @@ pub use imap_import::{
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, PlanInfo, UsageInfo,
 };
-pub use journal::{JOURNAL_MAX, Touched};
+pub use journal::{JOURNAL_MIN, Touched};
 pub use lookup::{Login, LoginBlock};
 pub use machine::{DirectoryMachine, Observer, StoreRows, TransactionRows};
 pub use model::{
@@ -137,4 +137,4 @@ pub use sign_in::{
 pub use srs::{SrsChange, SrsSettings};
 pub use tables::Directory;
 pub use user_rules::{Responder, SieveScript, TRACKED_MAX, UserRules};
-pub use view::View;
+pub use view::{ReadGuard, View};

@@ -5,6 +5,8 @@ use crate::model::Account;
 use crate::tables::Directory;
 use estafette_types::AccountId;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::cell::Cell;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -30,6 +32,29 @@ struct Shared {
     observers: RwLock<Vec<Arc<dyn Observer>>>,
 }
 
+thread_local! {
+    /// The number of read guards that this thread holds.
+    static GUARDS: Cell<usize> = const { Cell::new(0) };
+}
+
+/// Keeps the directory unchanged until it is dropped. It cannot move to another thread.
+#[derive(Debug)]
+pub struct ReadGuard<'a>(RwLockReadGuard<'a, Directory>);
+
+impl Deref for ReadGuard<'_> {
+    type Target = Directory;
+
+    fn deref(&self) -> &Directory {
+        &self.0
+    }
+}
+
+impl Drop for ReadGuard<'_> {
+    fn drop(&mut self) {
+        GUARDS.set(GUARDS.get().saturating_sub(1));
+    }
+}
+
 impl View {
     /// Wraps a directory.
     pub fn new(directory: Directory) -> View {
@@ -41,9 +66,12 @@ impl View {
         }))
     }
 
-    /// Locks the directory for reading.
-    pub fn read(&self) -> RwLockReadGuard<'_, Directory> {
-        self.0.directory.read()
+    /// Locks the directory for reading. A thread may hold several guards at once.
+    pub fn read(&self) -> ReadGuard<'_> {
+        // A reader normally queues behind a waiting writer. A nested one must not, because that writer
+        // waits for the outer guard.
+        let is_nested = GUARDS.replace(GUARDS.get() + 1) > 0;
+        ReadGuard(if is_nested { self.0.directory.read_recursive() } else { self.0.directory.read() })
     }
 
     /// A local counter that grows with every change. A result computed from [`View::read`] is current
@@ -112,5 +140,24 @@ impl View {
             directory.journal = current.journal.successor();
             std::mem::replace(current, directory)
         }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_nested_reader_passes_a_waiting_writer() {
+        let view = View::default();
+        std::thread::scope(|scope| {
+            let outer = view.read();
+            let writer = scope.spawn(|| view.0.directory.try_write_for(Duration::from_secs(10)).is_some());
+            while view.0.directory.try_read().is_some() && !writer.is_finished() {
+                std::thread::yield_now();
+            }
+            drop((view.read(), outer));
+            assert!(writer.join().unwrap(), "the nested reader waited until the writer gave up");
+        });
     }
 }

@@ -6,12 +6,12 @@ use crate::entries::{
 };
 use crate::fold;
 use crate::table::{Candidates, Found, Query, Table, Term};
-use estafette_directory::{Directory, PlanId, Touched};
+use estafette_directory::{AliasId, Directory, PlanId, Touched};
 use estafette_types::{AccountId, DomainId};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Deref;
 
-/// The most records that a rebuild reads while it holds the directory.
+/// The most records that are read while the directory is held.
 const CHUNK_MAX: usize = 512;
 
 /// The domains to which a list is restricted; `None` stands for all.
@@ -34,20 +34,23 @@ fn terms(domains: &BTreeSet<DomainId>) -> impl Iterator<Item = Term> {
     domains.iter().map(|domain| Term::Domain(domain.0))
 }
 
+/// Locks the directory. Generic code would be compiled with the API crate, which is barely optimised.
+type Lock<'a> = &'a dyn Fn() -> Box<dyn Deref<Target = Directory> + 'a>;
+
 /// Maps IDs to entries, letting go of the directory between chunks.
-fn read_all<D: Deref<Target = Directory>, I: Copy + Ord, E>(
-    directory: &impl Fn() -> D,
-    ids: impl FnOnce(&Directory) -> Vec<I>,
-    entry: impl Fn(&Directory, I) -> Option<E>,
-) -> Vec<E> {
-    let mut ids = ids(&directory());
-    ids.sort_unstable();
-    let mut entries = Vec::with_capacity(ids.len());
-    for chunk in ids.chunks(CHUNK_MAX) {
+fn read_all<I: Copy, E>(
+    directory: Lock<'_>,
+    ids: &[I],
+    entry: impl Fn(&Directory, I) -> E,
+) -> impl Iterator<Item = E> {
+    ids.chunks(CHUNK_MAX).flat_map(move |chunk| {
         let directory = directory();
-        entries.extend(chunk.iter().filter_map(|id| entry(&directory, *id)));
-    }
-    entries
+        chunk.iter().map(|id| entry(&directory, *id)).collect::<Vec<_>>()
+    })
+}
+
+fn alias_entry(directory: &Directory, id: AliasId) -> Option<AliasEntry> {
+    Some(AliasEntry::new(directory, &directory.peek_alias(id)?))
 }
 
 impl Index {
@@ -67,35 +70,30 @@ impl Index {
         let (end, touched) = {
             let directory = directory();
             let touched = self.position.and_then(|position| directory.touched_since(position));
-            (directory.journal_position(), touched.map(Iterator::collect::<BTreeSet<Touched>>))
+            (directory.journal_position(), touched.map(Iterator::collect::<Vec<Touched>>))
         };
+        let lock: Lock<'_> = &|| Box::new(directory());
         match touched {
-            Some(touched) => touched.into_iter().for_each(|touched| self.update(&directory(), touched)),
-            None => self.rebuild(&directory),
+            Some(touched) => self.update(lock, touched),
+            None => self.rebuild(lock),
         }
         // A record that has changed meanwhile is in the journal after this position.
         self.position = Some(end);
     }
 
-    fn rebuild<D: Deref<Target = Directory>>(&mut self, directory: &impl Fn() -> D) {
-        let accounts = read_all(
-            directory,
-            |directory| directory.account_ids(AccountId(0)).collect(),
-            |directory, id| self.account_entry(directory, id),
-        );
+    fn rebuild(&mut self, directory: Lock<'_>) {
+        let ids: Vec<_> = directory().account_ids(AccountId(0)).collect();
+        let mut accounts = Vec::with_capacity(ids.len());
+        accounts
+            .extend(read_all(directory, &ids, |directory, id| self.account_entry(directory, id)).flatten());
         self.usage.clear();
         accounts.iter().for_each(|account| count(&mut self.usage, account, u64::wrapping_add));
         self.accounts = Table::new(accounts);
-        self.aliases = Table::new(read_all(
-            directory,
-            |directory| directory.alias_ids().collect(),
-            |directory, id| Some(AliasEntry::new(directory, &directory.peek_alias(id)?)),
-        ));
-        self.domains = Table::new(read_all(
-            directory,
-            |directory| directory.all_domains().map(|domain| domain.id).collect(),
-            |directory, id| self.domain_entry(directory, id),
-        ));
+        let ids: Vec<_> = directory().alias_ids().collect();
+        self.aliases = Table::new(read_all(directory, &ids, alias_entry).flatten().collect());
+        let ids: Vec<_> = directory().all_domains().map(|domain| domain.id).collect();
+        let domains = read_all(directory, &ids, |directory, id| self.domain_entry(directory, id));
+        self.domains = Table::new(domains.flatten().collect());
     }
 
     fn account_entry(&self, directory: &Directory, id: AccountId) -> Option<AccountEntry> {
@@ -107,43 +105,55 @@ impl Index {
         Some(DomainEntry::new(directory, directory.domain(id)?, self.usage(id)))
     }
 
-    fn update(&mut self, directory: &Directory, touched: Touched) {
-        let domains: Vec<DomainId> = match touched {
-            Touched::Account(id) => return self.set_account(id, self.account_entry(directory, id)),
-            Touched::Alias(id) => {
-                let entry = directory.alias(id).map(|alias| AliasEntry::new(directory, alias));
-                return self.aliases.set(id.0, entry);
+    fn update(&mut self, directory: Lock<'_>, touched: Vec<Touched>) {
+        let (mut accounts, mut aliases, mut domains) = (Vec::new(), Vec::new(), Vec::new());
+        for touched in BTreeSet::from_iter(touched) {
+            match touched {
+                Touched::Account(id) => accounts.push(id),
+                Touched::Alias(id) => aliases.push(id),
+                // Subdomains follow the plan of their parent.
+                Touched::Domain(id) => domains.extend(directory().plan_family(id).chain([id])),
+                Touched::Plan(id) => {
+                    let directory = directory();
+                    domains.extend(directory.domains_with_plan(id).flat_map(|id| directory.plan_family(id)));
+                }
             }
-            // Subdomains follow the plan of their parent.
-            Touched::Domain(id) => directory.plan_family(id).chain([id]).collect(),
-            Touched::Plan(id) => {
-                directory.domains_with_plan(id).flat_map(|id| directory.plan_family(id)).collect()
-            }
-        };
-        for id in domains {
-            self.domains.set(id.0, self.domain_entry(directory, id));
         }
+        let accounts =
+            read_all(directory, &accounts, |directory, id| (id.0, self.account_entry(directory, id)));
+        self.set_accounts(accounts.collect());
+        let aliases = read_all(directory, &aliases, |directory, id| (id.0, alias_entry(directory, id)));
+        self.aliases.set(aliases.collect());
+        let domains = read_all(directory, &domains, |directory, id| (id.0, self.domain_entry(directory, id)));
+        self.domains.set(domains.collect());
     }
 
-    fn set_account(&mut self, id: AccountId, new: Option<AccountEntry>) {
-        let old = self.accounts.get(id.0);
-        let domains = [old, new.as_ref()].map(|entry| entry.and_then(|entry| entry.domain));
-        old.into_iter().for_each(|old| count(&mut self.usage, old, u64::wrapping_sub));
-        new.iter().for_each(|new| count(&mut self.usage, new, u64::wrapping_add));
-        self.accounts.set(id.0, new);
-        for domain in BTreeSet::from(domains).into_iter().flatten() {
-            let Some(mut entry) = self.domains.get(domain.0).cloned() else { continue };
+    fn set_accounts(&mut self, changes: BTreeMap<u64, Option<AccountEntry>>) {
+        let mut domains = BTreeSet::new();
+        for (id, new) in &changes {
+            let old = self.accounts.get(*id);
+            domains.extend(old.into_iter().chain(new).filter_map(|entry| entry.domain));
+            old.into_iter().for_each(|old| count(&mut self.usage, old, u64::wrapping_sub));
+            new.iter().for_each(|new| count(&mut self.usage, new, u64::wrapping_add));
+        }
+        self.accounts.set(changes);
+        let domains = domains.into_iter().filter_map(|domain| {
+            let mut entry = self.domains.get(domain.0)?.clone();
             entry.usage = self.usage(domain);
-            self.domains.set(domain.0, Some(entry));
-        }
+            Some((domain.0, Some(entry)))
+        });
+        self.domains.set(domains.collect());
     }
 
-    /// Records the activity of an account, if it is in the index.
-    pub fn set_activity(&mut self, id: AccountId, activity: Activity) {
-        if let Some(mut entry) = self.accounts.get(id.0).filter(|entry| entry.activity != activity).cloned() {
-            entry.activity = activity;
-            self.set_account(id, Some(entry));
-        }
+    /// Records the activity of those accounts that are in the index. One call for many accounts is much
+    /// faster than one for each.
+    pub fn set_activity(&mut self, accounts: &[(AccountId, Activity)]) {
+        let changes = accounts.iter().filter_map(|(id, activity)| {
+            let mut entry = self.accounts.get(id.0).filter(|entry| entry.activity != *activity)?.clone();
+            entry.activity = *activity;
+            Some((id.0, Some(entry)))
+        });
+        self.set_accounts(changes.collect());
     }
 
     /// The sums over the accounts of a domain, without those of its subdomains.

@@ -6,6 +6,37 @@ pub(crate) type Slot = u32;
 /// A list with fewer slots never becomes a bitmap.
 const DENSE_MIN: usize = 64;
 
+/// Removes the slots with these distinct keys from an order that ascends by `key`, in one pass.
+pub(crate) fn remove_sorted<K: Ord>(order: &mut Vec<Slot>, keys: &[K], key: impl Fn(&Slot) -> K) {
+    let mut gaps: Vec<usize> =
+        keys.iter().filter_map(|one| order.binary_search_by_key(one, &key).ok()).collect();
+    gaps.sort_unstable();
+    for (closed, gap) in gaps.iter().enumerate() {
+        let end = gaps.get(closed + 1).copied().unwrap_or(order.len());
+        order.copy_within(gap + 1..end, gap - closed);
+    }
+    order.truncate(order.len() - gaps.len());
+}
+
+/// Inserts slots with their keys into an order that ascends by `key`, in one pass from its end.
+pub(crate) fn insert_sorted<K: Ord>(
+    order: &mut Vec<Slot>,
+    mut new: Vec<(K, Slot)>,
+    key: impl Fn(&Slot) -> K,
+) {
+    new.sort_unstable();
+    let mut end = order.len();
+    order.resize(end + new.len(), 0);
+    for (before, (own, slot)) in new.into_iter().enumerate().rev() {
+        let start = order.get(..end).unwrap_or_default().partition_point(|other| key(other) < own);
+        order.copy_within(start..end, start + before + 1);
+        if let Some(place) = order.get_mut(start + before) {
+            *place = slot;
+        }
+        end = start;
+    }
+}
+
 /// A set with one bit for each slot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Bitmap(Vec<u64>);

@@ -5,8 +5,9 @@
 //! until the page is full.
 
 use crate::entries::AccountState;
-use crate::slots::{Bitmap, Postings, Slot};
+use crate::slots::{Bitmap, Postings, Slot, insert_sorted, remove_sorted};
 use foldhash::fast::RandomState;
+use std::collections::BTreeMap;
 
 type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
 
@@ -124,7 +125,7 @@ fn position<E: Entry>(entries: &[Option<E>], sort: E::Sort, slot: Slot) -> (Key<
 }
 
 impl<E: Entry> Table<E> {
-    /// Builds a table from entries with distinct IDs, much faster than repeated [`Table::set`].
+    /// Builds a table from entries with distinct IDs, much faster than [`Table::set`].
     pub(crate) fn new(entries: Vec<E>) -> Table<E> {
         let slots: HashMap<u64, Slot> = entries.iter().map(E::id).zip(0..).collect();
         let mut postings: HashMap<Term, Postings> = HashMap::default();
@@ -154,26 +155,34 @@ impl<E: Entry> Table<E> {
         self.at(*self.slots.get(&id)?)
     }
 
-    /// Adds, replaces or, with `None`, removes the entry with this ID.
-    pub(crate) fn set(&mut self, id: u64, new: Option<E>) {
-        let known = self.slots.get(&id).copied();
-        let Some(slot) = known.or_else(|| new.as_ref().and_then(|_| self.allocate(id))) else { return };
-        let old = self.entries.get(slot as usize).and_then(Option::as_ref);
+    /// Adds, replaces or, with `None`, removes the entries with these IDs. Each order is shifted once
+    /// for all of them, because one shift moves megabytes in a large table.
+    pub(crate) fn set(&mut self, changes: BTreeMap<u64, Option<E>>) {
+        let with_slot = |(id, new): (u64, Option<E>)| {
+            let known = self.slots.get(&id).copied();
+            Some((id, known.or_else(|| new.as_ref().and_then(|_| self.allocate(id)))?, new))
+        };
+        let changes: Vec<_> = changes.into_iter().filter_map(with_slot).collect();
         for (sort, order) in E::SORTS.iter().zip(&mut self.orders) {
-            let (from, to) = (old.map(|old| old.key(*sort)), new.as_ref().map(|new| new.key(*sort)));
-            if from == to {
-                continue;
+            let (mut removed, mut added) = (Vec::new(), Vec::new());
+            for (id, slot, new) in &changes {
+                let old = self.entries.get(*slot as usize).and_then(Option::as_ref);
+                let (from, to) = (old.map(|old| old.key(*sort)), new.as_ref().map(|new| new.key(*sort)));
+                if from != to {
+                    removed.extend(from.map(|key| (key, *id)));
+                    added.extend(to.map(|key| ((key, *id), *slot)));
+                }
             }
-            let find = |order: &[Slot], key: Key<'_>| {
-                order.binary_search_by(|other| position(&self.entries, *sort, *other).cmp(&(key, id)))
-            };
-            if let Some(Ok(index)) = from.map(|key| find(order, key)) {
-                order.remove(index);
-            }
-            if let Some(Err(index)) = to.map(|key| find(order, key)) {
-                order.insert(index, slot);
-            }
+            let at = |slot: &Slot| position(&self.entries, *sort, *slot);
+            remove_sorted(order, &removed, at);
+            insert_sorted(order, added, at);
         }
+        changes.into_iter().for_each(|(id, slot, new)| self.replace(id, slot, new));
+    }
+
+    /// Replaces an entry and its postings.
+    fn replace(&mut self, id: u64, slot: Slot, new: Option<E>) {
+        let old = self.at(slot);
         let text_changed = old.map(E::text) != new.as_ref().map(E::text);
         let terms = |entry: Option<&E>| -> Vec<Term> {
             let text = entry.filter(|_| text_changed).map_or("", E::text);

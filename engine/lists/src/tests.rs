@@ -3,7 +3,7 @@
 use crate::{AccountSort, AccountState, Activity, AliasSort, DomainSort, Found, Index, Query, fold};
 use estafette_directory::{
     Account, AccountChange, Actor, Administrator, AliasOptions, At, Change, Command, Destination, Directory,
-    DomainChange, Error, JOURNAL_MAX, NewAccount, NewAlias, NewDomain, Origin, PlanFields, PlanId,
+    DomainChange, Error, JOURNAL_MIN, NewAccount, NewAlias, NewDomain, Origin, PlanFields, PlanId,
     PlanSource, QuotaChoice, Role, Rows,
 };
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId};
@@ -130,7 +130,7 @@ impl World {
                 let activity =
                     Activity { used_bytes: 40 + n % 70, last_sign_in_ms: n % 7, last_received_ms: n };
                 self.catch_up();
-                self.index.set_activity(account, activity);
+                self.index.set_activity(&[(account, activity)]);
                 self.activity.insert(account, activity);
                 return;
             }
@@ -386,7 +386,7 @@ fn an_index_that_the_journal_has_left_behind_is_rebuilt_with_its_activity() {
     world.step(&(17, 0, "a".into(), String::new()));
     let position = world.directory.journal_position();
     world.step(&(7, 0, "abba".into(), String::new()));
-    for number in 0..JOURNAL_MAX {
+    for number in 0..JOURNAL_MIN {
         assert!(world.apply(Change::ChangePlan { plan: PlanId(2), fields: plan(&number.to_string()) }));
     }
     assert!(world.directory.touched_since(position).is_none());

@@ -68,18 +68,17 @@ async fn refresh(services: &Services, ids: Vec<u64>) {
     let at: Vec<AccountRef> =
         ids.into_iter().filter_map(|id| services.mail.account_ref(AccountId(id))).collect();
     let read = services.mail.activity(&at).await;
-    let record = move |index: &mut Index| {
-        for (at, read) in at.into_iter().zip(read) {
-            let Some(read) = read else { continue };
-            let activity = Activity {
-                used_bytes: read.bytes,
-                last_sign_in_ms: read.last_sign_in_ms.unwrap_or(0),
-                last_received_ms: read.last_received_ms.unwrap_or(0),
-            };
-            index.set_activity(at.account, activity);
-        }
-    };
-    services.lists.change(record).await;
+    let known = at.into_iter().zip(read).filter_map(|(at, read)| {
+        let read = read?;
+        let activity = Activity {
+            used_bytes: read.bytes,
+            last_sign_in_ms: read.last_sign_in_ms.unwrap_or(0),
+            last_received_ms: read.last_received_ms.unwrap_or(0),
+        };
+        Some((at.account, activity))
+    });
+    let known: Vec<_> = known.collect();
+    services.lists.change(move |index| index.set_activity(&known)).await;
 }
 
 /// Refreshes the activity in these domains now, unless they have more than [`FEW`] accounts.
