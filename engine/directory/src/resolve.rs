@@ -326,6 +326,8 @@ struct Walk<'a> {
     bounced: bool,
     disabled: bool,
     suspended: bool,
+    /// Whether a recipient is in a domain that is only partly written. All of the mail then waits.
+    changing: bool,
 }
 
 impl<'a> Walk<'a> {
@@ -346,6 +348,7 @@ impl<'a> Walk<'a> {
             bounced: false,
             disabled: false,
             suspended: false,
+            changing: false,
         }
     }
 
@@ -359,10 +362,17 @@ impl<'a> Walk<'a> {
             Found::NotLocal => return self.send_out(address, via),
             Found::Nobody => {}
             Found::Disabled => self.disabled = true,
-            Found::Suspended => self.suspended = true,
+            Found::Suspended => {
+                self.suspended = true;
+                self.note_domain(self.overlay.domain_named(&address.domain));
+            }
         }
         self.dead_end(address.to_string());
         Ok(())
+    }
+
+    fn note_domain(&mut self, domain: Option<DomainId>) {
+        self.changing |= domain.is_some_and(|domain| self.overlay.directory.changing.contains(&domain));
     }
 
     fn send_out(&mut self, address: &'a Address, via: Via) -> Result<(), TooMany> {
@@ -470,6 +480,7 @@ impl<'a> Walk<'a> {
             self.dead_end(account.username.to_string());
             return Ok(());
         };
+        self.note_domain(account.domain);
         let domain = account.domain.and_then(|domain| self.overlay.domain(domain));
         if domain.is_none_or(|domain| domain.suspended) && !self.overlay.all_on {
             self.suspended = true;
@@ -516,6 +527,7 @@ impl<'a> Walk<'a> {
     fn finish(self, walked: Result<(), TooMany>) -> Resolution {
         match walked {
             Err(TooMany) => Resolution::TooMany,
+            Ok(()) if self.changing => Resolution::Suspended,
             Ok(()) if !(self.targets.mailboxes.is_empty() && self.targets.outside.is_empty()) => {
                 Resolution::Deliver(self.targets)
             }

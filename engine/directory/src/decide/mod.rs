@@ -80,29 +80,45 @@ impl View {
     /// it removes the old one.
     pub(crate) fn apply(&self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
         let decided = self.read().decide_all(at, command);
-        let (writes, conclusion) = match decided {
+        let (mut writes, conclusion) = match decided {
             Ok(decided) => decided,
             Err(refusal) => return Ok(Err(refusal)),
         };
         conclusion.index_accounts(at, rows)?;
         if writes.len() > SLICE_WRITES {
-            let domain_of = |write: &Write| match write {
-                Write::Put(Record::Domain(domain)) => Some(domain.id),
-                Write::Remove(RecordName::Domain(id)) => Some(*id),
-                _ => None,
-            };
-            let changing = writes.iter().filter_map(domain_of).collect();
-            self.change(|directory| directory.changing = changing);
-        }
-        let mut writes = writes.into_iter();
-        while writes.len() > SLICE_WRITES {
-            self.change(|directory| directory.write_all(writes.by_ref().take(SLICE_WRITES), rows))?;
+            self.write_in_slices(std::mem::take(&mut writes), &command.change, rows)?;
         }
         self.change(|directory| {
             directory.changing.clear();
-            directory.write_all(writes, rows)?;
+            directory.write_all(writes.into_iter(), rows)?;
             directory.conclude(at, command, conclusion, rows)
         })
+    }
+
+    fn write_in_slices(
+        &self,
+        writes: Vec<Write>,
+        change: &Change,
+        rows: &mut impl Rows,
+    ) -> Result<(), Error> {
+        let domain_of = |write: &Write| match write {
+            Write::Put(Record::Domain(domain)) => Some(domain.id),
+            Write::Remove(RecordName::Domain(id)) => Some(*id),
+            _ => None,
+        };
+        let changing = writes.iter().filter_map(domain_of).collect();
+        self.change(|directory| directory.changing = changing);
+        let mut writes = writes.into_iter();
+        while writes.len() > 0 {
+            self.change(|directory| directory.write_all(writes.by_ref().take(SLICE_WRITES), rows))?;
+        }
+        if matches!(change, Change::Hosting(_)) {
+            let (ready, emptied) = self.read().detached();
+            for id in ready {
+                self.change(|directory| directory.reattach_account(id, &emptied, rows))?;
+            }
+        }
+        Ok(())
     }
 }
 

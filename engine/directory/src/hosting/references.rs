@@ -100,26 +100,38 @@ impl Directory {
     /// Puts back the references whose ends both exist, and drops those whose holder was purged.
     /// Each step reads the result of the one before, so this runs after a command's writes.
     pub(crate) fn reattach(&mut self, rows: &mut impl Rows) -> Result<(), Error> {
+        let (ready, emptied) = self.detached();
+        ready.into_iter().try_for_each(|id| self.reattach_account(id, &emptied, rows))
+    }
+
+    /// The existing accounts that have references to put back, and the aliases that were emptied.
+    pub(crate) fn detached(&self) -> (Vec<AccountId>, BTreeSet<AliasId>) {
         let waiting = &self.hosting.references;
         let emptied = waiting.values().flatten().filter_map(|reference| match reference {
             Reference::Alias { alias, emptied: true } => Some(alias.id),
             _ => None,
         });
-        let emptied: BTreeSet<AliasId> = emptied.collect();
-        let ready = waiting.iter().filter(|(id, _)| self.account(**id).is_some());
-        let ready: Vec<_> = ready.map(|(id, list)| (*id, list.clone())).collect();
-        for (id, list) in ready {
-            let (left, now): (Vec<_>, Vec<_>) = list.into_iter().partition(|one| self.holder_is_deleted(one));
-            for reference in &now {
-                if let Some(record) = self.with_reference(id, reference, &emptied) {
-                    self.put(record, rows)?;
-                }
+        (waiting.keys().copied().filter(|id| self.account(*id).is_some()).collect(), emptied.collect())
+    }
+
+    /// One step of [`Directory::reattach`].
+    pub(crate) fn reattach_account(
+        &mut self,
+        id: AccountId,
+        emptied: &BTreeSet<AliasId>,
+        rows: &mut impl Rows,
+    ) -> Result<(), Error> {
+        let list = self.hosting.references.get(&id).into_iter().flatten().cloned();
+        let (left, now): (Vec<_>, Vec<_>) = list.partition(|one| self.holder_is_deleted(one));
+        for reference in &now {
+            if let Some(record) = self.with_reference(id, reference, emptied) {
+                self.put(record, rows)?;
             }
-            if left.is_empty() {
-                self.remove(&RecordName::Hosting(HostingKey::References(id)), rows)?;
-            } else if !now.is_empty() {
-                self.put(Record::Hosting(HostingRecord::References(id, left)), rows)?;
-            }
+        }
+        if left.is_empty() {
+            self.remove(&RecordName::Hosting(HostingKey::References(id)), rows)?;
+        } else if !now.is_empty() {
+            self.put(Record::Hosting(HostingRecord::References(id, left)), rows)?;
         }
         Ok(())
     }

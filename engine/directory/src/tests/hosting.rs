@@ -166,3 +166,37 @@ fn an_overcommitted_plan_limits_use_instead_of_quotas() {
     bench.host(Overcommit { plan: PlanId(1), allowed: false }).unwrap();
     assert!(!bench.directory.is_storage_full(domain));
 }
+
+#[test]
+fn a_restore_in_slices_writes_the_same_rows() {
+    let mut bench = Bench::new();
+    let ((large, _), (other, admin)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let members = (0..140).map(|number| bench.account(large, &format!("user{number}")));
+    let members: Vec<_> = members.step_by(10).chain([admin]).map(Destination::Account).collect();
+    bench.alias(other, "all", &members).unwrap();
+    let (view, mut rows) = (crate::View::new(bench.reloaded()), bench.rows.clone());
+    for change in [DeleteDomain(large), RestoreDomain { domain: large, plan: None }] {
+        bench.host(change.clone()).unwrap();
+        let command =
+            Command { actor: Actor::Console, origin: Origin::LocalSocket, change: Change::Hosting(change) };
+        let before = view.revision();
+        view.apply(&At { time_ms: bench.now_ms, ..At::default() }, &command, &mut rows).unwrap().unwrap();
+        assert!(view.revision() > before + 2, "the command was not sliced");
+        assert_eq!((&*view.read(), &rows), (&bench.directory, &bench.rows));
+    }
+    assert_eq!(bench.targets("all@y.test").len(), members.len());
+}
+
+#[test]
+fn an_alias_defers_its_mail_while_the_domain_of_one_destination_changes() {
+    let mut bench = Bench::new();
+    let ((changing, there), (other, here)) = (bench.domain("x.test"), bench.domain("y.test"));
+    for (name, destination) in [("a", to("admin@x.test")), ("b", Destination::Account(there))] {
+        bench.alias(other, name, &[destination, Destination::Account(here)]).unwrap();
+    }
+    bench.directory.changing = vec![changing];
+    for address in ["admin@x.test", "a@y.test", "b@y.test"] {
+        assert_eq!(bench.resolve(address), Resolution::Suspended, "{address}");
+    }
+    assert_eq!(bench.targets("admin@y.test"), ["y0001"]);
+}
