@@ -10,31 +10,28 @@
 //! (unless the chunk is a single piece), into the write batch, and into RocksDB's memtable. A
 //! spooled message takes the same path while it arrives. Hashing takes one pass (decision 008).
 
+mod enqueue;
+
 use crate::SieveFacts;
-use crate::edits::{self, Edits, VERSIONS_MAX, Version};
+use crate::edits::{self, Edits, Version};
 use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
-use crate::user_rules::PendingReply;
 use estafette_directory::{Directory, MailboxTarget, Resolution, Targets, View};
 use estafette_mailbox::{
     AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
 };
-use estafette_mailstore::{
-    AccountLocator, Error, MailStore, NewQueueEntry, NewRecipient, QueueClient, Shards,
-};
+use estafette_mailstore::{AccountLocator, Error, MailStore, NewRecipient, QueueClient, Shards};
 use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
-use estafette_types::{AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, ShardId};
+use estafette_types::{AccountId, Address, Domain, Envelope, ForwardPath, ShardId};
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 /// The bit that sets the queue entries of auto-replies apart from the variants of their message.
 pub const AUTO_REPLY_PARTS: u32 = 1 << 31;
-/// The bit that marks the queue entries of the edited versions of a variant.
-const EDITED_PARTS: u32 = 1 << 30;
 
 /// A received message whose final SMTP reply has not been sent yet.
 #[derive(Clone, Debug)]
@@ -641,49 +638,6 @@ impl Acceptor {
         (failing, queued)
     }
 
-    /// Makes one queue entry for each version. Returns whether the last was committed, which records
-    /// the recipients without a destination.
-    async fn enqueue_versions(
-        &self,
-        job: &Job<'_>,
-        queued: Vec<(NewRecipient, Owners)>,
-        failing: &[ShardId],
-        plan: &mut Plan,
-    ) -> bool {
-        // A recipient without owners only asks for a success DSN, which must not show the edits.
-        let version =
-            |(new, owners): &(NewRecipient, Owners)| job.edits.of_queued(new).filter(|_| !owners.is_empty());
-        let (mut groups, mut is_queued) = (edits::by_version(queued, version), false);
-        while let Some(group) = groups.pop_first() {
-            is_queued = self.enqueue(job, group, groups.is_empty(), failing, plan).await;
-        }
-        is_queued
-    }
-
-    /// Returns whether the entry was committed.
-    async fn enqueue(
-        &self,
-        job: &Job<'_>,
-        (version, queued): (Version, Vec<(NewRecipient, Owners)>),
-        is_last: bool,
-        failing: &[ShardId],
-        plan: &mut Plan,
-    ) -> bool {
-        let record = job.log.of_rest(&queued, is_last, plan);
-        let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
-        let entry = job.entry(version, recipients);
-        let bodies = vec![job.body(version).clone()];
-        let result = self.queue.enqueue_avoiding(entry, record, bodies, failing, job.options.wait).await;
-        if let Err(error) = &result {
-            tracing::warn!(queue_id = %job.options.message, %error, "cannot queue message");
-        }
-        let problem = result.err().map(fault);
-        for owners in owners {
-            plan.settle(&owners, problem.clone());
-        }
-        problem.is_none()
-    }
-
     /// Records the IDs of `duplicate` tests for the accounts whose delivery has succeeded, so that the
     /// retry of a failed one is no duplicate (RFC 7352 §3). A failure here only lets a duplicate pass.
     async fn record_duplicates(&self, job: &Job<'_>, failing: &[ShardId], plan: &Plan) {
@@ -698,54 +652,6 @@ impl Acceptor {
         }
         if let Some(error) = join_all(proposals).await.into_iter().find_map(Result::err) {
             tracing::warn!(queue_id = %job.options.message, %error, "cannot record the IDs of a Sieve duplicate test");
-        }
-    }
-
-    /// Queues auto-replies and notifications on the shard of each replying account. A failure here
-    /// does not affect the delivery of the message.
-    async fn enqueue_auto_replies(&self, job: &Job<'_>, auto_replies: Vec<PendingReply>) {
-        let mut by_account: BTreeMap<AccountId, Vec<NewRecipient>> = BTreeMap::new();
-        for PendingReply { account, address, action, .. } in auto_replies {
-            by_account.entry(account).or_default().push(NewRecipient {
-                address,
-                local: Some(account),
-                notify: Some(DsnNotify::Never),
-                original: None,
-                forwarded: false,
-                local_action: Some(action),
-            });
-        }
-        for (account, recipients) in by_account {
-            let shard = self.directory().read().account(account).and_then(|account| account.shard);
-            let entry =
-                NewQueueEntry { part: AUTO_REPLY_PARTS | low(account), shard, ..job.entry(None, recipients) };
-            if let Err(error) = self.queue.enqueue(entry, vec![job.body.clone()]).await {
-                tracing::warn!(queue_id = %job.options.message, %error, "cannot queue auto-reply");
-            }
-        }
-    }
-}
-
-impl Job<'_> {
-    /// Builds the queue entry for a version of the message.
-    fn entry(&self, version: Version, recipients: Vec<NewRecipient>) -> NewQueueEntry {
-        let (job, envelope) = (self, self.envelope);
-        NewQueueEntry {
-            message: job.options.message.0,
-            part: version.map_or(job.part, |number| EDITED_PARTS | (job.part * VERSIONS_MAX + number)),
-            shard: job.options.shard,
-            reverse_path: envelope.reverse_path.clone(),
-            recipients,
-            blob: job.body(version).hash(),
-            size: job.body(version).len(),
-            body_type: envelope.body_type,
-            smtputf8: envelope.smtputf8,
-            require_tls: envelope.require_tls,
-            dsn_return: envelope.dsn_return,
-            dsn_envelope_id: envelope.dsn_envelope_id.clone(),
-            // These two entitle the message to a signature, which must not cover the edits of others.
-            submitter: job.submitter.filter(|_| job.edits.is_by_submitter(version)),
-            generated: job.options.generated && version.is_none(),
         }
     }
 }

@@ -30,6 +30,19 @@ pub(crate) struct Delivered {
     pub(crate) outcomes: Vec<Outcome>,
     /// Accounts that received the message through Bcc or a Sieve redirect.
     indirect: Vec<u64>,
+    /// The recipients whose policy has discarded the message.
+    discarded: Vec<usize>,
+    /// The ID by which mailboxes know the message, which is the queue ID of the first attempt.
+    first: EntryId,
+}
+
+impl Delivered {
+    /// For each recipient, whether it has the message. A retry may get another verdict, so a discarded
+    /// message does not count.
+    pub(crate) fn received(&self) -> impl Iterator<Item = bool> {
+        let outcomes = self.outcomes.iter().enumerate();
+        outcomes.map(|(index, outcome)| outcome.is_done() && !self.discarded.contains(&index))
+    }
 }
 
 impl Pipeline<'_> {
@@ -45,13 +58,13 @@ impl Pipeline<'_> {
     ) -> Delivered {
         let all = &self.envelope.recipients;
         let outcomes = (0..all.len()).map(|index| crate::reports::outcome(taken, index)).collect();
-        let mut delivered = Delivered { outcomes, indirect: Vec::new() };
+        let first = EntryId(earlier.map_or(self.id.0, |earlier| earlier.first));
+        let mut delivered = Delivered { outcomes, indirect: Vec::new(), discarded: Vec::new(), first };
         if !taken.is_empty() {
             let (details, what) =
                 (recipient_details(taken, None, &[]), (Status::Delivered, crate::reports::STORED));
             Box::pin(self.log_unstored(message.clone(), taken, details, what)).await;
         }
-        let first = EntryId(earlier.map_or(self.id.0, |earlier| earlier.first));
         for (part, Variant { group, blob }) in (0..).zip(variants) {
             let mut indexes =
                 group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
@@ -63,13 +76,9 @@ impl Pipeline<'_> {
             indexes.retain(|index| !taken.contains(index) && !has_it(*index));
             let details = recipient_details(&indexes, scan.zip(group), &recipients.resolved);
             if group.is_some_and(|group| group.disposition == Disposition::Delete) {
-                Box::pin(self.log_unstored(
-                    message.clone(),
-                    &indexes,
-                    details,
-                    (Status::Discarded, "discarded"),
-                ))
-                .await;
+                let what = (Status::Discarded, "discarded");
+                Box::pin(self.log_unstored(message.clone(), &indexes, details, what)).await;
+                delivered.discarded.extend(indexes);
                 continue;
             }
             let received = Some(Message { blob: group.map(|_| blob.hash().0), ..message.clone() });
@@ -157,7 +166,8 @@ impl Pipeline<'_> {
             let mut indirect = delivered.indirect.clone();
             indirect.retain(|account| !recipients.accounts.contains(account));
             let accounts = if is_accepted { recipients.accounts.clone() } else { Vec::new() };
-            let record = Record { message: self.id.0, accounts, indirect, recipients: verdicts.collect() };
+            let record =
+                Record { message: delivered.first.0, accounts, indirect, recipients: verdicts.collect() };
             self.inbound.antispam.record(&self.caller(), *scan, record);
         }
         let what = if is_accepted { "message accepted" } else { "message not accepted" };

@@ -73,6 +73,16 @@ pub(crate) enum Content {
     Spooled(NewBlob, Option<Box<Prefix>>),
 }
 
+impl Content {
+    /// A cheap copy whose body stays as it was received, whatever warning a recipient's policy adds.
+    pub(crate) fn unmarked(&self) -> Content {
+        match self {
+            Content::Memory(text) => Content::Memory(text.clone()),
+            Content::Spooled(blob, _) => Content::Spooled(blob.clone(), None),
+        }
+    }
+}
+
 /// The recipients of the envelope, in order.
 pub(crate) struct Recipients {
     pub(crate) routes: Vec<Route>,
@@ -102,19 +112,20 @@ impl Pipeline<'_> {
         let scan = self.scan(&mut content, &recipients).await;
         let message = self.message.get_or_init(|| self.describe(&content, scan.as_deref(), size));
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
+        // LMTP has a reply for each recipient.
+        let key = Fingerprint::of(message).filter(|_| self.kind != Kind::Lmtp);
+        let retriable = key.map(|key| (key, content.unmarked()));
         let variants = self.add_headers(content, scan.as_deref(), &groups).await?;
         let taken = self.take_reports(&variants, scan.as_deref()).await?;
         let blob = variants.first().map(|variant| variant.blob.clone());
-        // LMTP has a reply for each recipient.
-        let retriable = Fingerprint::of(message).filter(|_| self.kind != Kind::Lmtp).zip(blob.as_ref());
-        let earlier = match retriable {
-            Some((key, blob)) => self.inbound.retries.earlier(key, blob).await,
+        let earlier = match &retriable {
+            Some((key, content)) => self.inbound.retries.earlier(*key, content).await,
             None => None,
         };
         let delivered =
             self.deliver(variants, scan.as_deref(), &recipients, (&taken, earlier.as_ref()), message).await;
-        if let Some((key, blob)) = retriable {
-            Box::pin(self.note_attempt(key, blob, earlier, &recipients, &delivered)).await;
+        if let Some((key, content)) = &retriable {
+            Box::pin(self.note_attempt(*key, content, earlier, &recipients, &delivered)).await;
         }
         self.count_for_reports(scan.as_deref(), &groups, &delivered);
         self.tell_observer(blob.as_ref(), scan.as_deref(), &groups, &recipients, &delivered);
@@ -240,16 +251,15 @@ impl Pipeline<'_> {
     async fn note_attempt(
         &self,
         key: Fingerprint,
-        blob: &NewBlob,
+        content: &Content,
         earlier: Option<Attempt>,
         recipients: &Recipients,
         delivered: &Delivered,
     ) {
         match (delivered.outcomes.iter().find(|outcome| !outcome.is_done()), earlier) {
             (Some(Outcome::Failed(problem)), earlier) if problem.is_transient() => {
-                let outcomes =
-                    recipients.addresses.iter().zip(delivered.outcomes.iter().map(Outcome::is_done));
-                self.inbound.retries.deferred(key, blob, (self.id.0, earlier), outcomes.collect()).await;
+                let outcomes = recipients.addresses.iter().zip(delivered.received());
+                self.inbound.retries.deferred(key, content, (self.id.0, earlier), outcomes.collect()).await;
             }
             (None, Some(earlier)) => self.inbound.retries.accepted(key, earlier, &recipients.addresses),
             _ => {}

@@ -10,6 +10,7 @@
 //! Invariant: a record applies only to a message with the same sender, `Message-ID`, subject, size and
 //! body. A lost record causes a duplicate, never a loss.
 
+use crate::pipeline::Content;
 use bytes::Bytes;
 use estafette_mailstore::{DEFERRED_PREFIX as PREFIX, MailStore};
 use estafette_mesh::BoxFuture;
@@ -69,10 +70,14 @@ impl Attempt {
 }
 
 /// Hashes what follows the header, which differs between attempts by this server's fields.
-async fn body_hash(blob: &NewBlob) -> Option<[u8; 32]> {
+async fn body_hash(content: &Content) -> Option<[u8; 32]> {
     const SEPARATOR: &[u8] = b"\r\n\r\n";
-    let blob = blob.clone();
+    let content = content.unmarked();
     let hash = move || {
+        let blob = match content {
+            Content::Memory(text) => NewBlob::of(text.pieces().cloned().collect()),
+            Content::Spooled(blob, _) => blob,
+        };
         let (mut hasher, mut header) = (blake3::Hasher::new(), Some(Vec::new()));
         for start in (0..blob.len()).step_by(CHUNK_BYTES) {
             let chunk = blob.read(start..start + CHUNK_BYTES as u64).ok()?.concat();
@@ -126,22 +131,22 @@ impl Retries {
         });
     }
 
-    /// Returns the earlier attempts if `blob` is the retry of a deferred message.
-    pub(crate) async fn earlier(&self, key: Fingerprint, blob: &NewBlob) -> Option<Attempt> {
+    /// Returns the earlier attempts if `content` is the retry of a deferred message.
+    pub(crate) async fn earlier(&self, key: Fingerprint, content: &Content) -> Option<Attempt> {
         let attempt = Attempt::decode(&self.mail.store().read(Family::SharedState, &key.0).ok()??)?;
-        (Box::pin(body_hash(blob)).await? == attempt.body).then_some(attempt)
+        (Box::pin(body_hash(content)).await? == attempt.body).then_some(attempt)
     }
 
-    /// Records that the message `blob` with the queue ID `id` is being deferred. Each of `recipients`
+    /// Records that the message `content` with the queue ID `id` is being deferred. Each of `recipients`
     /// comes with whether its delivery is complete.
     pub(crate) async fn deferred(
         &self,
         key: Fingerprint,
-        blob: &NewBlob,
+        content: &Content,
         (id, earlier): ([u8; 16], Option<Attempt>),
         recipients: Vec<(&String, bool)>,
     ) {
-        let Some(body) = body_hash(blob).await else { return };
+        let Some(body) = body_hash(content).await else { return };
         let mut attempt = earlier.unwrap_or(Attempt {
             first: id,
             done: BTreeSet::new(),

@@ -83,3 +83,22 @@ async fn mail_is_deferred_promptly_without_a_leader() {
     assert!(node.inbox("a").is_empty() && node.entries().is_empty());
     node.close().await;
 }
+
+/// A success DSN makes the queue repeat the delivery, as an unavailable shard does.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_queue_delivers_a_retried_message_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = Node::open(folder.path()).await;
+    for (attempt, to) in [(2, "b@example.org"), (3, "c@example.org")] {
+        let mut envelope = envelope("a@example.org", &[to]);
+        notify(&mut envelope, true, true, false);
+        let [message, first] = [attempt, 1].map(|byte| estafette_queue::EntryId([byte; 16]));
+        let accepted = node.acceptor.accept_again(message, first, node.incoming(envelope, BODY, true)).await;
+        assert!(all_done(&accepted.outcomes));
+    }
+    let working = node.work(None);
+    node.sent().await;
+    assert_eq!(["a", "b", "c"].map(|name| node.inbox(name).len()), [2, 1, 1]);
+    working.stop().await;
+    node.close().await;
+}
