@@ -54,6 +54,14 @@ pub enum Error {
     /// The route with this number, from 1, would match all mail.
     #[error("entry {0} of relay.routes needs recipient_domains or sender_domains")]
     RelayRoute(usize),
+    /// The password file of a relay host cannot be read.
+    #[error("cannot read the relay host's password from {}: {source}", path.display())]
+    RelayPassword {
+        /// The file.
+        path: std::path::PathBuf,
+        /// The cause.
+        source: std::io::Error,
+    },
 }
 
 /// Why a file of CA certificates cannot be used.
@@ -78,7 +86,10 @@ impl Error {
             Error::Queue(error) => error.is_fatal(),
             Error::Storage(error) => error.is_fatal(),
             Error::LeaseLost(_) | Error::Dsn(_) | Error::Random(_) | Error::Panicked => false,
-            Error::MissingBlob(_) | Error::Authorities { .. } | Error::Tls(_) => true,
+            Error::MissingBlob(_)
+            | Error::Authorities { .. }
+            | Error::RelayPassword { .. }
+            | Error::Tls(_) => true,
             Error::RelayHost(_) | Error::RelayPort(_) | Error::RelayDomain(_) | Error::RelayRoute(_) => true,
         }
     }

@@ -24,6 +24,9 @@ pub struct RelaySettings {
     pub username: String,
     /// The password for SMTP AUTH.
     pub password: String,
+    /// A file that holds the password, such as a systemd credential. It takes precedence over
+    /// `password`.
+    pub password_file: PathBuf,
     /// The maximum number of concurrent connections to the relay host.
     pub max_connections: usize,
     /// Exceptions by domain. The first that matches applies.
@@ -48,6 +51,8 @@ pub struct RouteSettings {
     pub username: String,
     /// As [`RelaySettings::password`].
     pub password: String,
+    /// As [`RelaySettings::password_file`].
+    pub password_file: PathBuf,
     /// As [`RelaySettings::max_connections`].
     pub max_connections: usize,
 }
@@ -62,6 +67,7 @@ impl Default for RouteSettings {
             ca: PathBuf::new(),
             username: String::new(),
             password: String::new(),
+            password_file: PathBuf::new(),
             max_connections: RelayTarget::CONNECTIONS_DEFAULT,
         }
     }
@@ -69,9 +75,18 @@ impl Default for RouteSettings {
 
 impl Default for RelaySettings {
     fn default() -> Self {
-        let RouteSettings { host, tls, ca, username, password, max_connections, .. } =
+        let RouteSettings { host, tls, ca, username, password, password_file, max_connections, .. } =
             RouteSettings::default();
-        RelaySettings { host, tls, ca, username, password, max_connections, routes: Vec::new() }
+        RelaySettings {
+            host,
+            tls,
+            ca,
+            username,
+            password,
+            password_file,
+            max_connections,
+            routes: Vec::new(),
+        }
     }
 }
 
@@ -204,10 +219,17 @@ impl Routing {
         if route.host.is_empty() {
             return Ok(None);
         }
+        let password = match route.password_file {
+            path if path.as_os_str().is_empty() => route.password,
+            path => std::fs::read_to_string(&path)
+                .map_err(|source| Error::RelayPassword { path, source })?
+                .trim_end_matches(['\r', '\n'])
+                .to_owned(),
+        };
         Ok(Some(RelayTarget {
             tls: route.tls,
             authorities: Some(route.ca).filter(|path| !path.as_os_str().is_empty()),
-            login: Some((route.username, route.password)).filter(|(user, _)| !user.is_empty()),
+            login: Some((route.username, password)).filter(|(user, _)| !user.is_empty()),
             connections_max: route.max_connections,
             ..self.target(&route.host)?
         }))
@@ -229,12 +251,22 @@ impl RelaySettings {
     ///
     /// # Errors
     /// [`Error::RelayPort`] if a host has no valid port, and [`Error::RelayDomain`] or
-    /// [`Error::RelayRoute`] if the domains of a route are invalid or missing.
+    /// [`Error::RelayRoute`] if the domains of a route are invalid or missing. [`Error::RelayPassword`]
+    /// if a password file cannot be read.
     pub fn routing(&self, hostname: &str, delivery: &DeliverySettings) -> Result<Routing, Error> {
         let mut routing = Routing { delivery: delivery.clone(), ..Routing::new(hostname) };
-        let RelaySettings { host, tls, ca, username, password, max_connections, routes } = self.clone();
-        let rest =
-            RouteSettings { host, tls, ca, username, password, max_connections, ..RouteSettings::default() };
+        let RelaySettings { host, tls, ca, username, password, password_file, max_connections, routes } =
+            self.clone();
+        let rest = RouteSettings {
+            host,
+            tls,
+            ca,
+            username,
+            password,
+            password_file,
+            max_connections,
+            ..RouteSettings::default()
+        };
         routing.relay = routing.relay(rest)?;
         for (number, route) in (1..).zip(routes) {
             let parse = |list: &[String]| {
@@ -248,5 +280,25 @@ impl RelaySettings {
             routing.rules.push(RelayRule { recipients, senders, relay });
         }
         Ok(routing)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_password_can_come_from_a_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = RelaySettings {
+            host: "relay.test:587".into(),
+            username: "us".into(),
+            password_file: folder.path().join("secret"),
+            ..RelaySettings::default()
+        };
+        assert!(matches!(settings.check(), Err(Error::RelayPassword { .. })));
+        std::fs::write(&settings.password_file, " two words\n").unwrap();
+        let routing = settings.routing("localhost", &DeliverySettings::default()).unwrap();
+        assert_eq!(routing.relay.unwrap().login, Some(("us".into(), " two words".into())));
     }
 }
