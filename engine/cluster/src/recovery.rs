@@ -31,13 +31,13 @@ const MISSING_MAX: usize = 100_000;
 
 /// What a recovery keeps and loses.
 #[derive(Clone, Debug, Serialize)]
-pub struct Prospect {
+pub struct RecoveryPlan {
     /// The other members.
     pub former_nodes: Vec<FormerMember>,
     /// The time of the last change of the directory that this node has, in ms since 1970.
     pub directory_ms: u64,
     /// All shards.
-    pub shards: Vec<ShardProspect>,
+    pub shards: Vec<ShardPlan>,
     /// The messages whose content this node had yet to fetch.
     pub missing_messages: usize,
 }
@@ -55,7 +55,7 @@ pub struct FormerMember {
 
 /// What remains of one shard.
 #[derive(Clone, Debug, Serialize)]
-pub struct ShardProspect {
+pub struct ShardPlan {
     /// The shard.
     pub shard: u32,
     /// The number of its accounts.
@@ -85,7 +85,7 @@ fn is_listening(address: &str) -> bool {
 ///
 /// # Errors
 /// [`Error::Recovery`] if the node is standalone, was removed, or lacks the directory.
-pub fn inspect(data: &Path, store: &Store) -> Result<Prospect, Error> {
+pub fn inspect(data: &Path, store: &Store) -> Result<RecoveryPlan, Error> {
     let own = NodeIdentity::read_even_recovering(data)?.map(|identity| identity.node);
     if estafette_peers::was_removed(data) || (own.is_none() && !estafette_peers::is_recovering(data)) {
         return Err(refuse("this node is not a member of a cluster"));
@@ -105,13 +105,13 @@ pub fn inspect(data: &Path, store: &Store) -> Result<Prospect, Error> {
         address: node.address.clone(),
         is_listening: is_listening(&node.address),
     });
-    let shards = directory.shards().iter().map(|shard| ShardProspect {
+    let shards = directory.shards().iter().map(|shard| ShardPlan {
         shard: shard.0,
         accounts: directory.shard_load(*shard),
         changed_ms: changed_ms(&replicas, GroupId::shard(shard.0)),
     });
     let missing_messages = store.missing(None, MISSING_MAX).map_err(failed)?.len();
-    Ok(Prospect {
+    Ok(RecoveryPlan {
         former_nodes: former_nodes.collect(),
         directory_ms,
         shards: shards.collect(),
@@ -193,20 +193,76 @@ pub fn finish(data: &Path, store: &Store, new_uid_validity: bool) -> Result<u64,
 /// Chooses the shard of an account, and says whether it has all rows of the account. After an
 /// interrupted migration, that is the complete copy with the newest change, wherever the directory points.
 fn best_shard(store: &Store, shards: &[ShardId], home: AccountRef) -> Result<(ShardId, bool), Error> {
+    choose_shard(home.shard, shards, |shard| {
+        let row = read::account(store, AccountRef { shard, ..home }).map_err(failed)?;
+        Ok(row.map(|row| (row.state, row.log.last)))
+    })
+}
+
+/// The decision of [`best_shard`]. `copy` returns the account's state and last change in a shard.
+fn choose_shard(
+    home: ShardId,
+    shards: &[ShardId],
+    copy: impl Fn(ShardId) -> Result<Option<(AccountState, u64)>, Error>,
+) -> Result<(ShardId, bool), Error> {
     let (mut newest, mut empty) = (None, None);
-    for shard in std::iter::once(home.shard).chain(shards.iter().copied()) {
-        let Some(row) = read::account(store, AccountRef { shard, ..home }).map_err(failed)? else {
+    for shard in std::iter::once(home).chain(shards.iter().copied()) {
+        let Some((state, change)) = copy(shard)? else {
             empty = empty.or(Some(shard));
             continue;
         };
-        if row.state == AccountState::Live && shard == home.shard {
+        if state == AccountState::Live && shard == home {
             return Ok((shard, true));
         }
-        let is_complete =
-            matches!(row.state, AccountState::Live | AccountState::Sealed | AccountState::Ready);
-        if is_complete && newest.is_none_or(|(_, last)| last < row.log.last) {
-            newest = Some((shard, row.log.last));
+        let is_complete = matches!(state, AccountState::Live | AccountState::Sealed | AccountState::Ready);
+        // Of two equal copies, the active one wins. Otherwise the account would be writable in both.
+        let rank = (change, state == AccountState::Live);
+        if is_complete && newest.is_none_or(|(_, best)| best < rank) {
+            newest = Some((shard, rank));
         }
     }
-    Ok(newest.map_or((empty.unwrap_or(home.shard), false), |(shard, _)| (shard, true)))
+    Ok(newest.map_or((empty.unwrap_or(home), false), |(shard, _)| (shard, true)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use AccountState::{Arriving, Leaving, Live, Moved, Ready, Sealed};
+    use estafette_storage::Read as _;
+
+    #[test]
+    fn an_interrupted_migration_leaves_the_account_in_its_newest_complete_copy() {
+        // The copies in shard 1, to which the directory points, and in shard 2. Shard 3 has none.
+        let cases = [
+            (Some((Live, 5)), Some((Arriving, 4)), (1, true)),
+            (Some((Sealed, 5)), Some((Arriving, 5)), (1, true)),
+            (Some((Sealed, 5)), Some((Ready, 5)), (1, true)),
+            (Some((Sealed, 5)), Some((Live, 5)), (2, true)),
+            (Some((Sealed, 5)), Some((Live, 6)), (2, true)),
+            (Some((Leaving, 5)), Some((Ready, 5)), (2, true)),
+            (Some((Arriving, 4)), Some((Sealed, 5)), (2, true)),
+            (None, Some((Sealed, 5)), (2, true)),
+            (None, Some((Arriving, 4)), (1, false)),
+            (Some((Moved, 5)), Some((Arriving, 4)), (3, false)),
+        ];
+        for (first, second, (shard, is_complete)) in cases {
+            let copy = |shard: ShardId| Ok([first, second, None][shard.0 as usize - 1]);
+            let chosen = choose_shard(ShardId(1), &[1, 2, 3].map(ShardId), copy).unwrap();
+            assert_eq!(chosen, (ShardId(shard), is_complete), "{first:?} and {second:?}");
+        }
+    }
+
+    #[test]
+    fn a_recovery_forgets_which_recipients_have_a_deferred_message() {
+        let data = tempfile::tempdir().unwrap();
+        let store = Store::open(&data.path().join("store"), estafette_storage::Settings::default()).unwrap();
+        let keys = [[DEFERRED_PREFIX, 1], [DEFERRED_PREFIX - 1, 1]];
+        let mut tx = store.transaction();
+        keys.iter().for_each(|key| tx.put(Family::SharedState, key.to_vec(), vec![1]));
+        store.apply(tx).unwrap();
+        begin(data.path(), &store).unwrap();
+        assert_eq!(finish(data.path(), &store, false).unwrap(), 0);
+        let is_kept = |key: [u8; 2]| store.read(Family::SharedState, &key).unwrap().is_some();
+        assert_eq!(keys.map(is_kept), [false, true]);
+    }
 }

@@ -7,7 +7,7 @@ use crate::node::StartError;
 use clap::Args;
 use estafette_cli::output::{print_json, timestamp};
 use estafette_cli::{CliError, Context, block_on};
-use estafette_cluster::recovery::{self, Prospect};
+use estafette_cluster::recovery::{self, RecoveryPlan};
 use estafette_peers::MeshNetwork;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -35,13 +35,13 @@ impl RecoverArguments {
         let config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
         let data = &context.data;
         let store = super::check::open(data, config.storage.database(Descriptors::of_system().store_files))?;
-        let prospect = recovery::inspect(data, &store)?;
+        let plan = recovery::inspect(data, &store)?;
         if !context.output.is_json() {
-            describe(&prospect).iter().try_for_each(|line| context.output.line(line))?;
+            describe(&plan).iter().try_for_each(|line| context.output.line(line))?;
         }
         if self.dry_run {
             if context.output.is_json() {
-                print_json(&prospect)?;
+                print_json(&plan)?;
             }
             return Ok(());
         }
@@ -61,17 +61,17 @@ impl RecoverArguments {
         }
         let sentence =
             "this node is standalone now; start it, run `estafette cluster init`, and join new nodes";
-        let result = serde_json::json!({ "found": prospect, "accounts_without_mail": lost });
+        let result = serde_json::json!({ "found": plan, "accounts_without_mail": lost });
         context.output.done(&result, sentence).map_err(|error: CliError| error.into())
     }
 }
 
-fn describe(prospect: &Prospect) -> Vec<String> {
+fn describe(plan: &RecoveryPlan) -> Vec<String> {
     let mut lines = vec![
         "Changes after these times (UTC) are lost if only other nodes have them:".to_owned(),
-        format!("  domains, accounts and passwords: {}", timestamp(prospect.directory_ms)),
+        format!("  domains, accounts and passwords: {}", timestamp(plan.directory_ms)),
     ];
-    lines.extend(prospect.shards.iter().map(|one| {
+    lines.extend(plan.shards.iter().map(|one| {
         let state = match one.changed_ms {
             None => "NOT ON THIS NODE, their mail and the queued mail are lost".to_owned(),
             Some(0) => "no change known".to_owned(),
@@ -79,14 +79,11 @@ fn describe(prospect: &Prospect) -> Vec<String> {
         };
         format!("  shard {} ({} accounts): {state}", one.shard, one.accounts)
     }));
-    if prospect.missing_messages > 0 {
-        lines.push(format!(
-            "The content of {} messages has not reached this node.",
-            prospect.missing_messages
-        ));
+    if plan.missing_messages > 0 {
+        lines.push(format!("The content of {} messages has not reached this node.", plan.missing_messages));
     }
     lines.push("These nodes are shut out. Never start them again with their present data:".to_owned());
-    lines.extend(prospect.former_nodes.iter().map(|one| {
+    lines.extend(plan.former_nodes.iter().map(|one| {
         let warning = if one.is_listening { ", WHICH STILL ACCEPTS CONNECTIONS" } else { "" };
         format!("  node {} at {}{warning}", one.node, one.address)
     }));
