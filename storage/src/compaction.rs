@@ -190,9 +190,7 @@ impl BlobCompactor {
 
 /// Frees the write-ahead log, and the rows and index entries of deleted mail.
 fn compact_rows(database: &Database) {
-    let handles: Vec<_> =
-        Family::ALL.into_iter().map(|family| database.handle(family)).chain([database.internal()]).collect();
-    match database.db().flush_cfs_opt(&handles, &rocksdb::FlushOptions::default()) {
+    match database.flush_all() {
         Ok(()) => MAIL_FAMILIES
             .into_iter()
             .for_each(|family| database.compact(family, &(Vec::new()..Vec::new()), false)),

@@ -156,6 +156,13 @@ impl Database {
         self.db().flush_cf(self.handle(family))
     }
 
+    /// Flushes the memtables of all column families and waits for completion.
+    pub(crate) fn flush_all(&self) -> Result<(), rocksdb::Error> {
+        let families = Family::ALL.into_iter().map(|family| self.handle(family));
+        let handles: Vec<_> = families.chain([self.internal()]).collect();
+        self.db().flush_cfs_opt(&handles, &FlushOptions::default())
+    }
+
     /// Enables RocksDB's blob garbage collection for the oldest `share` of the blob files, or
     /// disables it for `None`.
     pub(crate) fn set_blob_gc(&self, share: Option<f64>) -> Result<(), rocksdb::Error> {

@@ -10,7 +10,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
-use rocksdb::{FlushOptions, ReadOptions, WriteBatch};
+use rocksdb::{ReadOptions, WriteBatch};
 
 use crate::batch::Batch;
 use crate::committer::{Committer, Shared};
@@ -315,11 +315,7 @@ impl Store {
     /// [`Error::Failed`] if this or an earlier write failed.
     pub fn flush(&self) -> Result<(), Error> {
         self.0.shared.check()?;
-        let database = self.database();
-        let handles: Vec<_> =
-            Family::ALL.into_iter().map(|f| database.handle(f)).chain([database.internal()]).collect();
-        let flushed = database.db().flush_cfs_opt(&handles, &FlushOptions::default());
-        flushed.map_err(|error| self.0.shared.fail(&error.into()))
+        self.database().flush_all().map_err(|error| self.0.shared.fail(&error.into()))
     }
 
     /// Compacts a whole column family, and returns the size of its SST files in bytes. This call
