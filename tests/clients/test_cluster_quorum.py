@@ -116,6 +116,44 @@ def test_a_node_without_a_quorum_serves_reads_for_a_limited_time(own_cluster):
     assert found(last, account) == [text("before")]
 
 
+def spread_accounts(cluster):
+    """Creates five accounts. Returns them, their groups, and the nodes of each group."""
+    accounts = [{"address": f"r{n}@{cluster.domain}", "username": f"r{n}@{cluster.domain}", "password": PASSWORD} for n in range(5)]
+    for account in accounts:
+        cluster.command("account", "create", account["address"], "--password-stdin", input=PASSWORD)
+    members = {group["group"]: {member["node"] for member in group["members"]} for group in cluster.status()["groups"]}
+    groups = [group_of(cluster, account) for account in accounts]
+    return accounts, groups, members
+
+
+def test_a_shard_without_a_quorum_is_read_only_beside_one_that_has_a_quorum(tmp_path):
+    cluster = Cluster(tmp_path, nodes=5, accounts=1, shards=1, config=CONFIG)
+    try:
+        for node in cluster.nodes:
+            configure(node, "read_only_without_quorum = '1h'")
+        accounts, groups, members = spread_accounts(cluster.start())
+        holders = [(account, members[group]) for account, group in zip(accounts, groups)]
+        lost, kept, both, other = next((lost, kept, min(few & many), min(many - few))
+                                       for lost, few in holders for kept, many in holders if few != many)
+        here = next(node for node in cluster.nodes if node.number == both)
+        for account in lost, kept:
+            deliver(here, account, text("before"))
+            assert found(here, account) == [text("before")]
+        for node in cluster.nodes:
+            if node.number not in (both, other):
+                node.kill()
+        wait_for(lambda: is_partitioned(here), "the loss of the control group's quorum")
+
+        def opens(account, mode):
+            with contextlib.suppress(AssertionError), Talk(here, account) as talk:
+                return mode in talk.command("SELECT INBOX")[1] and b"A line" in b"".join(talk.ok("FETCH 1 BODY[]"))
+
+        wait_for(lambda: opens(lost, b"[READ-ONLY]"), "read-only access")
+        wait_for(lambda: opens(kept, b"[READ-WRITE]"), "full access")
+    finally:
+        cluster.stop()
+
+
 def letter(number):
     return f"Message-ID: <{number}@elsewhere.test>\r\n".encode() + text(f"letter {number}")
 
@@ -148,12 +186,7 @@ def test_the_retry_of_a_deferred_message_reaches_only_the_other_recipients(tmp_p
     """Of five nodes, the two followers of one shard hang. Other shards keep their quorum."""
     cluster = Cluster(tmp_path, nodes=5, accounts=1, shards=1, config=CONFIG)
     try:
-        cluster.start()
-        accounts = [{"address": f"r{n}@{cluster.domain}", "username": f"r{n}@{cluster.domain}", "password": PASSWORD} for n in range(5)]
-        for account in accounts:
-            cluster.command("account", "create", account["address"], "--password-stdin", input=PASSWORD)
-        members = {group["group"]: {member["node"] for member in group["members"]} for group in cluster.status()["groups"]}
-        groups = [group_of(cluster, account) for account in accounts]
+        accounts, groups, members = spread_accounts(cluster.start())
         followers = {group: members[group] - {leader(cluster, group).number} for group in groups}
         group = next(one for one in groups if any(not followers[one] <= members[other] for other in groups))
         here, frozen = leader(cluster, group), [node for node in cluster.nodes if node.number in followers[group]]

@@ -34,7 +34,9 @@ impl Shared {
 
     /// Describes the quorum that this node lacks, if it lacks one.
     pub(super) fn waiting_for(&self) -> Option<String> {
-        self.peers.is_partitioned().then(|| self.peers.describe_quorum())
+        self.peers
+            .time_without_quorum(self.peers.control().group().id())
+            .map(|_| self.peers.describe_quorum())
     }
 
     /// Whether every group is running and has a leader.

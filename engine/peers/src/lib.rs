@@ -38,10 +38,13 @@ use estafette_mesh::BoxFuture;
 use estafette_raft::{Channel, GroupClient, GroupId, Node as RaftNode, NodeId, Proposal, Retry, Status};
 use estafette_types::ShardId;
 use futures_util::future::join_all;
+use parking_lot::RwLock;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 /// The id of a standalone node, and of the node that initializes a cluster.
 pub const FIRST_NODE: NodeId = NodeId(1);
@@ -61,9 +64,9 @@ pub struct Peers {
     control: GroupClient,
     directory: View,
     quorum_lost: AtomicBool,
-    /// Whether the quorum is lost, and `cluster.read_only_without_quorum` has not run out.
-    stale_reads: AtomicBool,
-    /// That setting.
+    /// The groups that lack a quorum, each with the time when that was first seen.
+    without_quorum: RwLock<BTreeMap<GroupId, Instant>>,
+    /// The setting `cluster.read_only_without_quorum`.
     stale_reads_for: OnceLock<Duration>,
     format: Arc<format::OfferedFormat>,
     /// Round-robin counter for [`Peers::replicas_of`].
@@ -79,15 +82,14 @@ impl Peers {
         directory: View,
     ) -> Arc<Peers> {
         let (quorum_lost, next_replica) = (AtomicBool::new(false), AtomicUsize::new(0));
-        let (stale_reads, stale_reads_for, format) =
-            (AtomicBool::new(false), OnceLock::new(), format::OfferedFormat::new());
+        let (stale_reads_for, format) = (OnceLock::new(), format::OfferedFormat::new());
         Arc::new(Peers {
             network,
             raft,
             control,
             directory,
             quorum_lost,
-            stale_reads,
+            without_quorum: RwLock::default(),
             stale_reads_for,
             format,
             next_replica,

@@ -4,9 +4,12 @@
 //! must last some seconds. Safety does not depend on this module: nothing commits without a quorum.
 
 use crate::Peers;
+use estafette_raft::{Group, GroupId};
+use estafette_types::ShardId;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tokio::time::Instant;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Consecutive checks without a quorum after which requests stop waiting for one.
@@ -29,9 +32,21 @@ impl Peers {
         }
     }
 
-    /// Whether this node has no quorum, and for now lets IMAP and POP3 read its own replicas.
-    pub fn serves_stale_reads(&self) -> bool {
-        self.stale_reads.load(Ordering::Relaxed) && self.has_no_quorum()
+    /// The time for which a group of this node has had no quorum, once that is some seconds. Other
+    /// groups may still have one, if there are more nodes than replicas.
+    pub fn time_without_quorum(&self, id: GroupId) -> Option<Duration> {
+        let time = self.without_quorum.read().get(&id)?.elapsed();
+        let is_still_lost =
+            || self.raft.groups().iter().any(|group| group.id() == id && self.lacks_quorum(group));
+        (time >= CHECK_INTERVAL * (FAILED_CHECKS - 1) && is_still_lost()).then_some(time)
+    }
+
+    /// Whether a shard has no quorum, and this node for now lets IMAP and POP3 read its replica.
+    pub fn serves_stale_reads(&self, shard: ShardId) -> bool {
+        let limit = self.stale_reads_for.get().filter(|limit| !limit.is_zero());
+        limit.is_some_and(|limit| {
+            self.time_without_quorum(GroupId::shard(shard.0)).is_some_and(|time| time < *limit)
+        })
     }
 
     /// Describes the quorum of the control group that this node waits for, as the object of "waits for".
@@ -50,27 +65,34 @@ impl Peers {
         }
     }
 
-    /// Whether no group of this node has a quorum. A group whose members are unknown may have one.
+    /// Whether no group of this node has a quorum.
     fn has_no_quorum(&self) -> bool {
-        self.raft.groups().iter().all(|group| {
-            let voters = group.status().voter_ids();
-            !voters.is_empty()
-                && voters.iter().filter(|node| self.reaches(**node)).count() <= voters.len() / 2
-        })
+        self.raft.groups().iter().all(|group| self.lacks_quorum(group))
+    }
+
+    /// A group whose members are unknown may have a quorum.
+    fn lacks_quorum(&self, group: &Group) -> bool {
+        let voters = group.status().voter_ids();
+        !voters.is_empty() && voters.iter().filter(|node| self.reaches(**node)).count() <= voters.len() / 2
+    }
+
+    /// Notes which groups lack a quorum, and since when.
+    fn check_groups(&self) {
+        let since = |id| self.without_quorum.read().get(&id).copied().unwrap_or_else(Instant::now);
+        let lacking =
+            self.raft.groups().into_iter().filter(|group| self.is_joined() && self.lacks_quorum(group));
+        let lacking = lacking.map(|group| (group.id(), since(group.id()))).collect();
+        *self.without_quorum.write() = lacking;
     }
 }
 
 pub(crate) async fn monitor(peers: Arc<Peers>) {
-    let (mut failed, mut had_quorum) = (0_u32, tokio::time::Instant::now());
+    let mut failed = 0_u32;
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
+        peers.check_groups();
         failed = if peers.is_joined() && peers.has_no_quorum() { failed.saturating_add(1) } else { 0 };
         let is_lost = failed >= FAILED_CHECKS;
-        if failed == 0 {
-            had_quorum = tokio::time::Instant::now();
-        }
-        let is_recent = peers.stale_reads_for.get().is_some_and(|limit| had_quorum.elapsed() < *limit);
-        peers.stale_reads.store(is_lost && is_recent, Ordering::Relaxed);
         match (peers.quorum_lost.swap(is_lost, Ordering::Relaxed), is_lost) {
             (false, true) => {
                 tracing::warn!("quorum lost: deferring mail and rejecting changes")

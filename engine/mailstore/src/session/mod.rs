@@ -105,9 +105,9 @@ impl AccountSession {
         Ok(())
     }
 
-    /// Whether the node has no quorum and lets the session only read.
+    /// Whether the account's shard has no quorum, and the node lets the session only read.
     pub fn is_read_only(&self) -> bool {
-        self.mail.peers.serves_stale_reads()
+        self.mail.peers.serves_stale_reads(self.at.shard)
     }
 
     /// Whether only other nodes serve the account now, so that the client must reconnect.
