@@ -98,12 +98,17 @@ impl Verifier {
             }
             findings.extend(violations);
             findings.extend(differ.into_iter().map(Finding::Mail));
+            let difference = match settled {
+                true => unequal(cluster).await.map(|said| Finding::Unequal { said }),
+                false => Some(not_settled(cluster).await),
+            };
+            // The comparison reads every row, so it may be the first to meet the injected corruption.
+            if findings.is_empty() && operator::replace_damaged(cluster, random).await? {
+                (settled, looks) = (settle(cluster, random).await?, 0);
+                continue;
+            }
+            findings.extend(difference);
             break;
-        }
-        if !settled {
-            findings.push(not_settled(cluster).await);
-        } else if let Some(said) = unequal(cluster).await {
-            findings.push(Finding::Unequal { said });
         }
         for member in &cluster.members {
             let mut member = member.lock().await;
