@@ -102,7 +102,7 @@ impl Verifier {
                 true => unequal(cluster).await.map(|said| Finding::Unequal { said }),
                 false => Some(not_settled(cluster).await),
             };
-            // The comparison reads every row, so it may be the first to meet the injected corruption.
+            // Corruption stays latent until its block is read, which may happen only now.
             if findings.is_empty() && operator::replace_damaged(cluster, random).await? {
                 (settled, looks) = (settle(cluster, random).await?, 0);
                 continue;
