@@ -258,7 +258,7 @@ mod tests {
         let store = Store::open(&data.path().join("store"), estafette_storage::Settings::default()).unwrap();
         let keys = [[DEFERRED_PREFIX, 1], [DEFERRED_PREFIX - 1, 1]];
         let mut tx = store.transaction();
-        keys.iter().for_each(|key| tx.put(Family::SharedState, key.to_vec(), vec![1]));
+        keys.iter().for_each(|key| tx.put(Family::SharedState, key, [1]));
         store.apply(tx).unwrap();
         begin(data.path(), &store).unwrap();
         assert_eq!(finish(data.path(), &store, false).unwrap(), 0);
