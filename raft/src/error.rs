@@ -29,7 +29,7 @@ pub enum Error {
     },
     /// The group is closed, the node is shutting down, or no leader responded in time. Nothing was
     /// proposed.
-    #[error("{group} is unavailable")]
+    #[error("the Raft group {group} is unavailable; it may lack a leader or a quorum")]
     Unavailable {
         /// The affected group.
         group: GroupId,

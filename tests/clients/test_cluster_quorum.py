@@ -83,9 +83,13 @@ def test_a_node_without_a_quorum_serves_reads_for_a_limited_time(own_cluster):
     account = own_cluster.accounts[1]
     deliver(last, account, text("before"))
     assert found(last, account) == [text("before")]
-    for node in others:
-        node.kill()
-    wait_for(lambda: is_partitioned(last), "the loss of the quorum")
+    with Talk(last, account) as older:
+        last.command("cluster", "migrate", account["address"])
+        equal(own_cluster)
+        for node in others:
+            node.kill()
+        wait_for(lambda: is_partitioned(last), "the loss of the quorum")
+        older.ok("EXAMINE INBOX")
 
     with Talk(last, account) as talk:
         _, end = talk.command("SELECT INBOX")
@@ -111,6 +115,7 @@ def test_a_node_without_a_quorum_serves_reads_for_a_limited_time(own_cluster):
             return "UNAVAILABLE" in str(error)
 
     wait_for(is_refused, "the end of read-only access", 2 * READ_ONLY_SECONDS)
+    assert "the quorum is lost" in last.command("cluster", "status").stdout
     own_cluster.nodes[1].start()
     wait_for(lambda: not is_refused(), "a login")
     assert found(last, account) == [text("before")]
@@ -250,6 +255,7 @@ def test_a_survivor_recovers_and_founds_a_new_cluster(own_cluster):
 
     wait_for(lose, "a delivery without the survivor")
     validity, uids = identifiers(first, accounts[0])
+    assert "may still have a quorum" in (refused := recover(survivor, "--yes")).stderr, refused
     first.kill()
 
     shown = recover(survivor, "--dry-run").stdout

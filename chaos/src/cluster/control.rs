@@ -264,8 +264,9 @@ pub(crate) async fn compact_store(program: &Path, data: &Path) {
 pub(crate) async fn recover(member: &mut Member, random: &mut Random) -> Result<(), Stop> {
     let joining = member.command(random)?;
     let mut command = Command::from(joining.command);
+    // The proxies of the lost nodes still accept connections.
     command
-        .args(["cluster", "recover", "--yes", "--data"])
+        .args(["cluster", "recover", "--yes", "--force", "--data"])
         .arg(&joining.data)
         .arg("--config")
         .arg(&joining.config);

@@ -24,8 +24,9 @@ pub enum Phase {
     Loading,
     /// The control group has no leader yet.
     Quorum(Arc<Peers>),
-    /// The shards are being opened, and have no leaders yet.
-    Shards,
+    /// The shards are being opened, and have no leaders yet. A node that remembers the leader of the
+    /// control group gets here even without a quorum.
+    Shards(Arc<Peers>),
 }
 
 impl Phase {
@@ -33,7 +34,8 @@ impl Phase {
         match self {
             Phase::Loading => "directory",
             Phase::Quorum(_) => "quorum",
-            Phase::Shards => "shards",
+            Phase::Shards(peers) if peers.lacks_control_quorum() => "quorum",
+            Phase::Shards(_) => "shards",
         }
     }
 
@@ -42,7 +44,8 @@ impl Phase {
         match self {
             Phase::Loading => "its directory to be loaded".to_owned(),
             Phase::Quorum(peers) => peers.describe_quorum(),
-            Phase::Shards => "the leaders of its shards".to_owned(),
+            Phase::Shards(peers) if peers.lacks_control_quorum() => peers.describe_quorum(),
+            Phase::Shards(_) => "the leaders of its shards".to_owned(),
         }
     }
 }

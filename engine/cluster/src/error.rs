@@ -15,7 +15,9 @@ pub enum Error {
     #[error(transparent)]
     Mesh(#[from] estafette_mesh::Error),
     /// The node is a member already.
-    #[error("this node is already a member of a cluster")]
+    #[error(
+        "this node is already a member of a cluster; it can join another only with an empty data directory"
+    )]
     Joined,
     /// A node can join only with an empty data directory.
     #[error("{} is not empty; a node can join only with an empty data directory", .0.display())]

@@ -42,6 +42,24 @@ pub struct RecoveryPlan {
     pub missing_messages: usize,
 }
 
+impl RecoveryPlan {
+    /// Checks that the old cluster has stopped, as far as this node can tell.
+    ///
+    /// # Errors
+    /// [`Error::Recovery`] if a majority of its members accept connections.
+    pub fn check_quorum_is_lost(&self) -> Result<(), Error> {
+        let (members, listening) =
+            (self.former_nodes.len() + 1, self.former_nodes.iter().filter(|one| one.is_listening).count());
+        if listening > members / 2 {
+            return Err(refuse(format!(
+                "{listening} of {members} nodes accept connections, so the cluster may still have a quorum; \
+                 stop them, or use --force if something else listens there"
+            )));
+        }
+        Ok(())
+    }
+}
+
 /// A member that a recovery shuts out.
 #[derive(Clone, Debug, Serialize)]
 pub struct FormerMember {

@@ -248,6 +248,9 @@ fn advice(
     degraded: &BTreeMap<NodeId, Degraded>,
     groups: &[(GroupId, Option<Status>)],
 ) -> (bool, String) {
+    if cluster.peers.lacks_control_quorum() {
+        return (false, "No: the quorum is lost; bring back the unreachable nodes.".to_owned());
+    }
     for (group, status) in groups {
         let Some(status) = status else {
             return (false, format!("No: {group} has no reachable leader; wait for the election."));

@@ -202,7 +202,8 @@ impl MailStore {
     /// Where IMAP and POP3 may read an account as this node last knew it. `None` while its shard has a
     /// quorum, unless `cluster.read_only_without_quorum` allows it, or if the account is not here.
     pub fn stale_location(&self, at: AccountRef) -> Option<AccountRef> {
-        let at = self.peers.serves_stale_reads(at.shard).then_some(at)?;
+        let at = self.peers.allows_stale_reads().then(|| self.account_ref(at.account))??;
+        let at = Some(at).filter(|at| self.peers.serves_stale_reads(at.shard))?;
         let state = self.shards.is_local(at.shard).then(|| read::state(&self.store, at).ok())??;
         state.is_some_and(|(state, _)| state == estafette_mailbox::AccountState::Live).then_some(at)
     }

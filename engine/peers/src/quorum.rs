@@ -43,10 +43,19 @@ impl Peers {
 
     /// Whether a shard has no quorum, and this node for now lets IMAP and POP3 read its replica.
     pub fn serves_stale_reads(&self, shard: ShardId) -> bool {
-        let limit = self.stale_reads_for.get().filter(|limit| !limit.is_zero());
-        limit.is_some_and(|limit| {
-            self.time_without_quorum(GroupId::shard(shard.0)).is_some_and(|time| time < *limit)
-        })
+        let time = || self.time_without_quorum(GroupId::shard(shard.0));
+        self.allows_stale_reads()
+            && time().zip(self.stale_reads_for.get()).is_some_and(|(time, limit)| time < *limit)
+    }
+
+    /// Whether `cluster.read_only_without_quorum` is set.
+    pub fn allows_stale_reads(&self) -> bool {
+        self.stale_reads_for.get().is_some_and(|limit| !limit.is_zero())
+    }
+
+    /// Whether this node reaches no majority of the control group at this moment.
+    pub fn lacks_control_quorum(&self) -> bool {
+        self.lacks_quorum(self.control.group())
     }
 
     /// Describes the quorum of the control group that this node waits for, as the object of "waits for".

@@ -56,7 +56,7 @@ pub(crate) async fn open(
     wait_for_leader(peers.control().group(), joined.then_some(CONTROL_TIMEOUT)).await?;
     wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT)).await?;
 
-    enter(Phase::Shards);
+    enter(Phase::Shards(Arc::clone(&peers)));
     let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
     let auth = {
         let (login, peers, group) = (config.login.clone(), Arc::clone(&peers), shared_state.clone());

@@ -25,6 +25,9 @@ pub(super) struct RecoverArguments {
     /// Do not ask for confirmation
     #[arg(long, conflicts_with = "dry_run")]
     yes: bool,
+    /// Recover even if most of the other nodes accept connections
+    #[arg(long)]
+    force: bool,
     /// Give all mailboxes a new UIDVALIDITY instead of a margin in their UIDs
     #[arg(long)]
     new_uidvalidity: bool,
@@ -44,6 +47,9 @@ impl RecoverArguments {
                 print_json(&plan)?;
             }
             return Ok(());
+        }
+        if !self.force {
+            plan.check_quorum_is_lost()?;
         }
         if !self.yes {
             estafette_cli::ask(EFFECT)?;
