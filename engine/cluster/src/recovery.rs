@@ -278,6 +278,7 @@ mod tests {
         let mut tx = store.transaction();
         keys.iter().for_each(|key| tx.put(Family::SharedState, key, [1]));
         store.apply(tx).unwrap();
+        std::fs::create_dir(data.path().join("cluster")).unwrap();
         begin(data.path(), &store).unwrap();
         assert_eq!(finish(data.path(), &store, false).unwrap(), 0);
         let is_kept = |key: [u8; 2]| store.read(Family::SharedState, &key).unwrap().is_some();
