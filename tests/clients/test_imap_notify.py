@@ -1,8 +1,12 @@
 """Tests NOTIFY, MULTISEARCH and INPROGRESS. InterIMAP is the real client for NOTIFY."""
 
+import contextlib
 import os
 import re
+import select
+import socket
 import subprocess
+import threading
 
 import pytest
 
@@ -172,22 +176,21 @@ def test_long_commands_report_their_progress(talk):
     assert talk.select("Copies")[0] == 400
 
 
-@needs("interimap")
-def test_interimap_synchronizes_on_notifications(server, account, talk, tmp_path):
-    mirror = server.accounts[-1]
+@contextlib.contextmanager
+def interimap(folder, server, local, remote, relay=None):
+    """Runs InterIMAP between two accounts. Yields a function that waits for a count in the local one."""
+    direct = "type = imaps\nhost = {}\nport = {}\nSSL_verify = NO".format(*server.address("imaps"))
+    relayed = relay and "type = imap\nhost = {}\nport = {}\nSTARTTLS = NO\ncompress = NO".format(*relay)
     settings = "database = state.db\n"
-    for side, user in (("local", mirror), ("remote", account)):
-        host, port = server.address("imaps")
-        settings += (f"[{side}]\ntype = imaps\nhost = {host}\nport = {port}\nSSL_verify = NO\n"
-                     f"username = {user['username']}\npassword = {user['password']}\n")
-    (tmp_path / "interimap").mkdir()
-    (tmp_path / "interimap" / "config").write_text(settings)
+    for side, user, route in ("local", local, direct), ("remote", remote, relayed or direct):
+        settings += f"[{side}]\n{route}\nusername = {user['username']}\npassword = {user['password']}\n"
+    (folder / "interimap").mkdir()
+    (folder / "interimap" / "config").write_text(settings)
     # With --notify, InterIMAP does not create its database.
-    (tmp_path / "interimap" / "state.db").touch()
-    talk.append("INBOX", TEXT)
+    (folder / "interimap" / "state.db").touch()
     # InterIMAP polls only every 15 minutes, so each later step needs a notification.
-    environment = {**os.environ, "XDG_CONFIG_HOME": str(tmp_path), "XDG_DATA_HOME": str(tmp_path)}
-    with Quiet(server, mirror) as copy, subprocess.Popen(["interimap", "--notify"], env=environment) as client:
+    environment = {**os.environ, "XDG_CONFIG_HOME": str(folder), "XDG_DATA_HOME": str(folder)}
+    with Quiet(server, local) as copy, subprocess.Popen(["interimap", "--notify"], env=environment) as client:
         def wait(name, item, count):
             def is_reached():
                 assert client.poll() is None, "InterIMAP has ended"
@@ -195,14 +198,44 @@ def test_interimap_synchronizes_on_notifications(server, account, talk, tmp_path
             mail.wait_for(is_reached, f"{item} {count} in {name}")
 
         try:
-            wait("INBOX", "MESSAGES", 1)
-            for name, count in (("Sent", 1), ("INBOX", 2), ("INBOX", 3)):
-                talk.append(name, TEXT)
-                wait(name, "MESSAGES", count)
-            talk.select("Sent")
-            talk.ok(r"STORE 1 +FLAGS (\Seen \Deleted)")
-            wait("Sent", "UNSEEN", 0)
-            talk.ok("EXPUNGE")
-            wait("Sent", "MESSAGES", 0)
+            yield wait
         finally:
             client.terminate()
+
+
+@needs("interimap")
+def test_interimap_synchronizes_on_notifications(server, account, talk, tmp_path):
+    talk.append("INBOX", TEXT)
+    with interimap(tmp_path, server, server.accounts[-1], account) as wait:
+        wait("INBOX", "MESSAGES", 1)
+        for name, count in (("Sent", 1), ("INBOX", 2), ("INBOX", 3)):
+            talk.append(name, TEXT)
+            wait(name, "MESSAGES", count)
+        talk.select("Sent")
+        talk.ok(r"STORE 1 +FLAGS (\Seen \Deleted)")
+        wait("Sent", "UNSEEN", 0)
+        talk.ok("EXPUNGE")
+        wait("Sent", "MESSAGES", 0)
+
+
+@needs("interimap")
+def test_interimap_gets_a_message_that_crosses_its_select(server, account, talk, tmp_path):
+    selected = []
+
+    def relay(listener):
+        """Holds the second SELECT back until the server has announced a message in the first mailbox."""
+        plain = socket.create_connection(server.address("imaps"))
+        with contextlib.suppress(OSError), listener.accept()[0] as client, \
+                server.tls().wrap_socket(plain, server_hostname=server.address("imaps")[0]) as remote:
+            while (ready := select.select([client, remote], [], [], 60)[0]) and (data := ready[0].recv(65536)):
+                if ready[0] is client and b" SELECT " in data:
+                    selected.append(data.split()[2].decode())
+                    if len(selected) == 2:
+                        talk.append(selected[0], TEXT)
+                        select.select([remote], [], [], 20)
+                (remote if ready[0] is client else client).sendall(data)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=relay, args=(listener,), daemon=True).start()
+        with interimap(tmp_path, server, server.accounts[-2], account, listener.getsockname()) as wait:
+            wait(mail.wait_for(lambda: selected, "a SELECT")[0], "MESSAGES", 1)

@@ -159,6 +159,13 @@ impl Sync {
         }
         if let Some(count) = view.take_exists() {
             core.encoder.exists(count);
+            // Between commands, EXISTS can cross a SELECT. InterIMAP then discards it, and returns to
+            // the mailbox only if its mod-sequence has grown. Dovecot sends this response too.
+            let knows_all = self.flags && !view.has_expunged();
+            if core.enabled.qresync && matches!(self.then, Then::Wait(_)) && knows_all {
+                let code = Code::HighestModSeq(view.reported_modseq());
+                core.encoder.untagged(Condition::Ok, Some(&code), "Highest modification sequence");
+            }
         }
         let uids = view.take_arrived();
         if let Some(notify) = &mut core.notify {

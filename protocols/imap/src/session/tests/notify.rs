@@ -92,6 +92,15 @@ fn delayed_expunges_wait_for_a_command() {
 }
 
 #[test]
+fn a_qresync_client_learns_the_mod_sequence_of_new_messages() {
+    let (mut client, _) = sessions(&format!("(selected ({MESSAGES} FlagChange))"));
+    run_all(&mut client, &["ENABLE QRESYNC"]);
+    deliver(&client, "INBOX");
+    assert_eq!(client.notify(), "* 4 EXISTS\r\n* OK [HIGHESTMODSEQ 5] Highest modification sequence\r\n");
+    assert_eq!(client.notify(), "");
+}
+
+#[test]
 fn without_events_the_selected_mailbox_is_a_snapshot() {
     let (mut client, mut other) = sessions("(selected NONE)");
     run_all(&mut other, &["STORE 2 +FLAGS (\\Seen)"]);
