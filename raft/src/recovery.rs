@@ -23,6 +23,8 @@ pub struct Replica {
     pub changed_ms: u64,
     /// Whether a snapshot is half installed. The node must run once to finish that.
     pub is_installing: bool,
+    /// The number of voters in the last applied membership.
+    pub voters: usize,
 }
 
 /// The groups that have any metadata.
@@ -57,7 +59,8 @@ pub fn replicas(store: &Store) -> Result<Vec<Replica>, Error> {
         let is_installing = store.read(Family::RaftMeta, &keys::meta(group, Meta::Installing))?.is_some()
             || applied.log_id.map(|id| id.index) > last.map(|id| id.index);
         if last.is_some() || is_installing {
-            replicas.push(Replica { group, changed_ms: applied.time_ms, is_installing });
+            let voters = applied.membership.membership().voter_ids().count();
+            replicas.push(Replica { group, changed_ms: applied.time_ms, is_installing, voters });
         }
     }
     Ok(replicas)

@@ -288,3 +288,21 @@ def test_a_survivor_recovers_and_founds_a_new_cluster(own_cluster):
     equal(own_cluster)
     for node in own_cluster.nodes:
         assert found(node, accounts[0]) == [text("kept"), text("afterwards")]
+
+
+def test_a_recovery_can_be_forced_beside_nodes_that_hang(own_cluster):
+    survivor, *others = own_cluster.start().nodes
+    account = own_cluster.accounts[1]
+    deliver(survivor, account, text("kept"))
+    equal(own_cluster)
+    survivor.kill()
+    try:
+        for node in others:
+            node.process.send_signal(signal.SIGSTOP)
+        assert "--force" in (refused := recover(survivor, "--yes")).stderr, refused
+        assert "standalone now" in (done := recover(survivor, "--yes", "--force")).stdout, done
+    finally:
+        for node in others:
+            node.kill()
+    survivor.start()
+    assert found(survivor, account) == [text("kept")]

@@ -34,6 +34,8 @@ const MISSING_MAX: usize = 100_000;
 pub struct RecoveryPlan {
     /// The other members.
     pub former_nodes: Vec<FormerMember>,
+    /// The number of voters of the control group, as far as this node knows.
+    pub voters: usize,
     /// The time of the last change of the directory that this node has, in ms since 1970.
     pub directory_ms: u64,
     /// All shards.
@@ -46,11 +48,12 @@ impl RecoveryPlan {
     /// Checks that the old cluster has stopped, as far as this node can tell.
     ///
     /// # Errors
-    /// [`Error::Recovery`] if a majority of its members accept connections.
+    /// [`Error::Recovery`] if enough members for a quorum accept connections. Learners count too,
+    /// because they may have become voters since this node stopped.
     pub fn check_quorum_is_lost(&self) -> Result<(), Error> {
         let (members, listening) =
             (self.former_nodes.len() + 1, self.former_nodes.iter().filter(|one| one.is_listening).count());
-        if listening > members / 2 {
+        if listening > self.voters / 2 {
             return Err(refuse(format!(
                 "{listening} of {members} nodes accept connections, so the cluster may still have a quorum; \
                  stop them, or use --force if something else listens there"
@@ -131,6 +134,7 @@ pub fn inspect(data: &Path, store: &Store) -> Result<RecoveryPlan, Error> {
     let missing_messages = store.missing(None, MISSING_MAX).map_err(failed)?.len();
     Ok(RecoveryPlan {
         former_nodes: former_nodes.collect(),
+        voters: replicas.iter().find(|one| one.group == GroupId::CONTROL).map_or(0, |one| one.voters),
         directory_ms,
         shards: shards.collect(),
         missing_messages,
@@ -268,6 +272,21 @@ mod tests {
             let chosen = choose_shard(ShardId(1), &[1, 2, 3].map(ShardId), copy).unwrap();
             assert_eq!(chosen, (ShardId(shard), is_complete), "{first:?} and {second:?}");
         }
+    }
+
+    #[test]
+    fn three_of_seven_nodes_may_be_a_quorum() {
+        let plan = |listening| RecoveryPlan {
+            former_nodes: (0..6)
+                .map(|node| FormerMember { node, address: String::new(), is_listening: node < listening })
+                .collect(),
+            voters: 5,
+            directory_ms: 0,
+            shards: Vec::new(),
+            missing_messages: 0,
+        };
+        assert!(plan(2).check_quorum_is_lost().is_ok());
+        assert!(plan(3).check_quorum_is_lost().is_err());
     }
 
     #[test]

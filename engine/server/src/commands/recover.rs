@@ -83,7 +83,7 @@ fn describe(plan: &RecoveryPlan) -> Vec<String> {
             Some(0) => "no change known".to_owned(),
             Some(time_ms) => timestamp(time_ms),
         };
-        format!("  shard {} ({} accounts): {state}", one.shard, one.accounts)
+        format!("  shard {} (accounts: {}): {state}", one.shard, one.accounts)
     }));
     if plan.missing_messages > 0 {
         lines.push(format!("The content of {} messages has not reached this node.", plan.missing_messages));
