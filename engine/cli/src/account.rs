@@ -89,7 +89,7 @@ pub enum AccountCommand {
         #[command(flatten)]
         account: AccountArgument,
         /// Read the password from standard input
-        #[arg(long)]
+        #[arg(long, alias = "password-stdin")]
         stdin: bool,
         /// Remove the password, which prevents logins
         #[arg(long, conflicts_with = "stdin")]

@@ -97,7 +97,8 @@ impl DeletedCommand {
                     Kind::Account => client.call(Method::POST, &path).await?,
                     Kind::Domain => client.post(&path, &wire::DomainRestore { plan }).await?,
                 };
-                output.done(&restored, &format!("{name} restored"))
+                let noun = if matches!(kind, Kind::Account) { "account" } else { "domain" };
+                output.done(&restored, &format!("{noun} {name} restored"))
             }
             DeletedCommand::Purge { kind, name, yes } => {
                 let path = find(&mut client, kind, &name).await?;
