@@ -1,11 +1,23 @@
 """Tests that a node serves requests while it is still fetching blobs from other nodes."""
 
+import secrets
 import threading
 
-from clustered import CONFIG, deliver, equal, found, text
-from nodes import Cluster, Node
+import pytest
 
-# The log keeps some entries for those who lag a little; whoever lacks more gets a snapshot, and bodies by themselves.
+import mail
+from api import metrics
+from clustered import CONFIG, configure, deliver, equal, found, text
+from imap_talk import Talk
+from jmap import Jmap
+from nodes import Cluster, Node
+from tenants import Tenant, console
+from test_filter import CONFIG as FILTER, await_directory, send
+from test_filter_policies import SPAM
+from test_history import History, expunge
+from test_own_account import rule
+
+# A replica that lags by this many entries gets a snapshot, which has no blobs.
 MESSAGES = 1300
 SLOW_BYTES_PER_SECOND = 262_144
 
@@ -41,3 +53,93 @@ def test_missing_blobs_are_fetched_on_demand(tmp_path_factory, tmp_path):
     finally:
         late.stop()
         cluster.stop()
+
+
+SUBJECTS = [f"offer {number}" for number in range(10)]
+# Each reader has an account of its own, so that none profits from the fetches of another.
+READERS = ["search", "sort", "jmap", "pop", "history", "past", "largest", "rule", "files", "held", "release"]
+
+
+@pytest.fixture(scope="module")
+def restored(tmp_path_factory):
+    """Returns a node that has installed a snapshot and repairs slowly, and the accounts by name."""
+    config = CONFIG + "\n[raft]\nsnapshot_after_entries = 100\n" + FILTER.replace("bulk_recipients = 5", "")
+    cluster = Cluster(tmp_path_factory.mktemp("restored"), nodes=3, accounts=1, shards=1, config=config)
+    first, second, late = cluster.nodes
+    configure(late, "repair_rate = '64KiB'")
+    try:
+        tenant = Tenant(cluster.start().nodes[0])
+        accounts = {name: tenant.create(name) for name in READERS}
+        shard = console(first, "GET", home(tenant.ann))["shard"]
+        first.command("cluster", "set", "--auto-rebalance", "false")
+        for name, account in accounts.items():
+            if console(first, "GET", home(account))["shard"] != shard:
+                first.command("cluster", "migrate", account["username"], "--to", str(shard))
+            console(first, "PATCH", f"{home(account)}/filter", {"threshold": 3, "mode": "quarantine"})
+        await_directory(cluster)
+        late.stop()
+        for name, account in accounts.items():
+            for subject in SUBJECTS:
+                if name in ("held", "release"):
+                    send(first, account["address"], subject, SPAM)
+                elif name == "files":
+                    console(first, "PUT", f"{home(account)}/files/{subject[-1]}", subject)
+                else:
+                    with Talk(first, account) as talk:
+                        talk.append("INBOX", text(subject, f"For {name}\r\n".encode()))
+        for name in "history", "past":
+            expunge(mail.imap(first, accounts[name]), "INBOX")
+        with Talk(first, tenant.ann) as talk:
+            for number in range(MESSAGES):
+                talk.append("INBOX", text(number, secrets.token_urlsafe(12_000).encode() + b"\r\n"))
+        late.start()
+        mail.wait_for(lambda: metrics(late).get("estafette_storage_missing_blobs", 0) > MESSAGES / 2, "a snapshot")
+        yield late, second, accounts
+    finally:
+        cluster.stop()
+
+
+def home(account):
+    return f"/accounts/{account['username']}"
+
+
+def subjects(page):
+    return sorted(item["subject"] or "" for item in page["items"])
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_every_reader_fetches_missing_blobs(restored, reader):
+    node, complete, accounts = restored
+    account, numbers = accounts[reader], list(range(1, len(SUBJECTS) + 1))
+    path, fetched = home(account), "estafette_storage_blobs_fetched_total"
+    before = metrics(node).get(fetched, 0)
+    match reader:
+        case "search" | "sort":
+            with Talk(node, account) as talk:
+                talk.select("INBOX")
+                (line,) = talk.ok("SEARCH BODY For" if reader == "search" else "SORT (SUBJECT) UTF-8 ALL")
+                assert [int(word) for word in line.split()[2:]] == numbers
+        case "jmap":
+            assert len(Jmap(node, account)("Email/query", sort=[{"property": "subject"}])["ids"]) == len(SUBJECTS)
+        case "pop":
+            client = mail.pop3(node, account)
+            assert all(b"For pop" in client.retr(number)[1] for number in numbers)
+        case "history":
+            assert History(node, account).subjects(search="offer") == SUBJECTS[::-1]
+        case "past":
+            for one in History(complete, account).messages():
+                assert "For past" in History(node, account).get(f"/messages/{one['id']}")["text"]
+        case "largest":
+            assert subjects(console(node, "GET", f"{path}/storage/largest")) == SUBJECTS
+        case "rule":
+            result = console(node, "POST", f"{path}/rules/preview", {"rule": rule("offer", mark_read=True), "mailbox": "INBOX"})
+            assert result["matched"] == result["examined"] > 0
+        case "files":
+            assert len(console(node, "GET", f"{path}/files")["items"]) == len(SUBJECTS)
+        case "held":
+            assert subjects(console(node, "GET", f"{path}/quarantine")) == SUBJECTS
+        case "release":
+            for number in numbers[::2]:
+                assert "lottery" in console(node, "GET", f"{path}/quarantine/{number}")["text"]
+                console(node, "POST", f"{path}/quarantine/{number + 1}/release")
+    assert metrics(node).get(fetched, 0) > before, "no blob was missing, so nothing was shown"

@@ -139,6 +139,7 @@ impl Antispam {
     pub fn mark(self: &Arc<Self>, at: MailboxRef, uids: &UidSet, marked: Report) -> Result<usize, Error> {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
+        self.mail.prefetch(messages.iter().map(|message| message.row.blob));
         for read::Message { row, .. } in &messages {
             self.report(Reported { at: at.owner(), blob: row.blob, size: row.size, waits: 0 }, marked, None)?;
         }

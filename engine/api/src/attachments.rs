@@ -26,8 +26,12 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(put, delete))
 }
 
-fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
-    let files = files::list(api.mail.store(), at)?;
+async fn stored(api: &Api, at: AccountRef) -> Result<Vec<AttachmentFile>, ApiError> {
+    Ok(api.mail.read_fetching(|| files::list(api.mail.store(), at)).await?)
+}
+
+async fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
+    let files = stored(api, at).await?;
     let items = files.into_iter().map(|file| wire::Attachment {
         name: file.name,
         media_type: file.media_type,
@@ -48,7 +52,7 @@ pub(super) async fn list(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
     let at = locate_named(&api, caller, &name).await?;
-    listing(&api, at)
+    listing(&api, at).await
 }
 
 /// Stores the body as a file of at most 10 MiB, replacing any file of the same name.
@@ -78,7 +82,7 @@ pub(super) async fn put(
     let media_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let media_type = media_type.filter(|kind| kind.contains('/')).unwrap_or("application/octet-stream");
     let at = locate(&api, account.id).await?;
-    let before = files::list(api.mail.store(), at)?;
+    let before = stored(&api, at).await?;
     let same: Vec<Uid> = before.iter().filter(|file| file.name == name).map(|file| file.uid).collect();
     if same.is_empty() && before.len() >= FILES_MAX {
         return Err(Refusal::TooMany { field: "files".to_owned(), max: FILES_MAX as u64 }.into());
@@ -102,7 +106,7 @@ pub(super) async fn put(
         return Err(refusal.into());
     }
     remove_all(&api, at, same).await?;
-    listing(&api, locate(&api, account.id).await?)
+    listing(&api, locate(&api, account.id).await?).await
 }
 
 /// Deletes a file.
@@ -121,13 +125,13 @@ pub(super) async fn delete(
 ) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
     let account: AccountId = caller.account(&api.directory(), &account)?.id;
     let at = locate(&api, account).await?;
-    let found = files::list(api.mail.store(), at)?.into_iter().filter(|file| file.name == name);
+    let found = stored(&api, at).await?.into_iter().filter(|file| file.name == name);
     let found: Vec<Uid> = found.map(|file| file.uid).collect();
     if found.is_empty() {
         return Err(ApiError::NoSuchFile);
     }
     remove_all(&api, at, found).await?;
-    listing(&api, locate(&api, account).await?)
+    listing(&api, locate(&api, account).await?).await
 }
 
 async fn remove_all(api: &Api, at: AccountRef, uids: Vec<Uid>) -> Result<(), ApiError> {

@@ -157,7 +157,7 @@ async fn release_remotely(
 async fn deliver(api: &Api, arrival_ms: u64, challenge: &Challenge) -> Result<(), ApiError> {
     let account = AccountId(challenge.account);
     let at = mailboxes::locate(api, account).await?;
-    let uid = quarantine::find_by_queue_id(api, at, &challenge.trace, arrival_ms)?;
+    let uid = quarantine::find_by_queue_id(api, at, &challenge.trace, arrival_ms).await?;
     quarantine::release_one(api, at, uid).await?;
     api.antispam.publish(Event::Released(challenge.id));
     metrics::counter!("estafette_filter_challenges_total", "event" => "released").increment(1);

@@ -88,7 +88,7 @@ impl Jmap {
 }
 
 impl Context {
-    pub(crate) fn mail(&self) -> &MailStore {
+    pub(crate) fn mail(&self) -> &Arc<MailStore> {
         &self.jmap.mail
     }
 

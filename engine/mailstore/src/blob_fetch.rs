@@ -1,15 +1,18 @@
 //! Fetches blobs from other nodes.
 //!
-//! A replica that was installed from a snapshot refers to blobs that it does not have yet. Blobs
-//! belong to no group, so any node may supply one; its hash verifies it. Requests are hedged: when a
-//! node stalls, the next one is asked as well.
+//! After a snapshot or a migration, a replica refers to blobs that it does not have yet. A request
+//! that reads messages must therefore fetch them, whereas background work waits for the repair.
+//! Blobs belong to no group, so any node may supply one; its hash verifies it. Requests are hedged:
+//! when a node stalls, the next one is asked as well.
 
-use crate::MailStore;
+use crate::{Error, MailStore};
 use estafette_raft::{GroupId, NodeId};
 use estafette_storage::{Batch, BlobHash, NewBlob};
 use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
+use futures_util::stream::{self, FuturesUnordered};
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
@@ -17,14 +20,64 @@ use tokio::time::{Instant, sleep_until};
 pub const HEDGE_DELAY: Duration = Duration::from_secs(1);
 /// How long a session waits for a missing blob.
 const ON_DEMAND_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a request waits for a batch of missing blobs.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(15);
+/// The most concurrent fetches of one batch.
+const FETCHES_MAX: usize = 8;
 
 impl MailStore {
+    /// Runs `read`, and repeats it after fetching each blob that it finds missing.
+    ///
+    /// # Errors
+    /// That of `read`, if it has another cause or no node supplies the blob in time.
+    pub async fn read_fetching<T>(&self, read: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
+        let deadline = Instant::now() + BATCH_TIMEOUT;
+        loop {
+            let result = read();
+            match result.as_ref().err().and_then(Error::missing_blob) {
+                Some(hash) if Instant::now() < deadline && self.fetch_on_demand(hash).await => {}
+                _ => return result,
+            }
+        }
+    }
+
+    /// Fetches those of the blobs that this node lacks, in the given order. Returns `false` if time ran
+    /// out. A blob that no node has stays missing. This call blocks, and must run on a blocking thread
+    /// of the runtime.
+    pub fn prefetch(self: &Arc<Self>, blobs: impl IntoIterator<Item = BlobHash>) -> bool {
+        if !self.peers.is_joined() {
+            return true;
+        }
+        let mut seen = BTreeSet::new();
+        let is_missing = |hash: &BlobHash| matches!(self.store.blob(hash), Ok(None)) && seen.insert(*hash);
+        let missing: Vec<BlobHash> = blobs.into_iter().filter(is_missing).collect();
+        if missing.is_empty() {
+            return true;
+        }
+        let (mail, runtime) = (Arc::clone(self), tokio::runtime::Handle::current());
+        // A task is cancelled at shutdown, whereas a timer on this thread would panic.
+        let task = runtime.spawn(async move { mail.fetch_batch(missing, BATCH_TIMEOUT).await });
+        runtime.block_on(task).unwrap_or(false)
+    }
+
+    /// Fetches and stores blobs. Returns `false` if time ran out; those that have arrived are kept.
+    pub(crate) async fn fetch_batch(&self, missing: Vec<BlobHash>, timeout: Duration) -> bool {
+        let fetches = stream::iter(missing).map(|hash| self.fetch_and_store(hash, timeout));
+        let deadline = Instant::now() + timeout;
+        let _ = tokio::time::timeout_at(deadline, fetches.buffer_unordered(FETCHES_MAX).count()).await;
+        Instant::now() < deadline
+    }
+
     /// Fetches and stores a blob that a session is waiting for. Returns whether that succeeded in time.
     pub(crate) async fn fetch_on_demand(&self, hash: BlobHash) -> bool {
+        self.fetch_and_store(hash, ON_DEMAND_TIMEOUT).await
+    }
+
+    async fn fetch_and_store(&self, hash: BlobHash, timeout: Duration) -> bool {
         if !self.peers.is_joined() {
             return false;
         }
-        match tokio::time::timeout(ON_DEMAND_TIMEOUT, self.fetch_blob(hash, &|_| Instant::now())).await {
+        match tokio::time::timeout(timeout, self.fetch_blob(hash, &|_| Instant::now())).await {
             Ok(Some(blob)) => self.store_fetched(vec![blob]).await,
             _ => false,
         }

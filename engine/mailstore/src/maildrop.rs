@@ -108,14 +108,8 @@ impl MaildropSession {
         };
         self.begun = found;
         let Some((_, hash, size)) = found else { return Ok(None) };
-        let body = || self.mail.store.blob_with_len(hash, size);
-        match body().read(range.clone()) {
-            // Fetch the blob from another node.
-            Err(estafette_storage::Error::Missing { hash }) if self.mail.fetch_on_demand(hash).await => {
-                Ok(Some(body().read(range)?))
-            }
-            read => Ok(Some(read?)),
-        }
+        let store = &self.mail.store;
+        self.mail.read_fetching(|| Ok(Some(store.blob_with_len(hash, size).read(range.clone())?))).await
     }
 
     /// Retries a failed lookup in the account's new shard, if it has migrated.

@@ -430,7 +430,10 @@ impl MailStore {
             })
         };
         // The task fails only by a panic, which has been logged.
-        tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Unavailable))
+        match tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Unavailable))? {
+            Response::Quarantine(answer) => self.complete_quarantine(answer).await.map(Response::Quarantine),
+            response => Ok(response),
+        }
     }
 }
 

@@ -25,15 +25,17 @@ impl MailStore {
     /// # Errors
     /// [`Error::Storage`] if a message that is not indexed cannot be read.
     pub fn email_sort_keys<T>(
-        &self,
+        self: &std::sync::Arc<Self>,
         view: &AccountView,
         emails: &[(EmailId, BlobHash)],
         wanted: SortFields,
         mut map: impl FnMut(EmailId, &SortKeys<'_>) -> T,
     ) -> Result<Vec<T>, Error> {
         let map = |(id, _): &(EmailId, BlobHash), keys: &SortKeys<'_>| map(*id, keys);
-        Ok(self
-            .read_index(view, |index| index.sort_keys(self.source(), emails, |email| *email, wanted, map))?)
+        self.read_index(view, |index| {
+            let fetch = |blobs: Vec<BlobHash>| _ = self.prefetch(blobs);
+            Ok(index.sort_keys(self.source(), emails, |email| *email, wanted, fetch, map)?)
+        })
     }
 
     pub(crate) fn source(&self) -> Source<'_> {

@@ -124,7 +124,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Maps the sort keys of the `email` of each item, and returns the results in the order of
-    /// `items`. `map` is called in no particular order.
+    /// `items`. `map` is called in no particular order. `prepare` gets the blobs that must be read
+    /// because the index lacks their keys.
     ///
     /// # Errors
     /// [`Error`] if a message that is not indexed cannot be read.
@@ -134,6 +135,7 @@ impl<'a> Reader<'a> {
         items: &[I],
         email: impl Fn(&I) -> (EmailId, BlobHash),
         wanted: SortFields,
+        prepare: impl FnOnce(Vec<BlobHash>),
         mut map: impl FnMut(&I, &SortKeys<'_>) -> T,
     ) -> Result<Vec<T>, Error> {
         let columns = Column::selected(wanted);
@@ -152,6 +154,8 @@ impl<'a> Reader<'a> {
             });
             self.is_damaged |= read.is_err();
         }
+        let unindexed = results.iter().zip(items).filter(|(keys, _)| keys.is_none() && !columns.is_empty());
+        prepare(unindexed.map(|(_, item)| email(item).1).collect());
         let mut references = Vec::new();
         let complete = |(result, item): (Option<T>, &I)| {
             if let Some(result) = result {

@@ -6,7 +6,9 @@ use estafette_api_types as wire;
 use estafette_directory::Refusal;
 use estafette_filter::{Message, READ_MAX_BYTES};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MessageRow, Response, SpecialUse, read};
+use estafette_mailstore::MailStore;
 use estafette_storage::{BlobHash, Store};
+use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 /// The first read of a message, which nearly always covers its header.
@@ -28,13 +30,13 @@ pub(super) async fn locate(api: &Api, caller: Caller, name: &str) -> Result<Acco
 /// Runs a scan of the store on a blocking thread.
 pub(super) async fn scan<T: Send + 'static>(
     api: &Api,
-    work: impl FnOnce(&Store) -> Result<T, ApiError> + Send + 'static,
+    work: impl FnOnce(&Arc<MailStore>) -> Result<T, ApiError> + Send + 'static,
 ) -> Result<T, ApiError> {
     let permit = SCANS.acquire().await.map_err(|_| ApiError::Unexpected)?;
-    let store = api.mail.store().clone();
+    let mail = Arc::clone(&api.mail);
     tokio::task::spawn_blocking(move || {
         let _permit = permit;
-        work(&store)
+        work(&mail)
     })
     .await?
 }
@@ -55,7 +57,8 @@ pub(super) fn special_name(api: &Api, at: AccountRef, wanted: SpecialUse) -> Res
     Ok(found.map_or_else(|| MailboxName::parse(wanted.default_name()), |(name, _)| Ok(name))?)
 }
 
-/// Reads the header of a message, or as much of the message as delivery examines.
+/// Reads the header of a message, or as much of the message as delivery examines. The caller
+/// first calls [`MailStore::prefetch`].
 pub(super) fn prefix(store: &Store, row: &MessageRow, with_body: bool) -> Result<Vec<u8>, ApiError> {
     blob_prefix(store, row.blob, row.size, with_body)
 }

@@ -21,9 +21,11 @@ use estafette_mailbox::{
     AccountRef, Action, COMMAND_MESSAGES_MAX, FlagChange, Flags, MailboxName, MailboxRef, Refusal, Response,
     SpecialUse, read,
 };
+use estafette_mailstore::MailStore;
 use estafette_sieve::rules::{Actions, Rule};
 use estafette_storage::Store;
 use estafette_types::{MailboxId, Uid, UidSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -58,7 +60,8 @@ struct Found {
 }
 
 impl Run {
-    fn scan(self, store: &Store) -> Result<Found, ApiError> {
+    fn scan(self, mail: &Arc<MailStore>) -> Result<Found, ApiError> {
+        let store = mail.store();
         let (mailbox, row) =
             read::mailbox_by_name(store, self.at, &self.mailbox)?.ok_or(Refusal::NoMailbox)?;
         let validity = row.uid_validity.0.get();
@@ -74,6 +77,7 @@ impl Run {
         let mut found = Found { mailbox, uids: UidSet::new(), result: wire::RuleRunResult::default() };
         let (started, mut lowest) = (Instant::now(), part.first().copied());
         for stored in read::messages_of(store, mailbox, &part)?.iter().rev() {
+            mail.prefetch([stored.row.blob]);
             self.examine(store, stored, &mut found);
             if found.result.items.len() >= PREVIEW_MAX || started.elapsed() > SCAN_TIME_MAX {
                 lowest = Some(stored.uid);
@@ -125,7 +129,7 @@ async fn find(
     if read::account(api.mail.store(), at)?.is_none() {
         execute(api, at, Action::Ensure).await?;
     }
-    Ok((rule, messages::scan(api, move |store| run.scan(store)).await?))
+    Ok((rule, messages::scan(api, move |mail| run.scan(mail)).await?))
 }
 
 /// Returns the mailbox of this name, which is created and subscribed to if necessary.

@@ -11,9 +11,9 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_filter::Message;
 use estafette_mailbox::{AccountRef, Action, MailboxName, Response, SpecialUse, read};
-use estafette_mailstore::BATCH_MESSAGES;
-use estafette_storage::Store;
+use estafette_mailstore::{BATCH_MESSAGES, MailStore};
 use estafette_types::Uid;
+use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -28,7 +28,8 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(largest)).routes(routes!(empty))
 }
 
-fn find_largest(store: &Store, at: AccountRef) -> Result<wire::LargestMessages, ApiError> {
+fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMessages, ApiError> {
+    let store = mail.store();
     let mailboxes = read::mailboxes(store, at)?;
     // Sorted by descending size.
     let mut kept: Vec<(&MailboxName, read::Message)> = Vec::with_capacity(LARGEST_MAX + 1);
@@ -44,6 +45,7 @@ fn find_largest(store: &Store, at: AccountRef) -> Result<wire::LargestMessages, 
             kept.truncate(LARGEST_MAX);
         }
     }
+    mail.prefetch(kept.iter().map(|(_, stored)| stored.row.blob));
     let items = kept.into_iter().map(|(name, stored)| {
         // A message that cannot be read still takes space, so it is listed without its headers.
         let header = messages::prefix(store, &stored.row, false).unwrap_or_default();
@@ -64,7 +66,7 @@ async fn largest(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::LargestMessages>, ApiError> {
     let at = messages::locate(&api, caller, &name).await?;
-    messages::scan(&api, move |store| find_largest(store, at)).await.map(Json)
+    messages::scan(&api, move |mail| find_largest(mail, at)).await.map(Json)
 }
 
 /// Requires that the account stores no new mail, and that the request repeats its username.

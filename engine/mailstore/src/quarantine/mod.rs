@@ -10,12 +10,15 @@ pub(crate) use index::Index;
 
 use crate::{Error, Gathered, MailStore};
 use estafette_mailbox::{AccountRef, MailboxName, MailboxRef, MessageRow, read};
-use estafette_storage::{Store, View};
+use estafette_storage::{BlobHash, Store, View};
 use estafette_types::{AccountId, DomainId, ShardId, UidSet};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
+use std::time::Duration;
 
+/// How long a listing waits for missing blobs. It must be less than the timeout of a remote query.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Only this much of a message is searched for its headers.
 const HEADER_MAX_BYTES: u64 = 64 * 1024;
 /// A longer header field is truncated.
@@ -74,6 +77,9 @@ pub struct QuarantineEntry {
     /// A header section with the sender, the subject and the filter's results, not yet decoded. It
     /// is empty if the message cannot be read.
     pub header: Vec<u8>,
+    /// The blob, if the node that reads the shard does not have it.
+    #[serde(skip)]
+    missing: Option<BlobHash>,
 }
 
 /// A question to one shard.
@@ -174,7 +180,7 @@ fn merge(
         let reader = match readers.remove(&account) {
             Some(reader) => {
                 if let Some((position, row)) = reader.message(view, reader.left)? {
-                    entries.push(QuarantineEntry { position, size: row.size, header: header(view, &row) });
+                    entries.push(entry(view, position, row.blob, row.size));
                 }
                 Some(Reader { left: reader.left.saturating_sub(1), ..reader })
             }
@@ -191,8 +197,9 @@ fn merge(
 }
 
 /// Collects the first of each listed field. One unreadable message must not hide the others.
-fn header(view: &View, row: &MessageRow) -> Vec<u8> {
-    let start = view.blob_with_len(row.blob, row.size).read(0..HEADER_MAX_BYTES.min(row.size));
+fn entry(view: &View, position: QuarantinePosition, blob: BlobHash, size: u64) -> QuarantineEntry {
+    let start = view.blob_with_len(blob, size).read(0..HEADER_MAX_BYTES.min(size)).map_err(Error::from);
+    let missing = start.as_ref().err().and_then(Error::missing_blob);
     let start = start.map(|pieces| pieces.concat()).unwrap_or_default();
     let mut header = Vec::new();
     for name in LISTED_FIELDS {
@@ -203,10 +210,26 @@ fn header(view: &View, row: &MessageRow) -> Vec<u8> {
         }
     }
     header.extend_from_slice(b"\r\n");
-    header
+    QuarantineEntry { position, size, header, missing }
 }
 
 impl MailStore {
+    /// Fetches the messages of a local answer that this node lacks, and fills in their headers.
+    pub(crate) async fn complete_quarantine(&self, answer: Answer) -> Result<Answer, Error> {
+        let Answer::Entries(mut entries) = answer else { return Ok(answer) };
+        self.fetch_batch(entries.iter().filter_map(|one| one.missing).collect(), FETCH_TIMEOUT).await;
+        let view = self.store.view();
+        crate::session::blocking(move || {
+            for one in &mut entries {
+                if let Some(blob) = one.missing {
+                    *one = entry(&view, one.position, blob, one.size);
+                }
+            }
+            Ok(Answer::Entries(entries))
+        })
+        .await
+    }
+
     /// Returns the quarantines of a domain's accounts that are not empty, in no particular order.
     pub async fn quarantine_counts(&self, domain: DomainId) -> Gathered<Vec<QuarantineCount>> {
         let shards = self.directory().read().shards().to_vec();

@@ -21,6 +21,8 @@ const SEARCHES_MAX: usize = 8;
 const SLICE_MESSAGES: u32 = 4096;
 /// A slice ends after reading this many bytes.
 const SLICE_BYTES: u64 = 8 << 20;
+/// A missing blob is fetched together with those of this many further messages, and ends the slice.
+const FETCH_AHEAD_MESSAGES: u32 = 64;
 /// The most messages that are searched on the calling thread.
 const INLINE_MESSAGES_MAX: u32 = 512;
 const _: () = assert!(INLINE_MESSAGES_MAX <= SLICE_MESSAGES);
@@ -192,6 +194,18 @@ impl<Q: Query> Search<Q> {
         Ok(self)
     }
 
+    fn is_proposed(&self, message: &Message) -> bool {
+        self.proposed.as_ref().is_none_or(|proposed| proposed.contains(message.row.email))
+    }
+
+    /// Fetches the missing blob of a message. Those of the `next` ones are probably missing too.
+    fn fetch_ahead(&self, message: Message, mut next: UidSet) -> Result<(), Error> {
+        let uids: Vec<Uid> = next.split_off_first(FETCH_AHEAD_MESSAGES).iter().collect();
+        let all = std::iter::once(message).chain(read::messages_of(&self.view, self.at, &uids)?);
+        self.mail.prefetch(all.filter(|one| self.is_proposed(one)).map(|one| one.row.blob));
+        Ok(())
+    }
+
     /// Evaluates the next candidates.
     fn slice(mut self, thread: Thread) -> Result<Search<Q>, Error> {
         let slice = self.rest.split_off_first(SLICE_MESSAGES);
@@ -202,7 +216,7 @@ impl<Q: Query> Search<Q> {
         let (mut bytes, mut read) = (0, 0);
         for message in rows(&snapshot, self.at, &slice)? {
             let message = message?;
-            if self.proposed.as_ref().is_some_and(|proposed| !proposed.contains(message.row.email)) {
+            if !self.is_proposed(&message) {
                 continue;
             }
             let mut candidate = Candidate::new(&snapshot, &self.keywords, message);
@@ -211,12 +225,19 @@ impl<Q: Query> Search<Q> {
                 self.rest = slice.clone();
                 break;
             }
-            if self.query.matches(&mut candidate)? {
+            let mut result = self.query.matches(&mut candidate);
+            let must_fetch = thread == Thread::Blocking
+                && result.as_ref().is_err_and(|error| error.missing_blob().is_some());
+            if must_fetch {
+                self.fetch_ahead(message, slice.after(message.uid))?;
+                result = self.query.matches(&mut candidate);
+            }
+            if result? {
                 self.matches.add(message);
             }
             bytes += candidate.content.bytes_read();
             read += u64::from(candidate.content.bytes_read() > 0);
-            if bytes > bytes_max {
+            if bytes > bytes_max || must_fetch {
                 self.rest = slice.after(message.uid).union(&self.rest);
                 break;
             }

@@ -11,6 +11,7 @@ use estafette_mailbox::{AccountView, Delta, Derived, MailboxCache, MailboxRef};
 use estafette_search::{SortFields, SortKeys};
 use estafette_storage::{BlobHash, Read};
 use estafette_types::{EmailId, MailboxId, Uid, UidSet};
+use std::sync::Arc;
 
 /// The default size of the cache of listings in bytes.
 pub(crate) const LISTINGS_BYTES: u64 = 32 << 20;
@@ -103,12 +104,12 @@ impl AccountSession {
         wanted: SortFields,
         mut map: impl FnMut(&Listed, &SortKeys<'_>) -> T + Send + 'static,
     ) -> Result<Vec<T>, Error> {
-        let at = self.mailbox(mailbox);
+        let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
         let permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
         let read = move |snapshot: &Snapshot<'_>| {
             // The work goes on if the session ends, so it keeps the permit.
             let _permit = permit;
-            let (mail, row) = (snapshot.mail, snapshot.mailbox(at)?);
+            let row = snapshot.mailbox(at)?;
             let account = AccountView::new(snapshot.view.clone(), at.owner())?;
             let account = account.ok_or_else(|| snapshot.missing(at.owner(), Error::MailboxGone))?;
             let is_cached = row.exists <= LISTING_MESSAGES_MAX && row.exists / LISTING_WASTE <= uids.len();
@@ -125,7 +126,15 @@ impl AccountSession {
                         }
                     };
                     let email = |message: &Listed| (message.email, message.blob);
-                    results.extend(index.sort_keys(mail.source(), &messages, email, wanted, &mut map)?);
+                    let fetch = |blobs: Vec<BlobHash>| _ = mail.prefetch(blobs);
+                    results.extend(index.sort_keys(
+                        mail.source(),
+                        &messages,
+                        email,
+                        wanted,
+                        fetch,
+                        &mut map,
+                    )?);
                 }
                 Ok(results)
             })

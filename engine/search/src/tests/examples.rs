@@ -64,8 +64,9 @@ fn sort_keys_follow_rfc_5256() {
     };
     // The index needs no blobs.
     let email = |email: &(EmailId, BlobHash)| (email.0, BlobHash([0; 32]));
-    let ids =
-        Reader::open(&view).sort_keys(fixture.source(), &emails(&view), email, ALL_KEYS, check).unwrap();
+    let ids = Reader::open(&view)
+        .sort_keys(fixture.source(), &emails(&view), email, ALL_KEYS, drop, check)
+        .unwrap();
     let root = ids[0].0.unwrap();
     assert_eq!(ids[1], (None, vec![root]));
     assert!(matches!(ids[2].1[..], [first, last] if first != root && last == root));
@@ -221,7 +222,7 @@ fn damage_to_any_row_is_bypassed_and_repaired() {
         let view = fixture.view();
         let mut index = Reader::open(&view);
         index.candidates(&search.filter());
-        index.sort_keys(fixture.source(), &emails(&view), |email| *email, ALL_KEYS, |_, _| ()).unwrap();
+        index.sort_keys(fixture.source(), &emails(&view), |email| *email, ALL_KEYS, drop, |_, _| ()).unwrap();
         noticed += usize::from(index.need() == Some(Need::Repair));
         fixture.review(Review::Verify);
         assert_eq!(fixture.segments(), [0; 0]);

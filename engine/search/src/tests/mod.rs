@@ -219,7 +219,9 @@ impl Fixture {
             }
         }
         let mut keys = |email: fn(&(EmailId, BlobHash)) -> (EmailId, BlobHash)| {
-            index.sort_keys(self.source(), &emails, email, ALL_KEYS, |_, keys| format!("{keys:?}")).unwrap()
+            index
+                .sort_keys(self.source(), &emails, email, ALL_KEYS, drop, |_, keys| format!("{keys:?}"))
+                .unwrap()
         };
         // No segment covers the ID 0, so these keys come from the messages.
         assert_eq!(keys(|email| *email), keys(|email| (EmailId(0), email.1)));

@@ -69,7 +69,8 @@ impl Account<'_> {
         let view = self.view();
         let (mut index, email) =
             (Reader::open(&view), view.email(EmailId(1)).expect("rows").expect("an email"));
-        let keys = index.sort_keys(self.source, &[email.blob], |blob| (email.id, *blob), ALL_KEYS, |_, _| ());
+        let keys =
+            index.sort_keys(self.source, &[email.blob], |blob| (email.id, *blob), ALL_KEYS, drop, |_, _| ());
         assert_eq!(keys.expect("a message that can be read").len(), 1);
         let filter = EmailFilter::<()>::Text(TextField::Text, text.to_owned());
         if let Ok(search) = EmailSearch::new(self.source, &mut index, &filter) {

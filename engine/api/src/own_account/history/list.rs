@@ -12,7 +12,9 @@ use estafette_directory::PAGE_MAX;
 use estafette_filter::Message;
 use estafette_lists::fold;
 use estafette_mailbox::{PastMessage, SystemFlags, Whereabouts};
-use estafette_storage::{Direction, Store};
+use estafette_mailstore::MailStore;
+use estafette_storage::Direction;
+use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -58,8 +60,8 @@ async fn mailboxes(
     QueryParams(query): QueryParams<wire::MomentQuery>,
 ) -> Result<Json<wire::Page<wire::PastMailbox>>, ApiError> {
     let scope = Scope::of(&api, caller, &name).await?;
-    let work = move |store: &Store| {
-        let Selection { history, .. } = scope.open(store, query.at_ms, None)?;
+    let work = move |mail: &Arc<MailStore>| {
+        let Selection { history, .. } = scope.open(mail.store(), query.at_ms, None)?;
         let mut items: Vec<wire::PastMailbox> = Vec::new();
         for past in history.mailboxes().values() {
             let current_name = past.current.as_ref().map(|(_, name)| name.to_string());
@@ -73,11 +75,11 @@ async fn mailboxes(
 }
 
 fn page(
-    store: &Store,
+    mail: &Arc<MailStore>,
     scope: Scope,
     query: &wire::PastMessageQuery,
 ) -> Result<wire::Page<wire::PastMessage>, ApiError> {
-    let selection = scope.open(store, query.at_ms, query.deleted_since_ms)?;
+    let selection = scope.open(mail.store(), query.at_ms, query.deleted_since_ms)?;
     let selection = selection.narrow(query.mailbox.as_deref(), query.drafts)?;
     let (limit, search) = (query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX), fold(query.search.trim()));
     let (first, last) = selection.positions.clone().into_inner();
@@ -85,13 +87,17 @@ fn page(
     let count = if selection.is_moment && search.is_empty() { limit } else { FILTERED_MAX };
     let found = selection.history.page(first..=last, Direction::Backward, count)?;
     let (mut items, mut next) = (Vec::new(), found.next);
-    for past in found.messages.iter().filter(|past| selection.includes(past)) {
+    let included = || found.messages.iter().filter(|past| selection.includes(past));
+    let wanted = included().take(if search.is_empty() { limit } else { count });
+    let is_in_time = mail.prefetch(wanted.map(|past| past.blob));
+    for past in included() {
         if items.len() == limit {
             next = Some(past.position);
             break;
         }
-        // One unreadable message must not hide the others.
-        let header = messages::blob_prefix(store, past.blob, past.size, false).unwrap_or_default();
+        // One unreadable message must not hide the others, but a search must not skip one that is late.
+        let header = messages::blob_prefix(mail.store(), past.blob, past.size, false);
+        let header = if is_in_time || search.is_empty() { header.unwrap_or_default() } else { header? };
         let item = describe(&selection, past, &Message::read(&header, false));
         if search.is_empty()
             || item.from.iter().chain(&item.subject).any(|field| fold(field).contains(&search))
@@ -116,7 +122,7 @@ async fn list(
     QueryParams(query): QueryParams<wire::PastMessageQuery>,
 ) -> Result<Json<wire::Page<wire::PastMessage>>, ApiError> {
     let scope = Scope::of(&api, caller, &name).await?;
-    messages::scan(&api, move |store| page(store, scope, &query)).await.map(Json)
+    messages::scan(&api, move |mail| page(mail, scope, &query)).await.map(Json)
 }
 
 /// Returns the text of a past message, without markup, images or attachments. Only the owner may do this.
@@ -136,10 +142,11 @@ async fn preview(
     QueryParams(query): QueryParams<wire::MomentQuery>,
 ) -> Result<Json<wire::PastMessagePreview>, ApiError> {
     let scope = Scope::of(&api, caller, &name).await?;
-    let work = move |store: &Store| {
-        let selection = scope.open(store, query.at_ms, None)?;
+    let work = move |mail: &Arc<MailStore>| {
+        let selection = scope.open(mail.store(), query.at_ms, None)?;
         let past = selection.named(&[id])?.pop().ok_or(ApiError::UnknownMessage)?;
-        let bytes = messages::blob_prefix(store, past.blob, past.size, true)?;
+        mail.prefetch([past.blob]);
+        let bytes = messages::blob_prefix(mail.store(), past.blob, past.size, true)?;
         let message = Message::read(&bytes, bytes.len() as u64 == past.size);
         Ok(Json(wire::PastMessagePreview {
             message: describe(&selection, &past, &message),

@@ -204,7 +204,8 @@ async fn erase(
     let scope = Scope::of(&api, caller, &name).await?;
     let mut result = wire::HistoryErased::default();
     if let Some(ids) = input.messages {
-        let found = messages::scan(&api, move |store| scope.open(store, None, None)?.named(&ids)).await?;
+        let found =
+            messages::scan(&api, move |mail| scope.open(mail.store(), None, None)?.named(&ids)).await?;
         for part in found.chunks(HISTORY_ITEMS_MAX) {
             let emails = part.iter().map(|message| message.email).collect();
             result.erased += commit(&api, scope.at, HistoryAction::Erase(emails)).await?.messages;
