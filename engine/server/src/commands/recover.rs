@@ -25,7 +25,7 @@ pub(super) struct RecoverArguments {
     /// Do not ask for confirmation
     #[arg(long, conflicts_with = "dry_run")]
     yes: bool,
-    /// Recover even if most of the other nodes accept connections
+    /// Recover even if enough nodes for a quorum accept connections
     #[arg(long)]
     force: bool,
     /// Give all mailboxes a new UIDVALIDITY instead of a margin in their UIDs
