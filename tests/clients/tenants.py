@@ -7,6 +7,11 @@ from api import local, network
 NUMBERS = itertools.count(1)
 
 
+def home(account):
+    """Returns the API path of an account."""
+    return f"/accounts/{account['username']}"
+
+
 def console(server, method, path, body=None):
     """Makes a request on the control socket that must succeed."""
     status, response = local(server, method, f"/api/v1{path}", body)

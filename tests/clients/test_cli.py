@@ -103,6 +103,8 @@ def test_accounts(server, run, refused, domain):
     assert not run("account", "create", f"none@{name}", "--no-password")["account"]["has_password"]
     for bad in ("short1", "nodigitsatall", "password1", bob):
         assert "password" in refused("account", "password", bob, "--stdin", input=f"{bad}\n")
+    run("account", "password", f"none@{name}", "--password-stdin", input="another horse 9\n")
+    mail.pop3(server, {"username": f"none@{name}", "password": "another horse 9"}).quit()
     assert "already in use" in refused("account", "create", f"anna@{name}")
     assert "no such domain" in refused("account", "create", "a@not-here.test")
     assert [account["username"] for account in run("account", "list", "--domain", name, "--search", "anna")] == [username]

@@ -11,7 +11,7 @@ from clustered import CONFIG, configure, deliver, equal, found, text
 from imap_talk import Talk
 from jmap import Jmap
 from nodes import Cluster, Node
-from tenants import Tenant, console
+from tenants import Tenant, console, home
 from test_filter import CONFIG as FILTER, await_directory, send
 from test_filter_policies import SPAM
 from test_history import History, expunge
@@ -97,10 +97,6 @@ def restored(tmp_path_factory):
         yield late, second, accounts
     finally:
         cluster.stop()
-
-
-def home(account):
-    return f"/accounts/{account['username']}"
 
 
 def subjects(page):

@@ -9,7 +9,7 @@ import pytest
 import mail
 from clock import Clock
 from nodes import Server
-from tenants import Tenant, call, console
+from tenants import Tenant, call, console, home
 from test_filter import CONFIG, await_directory, count, send
 from test_filter_policies import SPAM
 
@@ -28,10 +28,6 @@ def ours(server):
     tenant.path = f"/domains/{tenant.name}"
     change(server, tenant.path, threshold=3, mode="quarantine")
     return tenant
-
-
-def home(account):
-    return f"/accounts/{account['username']}"
 
 
 def change(server, path, **fields):
