@@ -16,6 +16,7 @@ import urllib.request
 import pytest
 
 import mail
+from api import metrics
 from clustered import CONFIG, configure, deliver, equal, found, group_of, leader, text
 from imap_talk import Talk
 from mail import wait_for
@@ -119,6 +120,25 @@ def test_a_node_without_a_quorum_serves_reads_for_a_limited_time(own_cluster):
     own_cluster.nodes[1].start()
     wait_for(lambda: not is_refused(), "a login")
     assert found(last, account) == [text("before")]
+
+
+@pytest.mark.parametrize("was_leader", [False, True])
+def test_a_group_without_a_quorum_is_shown_without_a_leader(own_cluster, was_leader):
+    former = leader(own_cluster.start(), "control")
+    last = next(node for node in own_cluster.nodes if (node is former) == was_leader)
+    for node in own_cluster.nodes:
+        if node is not last:
+            node.kill()
+
+    def has_leaders(*command):
+        groups = json.loads(last.command(*command, "--json", check=False).stdout)["groups"]
+        assert groups
+        return any(group["leader"] or group.get("is_leader") for group in groups)
+
+    wait_for(lambda: is_partitioned(last), "the loss of the quorum")
+    wait_for(lambda: not has_leaders("cluster", "status"), "a cluster status without leaders")
+    wait_for(lambda: not has_leaders("status"), "a status without leaders")
+    assert {value for name, value in metrics(last).items() if name.startswith("estafette_raft_is_leader")} == {0}
 
 
 def spread_accounts(cluster):

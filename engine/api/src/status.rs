@@ -39,7 +39,8 @@ impl Shared {
             .map(|_| self.peers.describe_quorum())
     }
 
-    /// Whether every group is running and has a leader.
+    /// Whether every group is running and knows a leader. A stale leader counts while another group
+    /// has a quorum, because the node can still serve that group's accounts.
     pub(super) fn has_leaders(&self) -> bool {
         // A partitioned node still remembers the previous leaders.
         !self.peers.is_partitioned()
@@ -122,7 +123,11 @@ pub(super) async fn status(
     };
     let held_accounts = api.directory().sending_holds().count();
     let queued = queued(&api).await?;
-    let groups = api.groups().iter().map(|(name, status)| group(name, status)).collect();
+    let groups = api
+        .groups()
+        .into_iter()
+        .map(|(name, status)| group(&name, &api.peers.without_stale_leader(status)))
+        .collect();
     let services = std::sync::Arc::clone(&api.services);
     let disk = tokio::task::spawn_blocking(move || crate::activity::disk(&services)).await?;
     Ok(Json(wire::NodeStatus {

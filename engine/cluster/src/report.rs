@@ -65,7 +65,15 @@ impl ClusterController {
             }
         });
         let nodes = reports.collect();
-        let groups = groups.iter().map(|(group, status)| group_report(*group, status.as_ref())).collect();
+        // Another node may lead a quorum that this node does not reach.
+        let current = |status: Status| match status.leader == Some(self.peers.id()) {
+            true => self.peers.without_stale_leader(status),
+            false => status,
+        };
+        let groups = groups
+            .into_iter()
+            .map(|(group, status)| group_report(group, status.map(current).as_ref()))
+            .collect();
         let moves = migration_reports(self);
         let directory = self.peers.directory().read();
         ClusterStatus {

@@ -4,7 +4,7 @@
 //! must last some seconds. Safety does not depend on this module: nothing commits without a quorum.
 
 use crate::Peers;
-use estafette_raft::{Group, GroupId};
+use estafette_raft::{Group, GroupId, Status};
 use estafette_types::ShardId;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -39,6 +39,15 @@ impl Peers {
         let is_still_lost =
             || self.raft.groups().iter().any(|group| group.id() == id && self.lacks_quorum(group));
         (time >= CHECK_INTERVAL * (FAILED_CHECKS - 1) && is_still_lost()).then_some(time)
+    }
+
+    /// Removes the leader from the status of a group that [has no quorum](Peers::time_without_quorum).
+    /// Raft remembers the last leader until an election succeeds, which would mislead an operator.
+    pub fn without_stale_leader(&self, status: Status) -> Status {
+        match self.time_without_quorum(status.group) {
+            Some(_) => Status { leader: None, is_leader: false, ..status },
+            None => status,
+        }
     }
 
     /// Whether a shard has no quorum, and this node for now lets IMAP and POP3 read its replica.

@@ -440,7 +440,7 @@ const CLUSTER: &[Metric] = &[
     gauge(
         "estafette_raft_has_leader",
         &[GROUP],
-        "1 if the group runs on this node and has a leader, and the node is not partitioned.",
+        "1 if the group runs on this node and has a leader and a quorum.",
     ),
     gauge("estafette_raft_is_leader", &[GROUP], "1 if this node is the leader of the group."),
     gauge("estafette_raft_term", &[GROUP], "The current term. It increases with every election."),

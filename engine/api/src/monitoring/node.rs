@@ -31,15 +31,14 @@ pub(super) fn record(api: &Api) {
     let has_quorum = !api.peers.is_partitioned();
     gauge!("estafette_cluster_has_quorum").set(u8::from(has_quorum));
     for group in api.peers.raft().groups() {
-        record_group(api, &group.status(), has_quorum);
+        record_group(api, &api.peers.without_stale_leader(group.status()));
     }
 }
 
-fn record_group(api: &Api, status: &Status, has_quorum: bool) {
+fn record_group(api: &Api, status: &Status) {
     let group = status.group.to_string();
     let labels = [("group", group.clone())];
-    // A partitioned node still remembers the previous leader.
-    let has_leader = has_quorum && status.running && status.leader.is_some();
+    let has_leader = status.running && status.leader.is_some();
     let reachable = status.voter_ids().into_iter().filter(|node| api.peers.reaches(*node)).count();
     let last_index = status.last.unwrap_or(0);
     gauge!("estafette_raft_has_leader", &labels).set(u8::from(has_leader));
