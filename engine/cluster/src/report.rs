@@ -65,15 +65,7 @@ impl ClusterController {
             }
         });
         let nodes = reports.collect();
-        // Another node may lead a quorum that this node does not reach.
-        let current = |status: Status| match status.leader == Some(self.peers.id()) {
-            true => self.peers.without_stale_leader(status),
-            false => status,
-        };
-        let groups = groups
-            .into_iter()
-            .map(|(group, status)| group_report(group, status.map(current).as_ref()))
-            .collect();
+        let groups = groups.into_iter().map(|(group, status)| group_report(self, group, status)).collect();
         let moves = migration_reports(self);
         let directory = self.peers.directory().read();
         ClusterStatus {
@@ -147,7 +139,13 @@ impl ClusterController {
 
 const UNKNOWN: &str = "unknown";
 
-fn group_report(group: GroupId, status: Option<&Status>) -> ClusterGroup {
+fn group_report(cluster: &ClusterController, group: GroupId, status: Option<Status>) -> ClusterGroup {
+    // Another node may lead a quorum that this node does not reach.
+    let status = status.map(|status| match status.leader == Some(cluster.peers.id()) {
+        true => cluster.peers.without_stale_leader(status),
+        false => status,
+    });
+    let status = status.as_ref();
     let members = status.map(|status| {
         let replica = |member: &estafette_raft::MemberStatus| Replica {
             node: member.node.0,
