@@ -141,6 +141,25 @@ def test_a_group_without_a_quorum_is_shown_without_a_leader(own_cluster, was_lea
     assert {value for name, value in metrics(last).items() if name.startswith("estafette_raft_is_leader")} == {0}
 
 
+def test_a_follower_does_not_show_a_live_leader_that_has_no_quorum(tmp_path):
+    cluster = Cluster(tmp_path, nodes=5, accounts=1, shards=1, config=CONFIG)
+    try:
+        former = leader(cluster.start(), "control")
+        follower, *others = (node for node in cluster.nodes if node is not former)
+        for node in others:
+            node.kill()
+
+        def control_leader():
+            groups = json.loads(follower.command("cluster", "status", "--json", check=False).stdout)["groups"]
+            return next(group["leader"] for group in groups if group["group"] == "control")
+
+        wait_for(lambda: not control_leader(), "a control group without a leader")
+        others[0].start()
+        wait_for(control_leader, "a leader with a quorum")
+    finally:
+        cluster.stop()
+
+
 def spread_accounts(cluster):
     """Creates five accounts. Returns them, their groups, and the nodes of each group."""
     accounts = [{"address": f"r{n}@{cluster.domain}", "username": f"r{n}@{cluster.domain}", "password": PASSWORD} for n in range(5)]

@@ -13,6 +13,8 @@ use std::time::Duration;
 
 /// A voter with a greater or unknown lag, in entries, does not count towards the remaining quorum.
 const HEALTHY_LAG_MAX: u64 = 1_000;
+/// A leader that no quorum has acknowledged for longer is not shown. This is six heartbeats.
+const QUORUM_AGE_MAX_MS: u64 = 3_000;
 
 impl ClusterController {
     /// Collects the status of all nodes, groups and migrations from the groups' leaders.
@@ -140,10 +142,11 @@ impl ClusterController {
 const UNKNOWN: &str = "unknown";
 
 fn group_report(cluster: &ClusterController, group: GroupId, status: Option<Status>) -> ClusterGroup {
-    // Another node may lead a quorum that this node does not reach.
-    let status = status.map(|status| match status.leader == Some(cluster.peers.id()) {
-        true => cluster.peers.without_stale_leader(status),
-        false => status,
+    // The leader's own evidence comes first: it may have a quorum that this node does not reach.
+    let status = status.map(|status| match status.quorum_ms {
+        Some(..=QUORUM_AGE_MAX_MS) => status,
+        Some(_) => Status { leader: None, ..status },
+        None => cluster.peers.without_stale_leader(status),
     });
     let status = status.as_ref();
     let members = status.map(|status| {
