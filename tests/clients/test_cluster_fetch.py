@@ -1,16 +1,20 @@
 """Tests that a node serves requests while it is still fetching blobs from other nodes."""
 
+import contextlib
+import pathlib
+import poplib
 import secrets
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import mail
-from api import metrics
+from api import local, metrics
 from clustered import CONFIG, configure, deliver, equal, found, text
 from imap_talk import Talk
 from jmap import Jmap
-from nodes import Cluster, Node
+from nodes import PROGRAM, Cluster, Node
 from tenants import Tenant, console, home
 from test_filter import CONFIG as FILTER, await_directory, send
 from test_filter_policies import SPAM
@@ -57,14 +61,16 @@ def test_missing_blobs_are_fetched_on_demand(tmp_path_factory, tmp_path):
 
 SUBJECTS = [f"offer {number}" for number in range(10)]
 # Each reader has an account of its own, so that none profits from the fetches of another.
-READERS = ["search", "sort", "jmap", "pop", "history", "past", "largest", "rule", "files", "held", "release"]
+READERS = ["search", "sort", "jmap", "pop", "history", "past", "largest", "rule", "files", "held", "release", "report"]
 
 
-@pytest.fixture(scope="module")
-def restored(tmp_path_factory):
-    """Returns a node that has installed a snapshot and repairs slowly, and the accounts by name."""
+@contextlib.contextmanager
+def after_snapshot(folder, **environment):
+    """Yields a node that has installed a snapshot and repairs slowly, a complete node, and the
+    accounts by name. The first node runs with `environment`.
+    """
     config = CONFIG + "\n[raft]\nsnapshot_after_entries = 100\n" + FILTER.replace("bulk_recipients = 5", "")
-    cluster = Cluster(tmp_path_factory.mktemp("restored"), nodes=3, accounts=1, shards=1, config=config)
+    cluster = Cluster(folder, nodes=3, accounts=1, shards=1, config=config)
     first, second, late = cluster.nodes
     configure(late, "repair_rate = '64KiB'")
     try:
@@ -86,17 +92,24 @@ def restored(tmp_path_factory):
                     console(first, "PUT", f"{home(account)}/files/{subject[-1]}", subject)
                 else:
                     with Talk(first, account) as talk:
-                        talk.append("INBOX", text(subject, f"For {name}\r\n".encode()))
+                        talk.append("INBOX", text(subject, f"For {name}\r\n{subject}\r\n".encode()))
         for name in "history", "past":
             expunge(mail.imap(first, accounts[name]), "INBOX")
         with Talk(first, tenant.ann) as talk:
             for number in range(MESSAGES):
                 talk.append("INBOX", text(number, secrets.token_urlsafe(12_000).encode() + b"\r\n"))
+        late.environment = environment
         late.start()
         mail.wait_for(lambda: metrics(late).get("estafette_storage_missing_blobs", 0) > MESSAGES / 2, "a snapshot")
         yield late, second, accounts
     finally:
         cluster.stop()
+
+
+@pytest.fixture(scope="module")
+def restored(tmp_path_factory):
+    with after_snapshot(tmp_path_factory.mktemp("restored")) as made:
+        yield made
 
 
 def subjects(page):
@@ -138,4 +151,52 @@ def test_every_reader_fetches_missing_blobs(restored, reader):
             for number in numbers[::2]:
                 assert "lottery" in console(node, "GET", f"{path}/quarantine/{number}")["text"]
                 console(node, "POST", f"{path}/quarantine/{number + 1}/release")
+        case "report":
+            with Talk(node, account) as talk:
+                talk.select("INBOX")
+                talk.ok("STORE 1:* +FLAGS ($Junk)")
+            trained = 'estafette_filter_bayes_training_messages{class="spam"}'
+            mail.wait_for(lambda: metrics(node).get(trained) == len(SUBJECTS), "the training")
     assert metrics(node).get(fetched, 0) > before, "no blob was missing, so nothing was shown"
+
+
+def read_during_a_stall(node, reader, account):
+    def status(method, rest, body=None):
+        return local(node, method, f"/api/v1{home(account)}{rest}", body)[0]
+
+    match reader:
+        case "search" | "sort":
+            with Talk(node, account) as talk:
+                talk.select("INBOX")
+                command = "SEARCH BODY For" if reader == "search" else "SORT (SUBJECT) UTF-8 ALL"
+                assert b"NO [UNAVAILABLE]" in talk.command(command)[1]
+        case "jmap":
+            assert Jmap(node, account).error("Email/query", sort=[{"property": "subject"}]) == "serverUnavailable"
+        case "pop":
+            client = mail.pop3(node, account)
+            with pytest.raises(poplib.error_proto, match="SYS/TEMP"):
+                for number in range(len(SUBJECTS)):
+                    client.retr(number + 1)
+        case "history":
+            assert History(node, account).request("GET", "/messages")[0] == 503
+        case "largest":
+            assert status("GET", "/storage/largest") == 503
+        case "rule":
+            assert status("POST", "/rules/preview", {"rule": rule("offer", mark_read=True), "mailbox": "INBOX"}) == 503
+        case "files":
+            assert status("GET", "/files") == 503
+        case "held":
+            # Another replica answers.
+            assert subjects(console(node, "GET", f"{home(account)}/quarantine?search=offer")) == SUBJECTS
+
+
+@pytest.mark.skipif(pathlib.Path(PROGRAM).parent.name == "release", reason="a release has no failpoints")
+def test_a_stalled_fetch_never_gives_an_incomplete_result(tmp_path):
+    readers = [name for name in READERS if name not in ("past", "release", "report")]
+    with after_snapshot(tmp_path, FAILPOINTS="storage::spool=sleep(20000)") as (node, _, accounts):
+        # The readers run together, so that the repair does not overtake them.
+        with ThreadPoolExecutor(len(readers)) as pool:
+            results = {name: pool.submit(read_during_a_stall, node, name, accounts[name]) for name in readers}
+        node.kill()
+    failures = {name: result.exception() for name, result in results.items() if result.exception()}
+    assert not failures, str(failures)

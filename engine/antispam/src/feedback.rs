@@ -135,15 +135,18 @@ impl Antispam {
     /// Records a report for up to 50 messages of a mailbox, and returns their number. Blocks.
     ///
     /// # Errors
-    /// If the messages cannot be read from the local store.
+    /// If a message cannot be read. The others are reported nevertheless.
     pub fn mark(self: &Arc<Self>, at: MailboxRef, uids: &UidSet, marked: Report) -> Result<usize, Error> {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
-        self.mail.prefetch(messages.iter().map(|message| message.row.blob));
+        // Nobody retries a report, so the messages that have arrived are used even after a timeout.
+        let _ = self.mail.prefetch(messages.iter().map(|message| message.row.blob));
+        let mut result = Ok(messages.len());
         for read::Message { row, .. } in &messages {
-            self.report(Reported { at: at.owner(), blob: row.blob, size: row.size, waits: 0 }, marked, None)?;
+            let reported = Reported { at: at.owner(), blob: row.blob, size: row.size, waits: 0 };
+            result = self.report(reported, marked, None).and(result);
         }
-        Ok(messages.len())
+        result
     }
 
     /// Records a report in the background, after asking all shards for the receipt. It lies in

@@ -106,7 +106,7 @@ async fn preview(
 ) -> Result<Json<wire::QuarantinePreview>, ApiError> {
     let Found { at, row, .. } = find(&api, caller, &name, id).await?;
     let work = move || -> Result<_, ApiError> {
-        api.mail.prefetch([row.blob]);
+        api.mail.prefetch([row.blob])?;
         let read_bytes = row.size.min(READ_MAX_BYTES as u64);
         let bytes = api.mail.store().blob_with_len(row.blob, row.size).read(0..read_bytes)?.concat();
         let message = Message::read(&bytes, read_bytes == row.size);

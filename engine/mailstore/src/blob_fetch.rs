@@ -3,7 +3,8 @@
 //! After a snapshot or a migration, a replica refers to blobs that it does not have yet. A request
 //! that reads messages must therefore fetch them, whereas background work waits for the repair.
 //! Blobs belong to no group, so any node may supply one; its hash verifies it. Requests are hedged:
-//! when a node stalls, the next one is asked as well.
+//! when a node stalls, the next one is asked as well. A timeout is a transient error, so that no
+//! reader takes a late message for a damaged one.
 
 use crate::{Error, MailStore};
 use estafette_raft::{GroupId, NodeId};
@@ -29,57 +30,58 @@ impl MailStore {
     /// Runs `read`, and repeats it after fetching each blob that it finds missing.
     ///
     /// # Errors
-    /// That of `read`, if it has another cause or no node supplies the blob in time.
+    /// [`Error::FetchTimeout`], or the error of `read` if it has another cause or no node has the blob.
     pub async fn read_fetching<T>(&self, read: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
         let deadline = Instant::now() + BATCH_TIMEOUT;
         loop {
             let result = read();
             match result.as_ref().err().and_then(Error::missing_blob) {
-                Some(hash) if Instant::now() < deadline && self.fetch_on_demand(hash).await => {}
+                Some(_) if Instant::now() >= deadline => return Err(Error::FetchTimeout),
+                Some(hash) if self.fetch_on_demand(hash).await? => {}
                 _ => return result,
             }
         }
     }
 
-    /// Fetches those of the blobs that this node lacks, in the given order. Returns `false` if time ran
-    /// out. A blob that no node has stays missing. This call blocks, and must run on a blocking thread
-    /// of the runtime.
-    pub fn prefetch(self: &Arc<Self>, blobs: impl IntoIterator<Item = BlobHash>) -> bool {
+    /// Fetches those of the blobs that this node lacks, in the given order. A blob that no node has
+    /// stays missing. This call blocks, and must run on a blocking thread of the runtime.
+    ///
+    /// # Errors
+    /// [`Error::FetchTimeout`] after 15 seconds, or at shutdown.
+    pub fn prefetch(self: &Arc<Self>, blobs: impl IntoIterator<Item = BlobHash>) -> Result<(), Error> {
         if !self.peers.is_joined() {
-            return true;
+            return Ok(());
         }
         let mut seen = BTreeSet::new();
         let is_missing = |hash: &BlobHash| matches!(self.store.blob(hash), Ok(None)) && seen.insert(*hash);
         let missing: Vec<BlobHash> = blobs.into_iter().filter(is_missing).collect();
         if missing.is_empty() {
-            return true;
+            return Ok(());
         }
         let (mail, runtime) = (Arc::clone(self), tokio::runtime::Handle::current());
         // A task is cancelled at shutdown, whereas a timer on this thread would panic.
         let task = runtime.spawn(async move { mail.fetch_batch(missing, BATCH_TIMEOUT).await });
-        runtime.block_on(task).unwrap_or(false)
+        runtime.block_on(task).unwrap_or(Err(Error::FetchTimeout))
     }
 
-    /// Fetches and stores blobs. Returns `false` if time ran out; those that have arrived are kept.
-    pub(crate) async fn fetch_batch(&self, missing: Vec<BlobHash>, timeout: Duration) -> bool {
-        let fetches = stream::iter(missing).map(|hash| self.fetch_and_store(hash, timeout));
-        let deadline = Instant::now() + timeout;
-        let _ = tokio::time::timeout_at(deadline, fetches.buffer_unordered(FETCHES_MAX).count()).await;
-        Instant::now() < deadline
+    /// Fetches and stores blobs. After a timeout, those that have arrived are kept.
+    pub(crate) async fn fetch_batch(&self, missing: Vec<BlobHash>, timeout: Duration) -> Result<(), Error> {
+        let fetches = stream::iter(missing).map(|hash| self.fetch_and_store(hash));
+        within(timeout, fetches.buffer_unordered(FETCHES_MAX).count()).await.map(drop)
     }
 
-    /// Fetches and stores a blob that a session is waiting for. Returns whether that succeeded in time.
-    pub(crate) async fn fetch_on_demand(&self, hash: BlobHash) -> bool {
-        self.fetch_and_store(hash, ON_DEMAND_TIMEOUT).await
+    /// Fetches and stores a blob that a session is waiting for. Returns whether a node supplied it.
+    pub(crate) async fn fetch_on_demand(&self, hash: BlobHash) -> Result<bool, Error> {
+        within(ON_DEMAND_TIMEOUT, self.fetch_and_store(hash)).await
     }
 
-    async fn fetch_and_store(&self, hash: BlobHash, timeout: Duration) -> bool {
+    async fn fetch_and_store(&self, hash: BlobHash) -> bool {
         if !self.peers.is_joined() {
             return false;
         }
-        match tokio::time::timeout(timeout, self.fetch_blob(hash, &|_| Instant::now())).await {
-            Ok(Some(blob)) => self.store_fetched(vec![blob]).await,
-            _ => false,
+        match self.fetch_blob(hash, &|_| Instant::now()).await {
+            Some(blob) => self.store_fetched(vec![blob]).await,
+            None => false,
         }
     }
 
@@ -142,6 +144,10 @@ impl MailStore {
             Err(_) => false,
         }
     }
+}
+
+async fn within<T>(timeout: Duration, fetch: impl Future<Output = T>) -> Result<T, Error> {
+    tokio::time::timeout(timeout, fetch).await.map_err(|_| Error::FetchTimeout)
 }
 
 /// The time of the latest progress from any node. Deliberate throttling does not count as a stall.

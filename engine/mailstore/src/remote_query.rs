@@ -345,23 +345,35 @@ impl MailStore {
     async fn query(&self, shard: ShardId, query: Query) -> Result<Response, Error> {
         let request = Request { shard, query };
         if self.shards.is_local(shard) || !self.peers.is_joined() {
-            return self.respond(request).await;
+            return match self.respond(request.clone()).await {
+                // Another replica can answer without transferring whole messages.
+                Err(Error::FetchTimeout) => {
+                    self.query_other_replicas(&request).await.ok_or(Error::FetchTimeout)
+                }
+                result => result,
+            };
         }
-        let encoded = encode(&request);
-        for node in self.peers.replicas_of(shard) {
+        match self.query_other_replicas(&request).await {
+            Some(response) => Ok(response),
+            // No replica responded, so fall back to the incomplete local copy.
+            None if self.shards.is_open(shard) => self.respond(request).await,
+            None => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Returns the response of the first other replica that can answer.
+    async fn query_other_replicas(&self, request: &Request) -> Option<Response> {
+        let encoded = encode(request);
+        for node in self.peers.replicas_of(request.shard) {
             let reply =
                 self.peers.network().call(node, Service::ShardQuery, Channel::Entries, vec![encoded.clone()]);
             let reply = tokio::time::timeout(RESPONSE_TIMEOUT, reply).await.ok().and_then(Result::ok);
             match reply.as_deref().and_then(decode) {
                 Some(Response::Unavailable) | None => {}
-                Some(response) => return Ok(response),
+                response => return response,
             }
         }
-        // No replica responded, so fall back to the incomplete local copy.
-        if self.shards.is_open(shard) {
-            return self.respond(request).await;
-        }
-        Err(Error::NoShard(shard))
+        None
     }
 
     /// Runs a query on the local rows.

@@ -23,7 +23,7 @@ impl MailStore {
     /// Maps the sort keys of emails, and returns the results in their order. This call blocks.
     ///
     /// # Errors
-    /// [`Error::Storage`] if a message that is not indexed cannot be read.
+    /// [`Error::Storage`] if a message that is not indexed cannot be read; [`Error::FetchTimeout`].
     pub fn email_sort_keys<T>(
         self: &std::sync::Arc<Self>,
         view: &AccountView,
@@ -33,8 +33,11 @@ impl MailStore {
     ) -> Result<Vec<T>, Error> {
         let map = |(id, _): &(EmailId, BlobHash), keys: &SortKeys<'_>| map(*id, keys);
         self.read_index(view, |index| {
-            let fetch = |blobs: Vec<BlobHash>| _ = self.prefetch(blobs);
-            Ok(index.sort_keys(self.source(), emails, |email| *email, wanted, fetch, map)?)
+            let mut fetched = Ok(());
+            let fetch = |blobs: Vec<BlobHash>| fetched = self.prefetch(blobs);
+            let keys = index.sort_keys(self.source(), emails, |email| *email, wanted, fetch, map);
+            fetched?;
+            Ok(keys?)
         })
     }
 

@@ -77,7 +77,7 @@ impl Run {
         let mut found = Found { mailbox, uids: UidSet::new(), result: wire::RuleRunResult::default() };
         let (started, mut lowest) = (Instant::now(), part.first().copied());
         for stored in read::messages_of(store, mailbox, &part)?.iter().rev() {
-            mail.prefetch([stored.row.blob]);
+            mail.prefetch([stored.row.blob])?;
             self.examine(store, stored, &mut found);
             if found.result.items.len() >= PREVIEW_MAX || started.elapsed() > SCAN_TIME_MAX {
                 lowest = Some(stored.uid);

@@ -217,7 +217,7 @@ impl MailStore {
     /// Fetches the messages of a local answer that this node lacks, and fills in their headers.
     pub(crate) async fn complete_quarantine(&self, answer: Answer) -> Result<Answer, Error> {
         let Answer::Entries(mut entries) = answer else { return Ok(answer) };
-        self.fetch_batch(entries.iter().filter_map(|one| one.missing).collect(), FETCH_TIMEOUT).await;
+        self.fetch_batch(entries.iter().filter_map(|one| one.missing).collect(), FETCH_TIMEOUT).await?;
         let view = self.store.view();
         crate::session::blocking(move || {
             for one in &mut entries {

@@ -97,7 +97,8 @@ impl AccountSession {
     /// Searches the messages `among`. `with_modseqs` requests the mod-sequences of the matches.
     ///
     /// # Errors
-    /// [`Error::MailboxGone`], [`Error::Relocated`]; [`Error::Storage`] if a message cannot be read.
+    /// [`Error::MailboxGone`], [`Error::Relocated`], [`Error::FetchTimeout`]; [`Error::Storage`] if a
+    /// message cannot be read.
     pub async fn search<Q: Query>(
         &self,
         mailbox: MailboxId,
@@ -202,8 +203,7 @@ impl<Q: Query> Search<Q> {
     fn fetch_ahead(&self, message: Message, mut next: UidSet) -> Result<(), Error> {
         let uids: Vec<Uid> = next.split_off_first(FETCH_AHEAD_MESSAGES).iter().collect();
         let all = std::iter::once(message).chain(read::messages_of(&self.view, self.at, &uids)?);
-        self.mail.prefetch(all.filter(|one| self.is_proposed(one)).map(|one| one.row.blob));
-        Ok(())
+        self.mail.prefetch(all.filter(|one| self.is_proposed(one)).map(|one| one.row.blob))
     }
 
     /// Evaluates the next candidates.

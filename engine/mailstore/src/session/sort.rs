@@ -126,15 +126,11 @@ impl AccountSession {
                         }
                     };
                     let email = |message: &Listed| (message.email, message.blob);
-                    let fetch = |blobs: Vec<BlobHash>| _ = mail.prefetch(blobs);
-                    results.extend(index.sort_keys(
-                        mail.source(),
-                        &messages,
-                        email,
-                        wanted,
-                        fetch,
-                        &mut map,
-                    )?);
+                    let mut fetched = Ok(());
+                    let fetch = |blobs: Vec<BlobHash>| fetched = mail.prefetch(blobs);
+                    let keys = index.sort_keys(mail.source(), &messages, email, wanted, fetch, &mut map);
+                    fetched?;
+                    results.extend(keys?);
                 }
                 Ok(results)
             })

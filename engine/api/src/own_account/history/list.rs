@@ -89,15 +89,14 @@ fn page(
     let (mut items, mut next) = (Vec::new(), found.next);
     let included = || found.messages.iter().filter(|past| selection.includes(past));
     let wanted = included().take(if search.is_empty() { limit } else { count });
-    let is_in_time = mail.prefetch(wanted.map(|past| past.blob));
+    mail.prefetch(wanted.map(|past| past.blob))?;
     for past in included() {
         if items.len() == limit {
             next = Some(past.position);
             break;
         }
-        // One unreadable message must not hide the others, but a search must not skip one that is late.
-        let header = messages::blob_prefix(mail.store(), past.blob, past.size, false);
-        let header = if is_in_time || search.is_empty() { header.unwrap_or_default() } else { header? };
+        // One unreadable message must not hide the others.
+        let header = messages::blob_prefix(mail.store(), past.blob, past.size, false).unwrap_or_default();
         let item = describe(&selection, past, &Message::read(&header, false));
         if search.is_empty()
             || item.from.iter().chain(&item.subject).any(|field| fold(field).contains(&search))
@@ -145,7 +144,7 @@ async fn preview(
     let work = move |mail: &Arc<MailStore>| {
         let selection = scope.open(mail.store(), query.at_ms, None)?;
         let past = selection.named(&[id])?.pop().ok_or(ApiError::UnknownMessage)?;
-        mail.prefetch([past.blob]);
+        mail.prefetch([past.blob])?;
         let bytes = messages::blob_prefix(mail.store(), past.blob, past.size, true)?;
         let message = Message::read(&bytes, bytes.len() as u64 == past.size);
         Ok(Json(wire::PastMessagePreview {
