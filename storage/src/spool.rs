@@ -107,7 +107,7 @@ impl SpoolWriter {
     /// # Errors
     /// As for [`SpoolWriter::push`].
     pub fn finish(mut self) -> Result<NewBlob, Error> {
-        fail::fail_point!("storage::spool");
+        fail::fail_point!("storage::spool", |_| Err(Error::Invalid { reason: "failpoint" }));
         self.check()?;
         if self.owner.chunks() == 0 {
             let chunk = std::mem::take(&mut self.chunk);

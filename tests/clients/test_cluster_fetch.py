@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 import poplib
 import secrets
+import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -67,7 +68,7 @@ READERS = ["search", "sort", "jmap", "pop", "history", "past", "largest", "rule"
 @contextlib.contextmanager
 def after_snapshot(folder, **environment):
     """Yields a node that has installed a snapshot and repairs slowly, a complete node, and the
-    accounts by name. The first node runs with `environment`.
+    accounts by name. The repairing node runs with `environment`.
     """
     config = CONFIG + "\n[raft]\nsnapshot_after_entries = 100\n" + FILTER.replace("bulk_recipients = 5", "")
     cluster = Cluster(folder, nodes=3, accounts=1, shards=1, config=config)
@@ -160,7 +161,7 @@ def test_every_reader_fetches_missing_blobs(restored, reader):
     assert metrics(node).get(fetched, 0) > before, "no blob was missing, so nothing was shown"
 
 
-def read_during_a_stall(node, reader, account):
+def read_without_fetches(node, reader, account):
     def status(method, rest, body=None):
         return local(node, method, f"/api/v1{home(account)}{rest}", body)[0]
 
@@ -180,7 +181,7 @@ def read_during_a_stall(node, reader, account):
         case "history":
             assert History(node, account).request("GET", "/messages")[0] == 503
         case "largest":
-            assert status("GET", "/storage/largest") == 503
+            assert len(console(node, "GET", f"{home(account)}/storage/largest")["items"]) == len(SUBJECTS)
         case "rule":
             assert status("POST", "/rules/preview", {"rule": rule("offer", mark_read=True), "mailbox": "INBOX"}) == 503
         case "files":
@@ -190,13 +191,15 @@ def read_during_a_stall(node, reader, account):
             assert subjects(console(node, "GET", f"{home(account)}/quarantine?search=offer")) == SUBJECTS
 
 
-@pytest.mark.skipif(pathlib.Path(PROGRAM).parent.name == "release", reason="a release has no failpoints")
-def test_a_stalled_fetch_never_gives_an_incomplete_result(tmp_path):
+@pytest.mark.parametrize("fault", ["sleep(20000)", "return"])
+def test_a_stalled_or_failed_fetch_omits_no_message(tmp_path, fault):
+    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
+        pytest.skip("the program was built without failpoints")
     readers = [name for name in READERS if name not in ("past", "release", "report")]
-    with after_snapshot(tmp_path, FAILPOINTS="storage::spool=sleep(20000)") as (node, _, accounts):
+    with after_snapshot(tmp_path, FAILPOINTS=f"storage::spool={fault}") as (node, _, accounts):
         # The readers run together, so that the repair does not overtake them.
         with ThreadPoolExecutor(len(readers)) as pool:
-            results = {name: pool.submit(read_during_a_stall, node, name, accounts[name]) for name in readers}
+            results = {name: pool.submit(read_without_fetches, node, name, accounts[name]) for name in readers}
         node.kill()
     failures = {name: result.exception() for name, result in results.items() if result.exception()}
     assert not failures, str(failures)

@@ -139,7 +139,7 @@ impl Antispam {
     pub fn mark(self: &Arc<Self>, at: MailboxRef, uids: &UidSet, marked: Report) -> Result<usize, Error> {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
-        // Nobody retries a report, so the messages that have arrived are used even after a timeout.
+        // A report is not retried, so the messages that have arrived are used even after a failure.
         let _ = self.mail.prefetch(messages.iter().map(|message| message.row.blob));
         let mut result = Ok(messages.len());
         for read::Message { row, .. } in &messages {

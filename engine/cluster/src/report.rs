@@ -13,7 +13,7 @@ use std::time::Duration;
 
 /// A voter with a greater or unknown lag, in entries, does not count towards the remaining quorum.
 const HEALTHY_LAG_MAX: u64 = 1_000;
-/// A leader that no quorum has acknowledged for longer is not shown. This is six heartbeats.
+/// A leader is shown for this long after a quorum last acknowledged it: six heartbeat intervals.
 const QUORUM_AGE_MAX_MS: u64 = 3_000;
 
 impl ClusterController {

@@ -3,8 +3,8 @@
 //! After a snapshot or a migration, a replica refers to blobs that it does not have yet. A request
 //! that reads messages must therefore fetch them, whereas background work waits for the repair.
 //! Blobs belong to no group, so any node may supply one; its hash verifies it. Requests are hedged:
-//! when a node stalls, the next one is asked as well. A timeout is a transient error, so that no
-//! reader takes a late message for a damaged one.
+//! when a node stalls, the next one is asked as well. A failed fetch is a transient error, so that
+//! no reader takes a late message for a damaged one.
 
 use crate::{Error, MailStore};
 use estafette_raft::{GroupId, NodeId};
@@ -14,6 +14,7 @@ use futures_util::stream::{self, FuturesUnordered};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
@@ -30,24 +31,24 @@ impl MailStore {
     /// Runs `read`, and repeats it after fetching each blob that it finds missing.
     ///
     /// # Errors
-    /// [`Error::FetchTimeout`], or the error of `read` if it has another cause or no node has the blob.
+    /// [`Error::FetchFailed`], or the error of `read` if it has another cause or no node has the blob.
     pub async fn read_fetching<T>(&self, read: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
         let deadline = Instant::now() + BATCH_TIMEOUT;
         loop {
             let result = read();
             match result.as_ref().err().and_then(Error::missing_blob) {
-                Some(_) if Instant::now() >= deadline => return Err(Error::FetchTimeout),
+                Some(_) if Instant::now() >= deadline => return Err(Error::FetchFailed),
                 Some(hash) if self.fetch_on_demand(hash).await? => {}
                 _ => return result,
             }
         }
     }
 
-    /// Fetches those of the blobs that this node lacks, in the given order. A blob that no node has
-    /// stays missing. This call blocks, and must run on a blocking thread of the runtime.
+    /// Fetches those of the blobs that this node lacks, in the given order. A blob that no connected
+    /// node has stays missing. This call blocks, and must run on a blocking thread of the runtime.
     ///
     /// # Errors
-    /// [`Error::FetchTimeout`] after 15 seconds, or at shutdown.
+    /// [`Error::FetchFailed`] if a transfer fails, or after 15 seconds.
     pub fn prefetch(self: &Arc<Self>, blobs: impl IntoIterator<Item = BlobHash>) -> Result<(), Error> {
         if !self.peers.is_joined() {
             return Ok(());
@@ -61,28 +62,27 @@ impl MailStore {
         let (mail, runtime) = (Arc::clone(self), tokio::runtime::Handle::current());
         // A task is cancelled at shutdown, whereas a timer on this thread would panic.
         let task = runtime.spawn(async move { mail.fetch_batch(missing, BATCH_TIMEOUT).await });
-        runtime.block_on(task).unwrap_or(Err(Error::FetchTimeout))
+        runtime.block_on(task).unwrap_or(Err(Error::FetchFailed))
     }
 
-    /// Fetches and stores blobs. After a timeout, those that have arrived are kept.
+    /// Fetches and stores blobs. After a failure, those that have arrived are kept.
     pub(crate) async fn fetch_batch(&self, missing: Vec<BlobHash>, timeout: Duration) -> Result<(), Error> {
         let fetches = stream::iter(missing).map(|hash| self.fetch_and_store(hash));
-        within(timeout, fetches.buffer_unordered(FETCHES_MAX).count()).await.map(drop)
+        let results: Vec<_> = within(timeout, fetches.buffer_unordered(FETCHES_MAX).collect()).await?;
+        results.into_iter().try_for_each(|result| result.map(drop))
     }
 
     /// Fetches and stores a blob that a session is waiting for. Returns whether a node supplied it.
     pub(crate) async fn fetch_on_demand(&self, hash: BlobHash) -> Result<bool, Error> {
-        within(ON_DEMAND_TIMEOUT, self.fetch_and_store(hash)).await
+        within(ON_DEMAND_TIMEOUT, self.fetch_and_store(hash)).await?
     }
 
-    async fn fetch_and_store(&self, hash: BlobHash) -> bool {
+    async fn fetch_and_store(&self, hash: BlobHash) -> Result<bool, Error> {
         if !self.peers.is_joined() {
-            return false;
+            return Ok(false);
         }
-        match self.fetch_blob(hash, &|_| Instant::now()).await {
-            Some(blob) => self.store_fetched(vec![blob]).await,
-            None => false,
-        }
+        let Some(blob) = self.try_fetch(hash, &|_| Instant::now()).await? else { return Ok(false) };
+        if self.store_fetched(vec![blob]).await { Ok(true) } else { Err(Error::FetchFailed) }
     }
 
     /// Fetches a blob from any node that has it. After each part, `throttle` is given its size in bytes
@@ -92,26 +92,32 @@ impl MailStore {
         hash: BlobHash,
         throttle: &(dyn Fn(u64) -> Instant + Sync),
     ) -> Option<NewBlob> {
-        let progress = Progress(Mutex::new(Instant::now()));
-        let received = |bytes| progress.at(throttle(bytes));
-        let from = |node| self.fetch_from(node, hash, &received);
-        let blob = first_of(self.blob_sources(&hash).into_iter(), from, &progress).await;
-        if blob.is_none() {
-            tracing::debug!(blob = %hash, "blob not found on any reachable node");
-        }
-        blob
+        self.try_fetch(hash, throttle).await.ok().flatten()
     }
 
-    async fn fetch_from(
+    /// Returns `None` only if every connected node has answered that it lacks the blob.
+    async fn try_fetch(
         &self,
-        node: NodeId,
         hash: BlobHash,
-        received: &(dyn Fn(u64) -> Instant + Sync),
-    ) -> Option<NewBlob> {
-        self.peers.raft().fetch(GroupId::CONTROL, hash, &[node], received).await.unwrap_or_else(|error| {
-            tracing::debug!(blob = %hash, %node, %error, "blob fetch failed");
-            None
-        })
+        throttle: &(dyn Fn(u64) -> Instant + Sync),
+    ) -> Result<Option<NewBlob>, Error> {
+        let (progress, has_failed) = (Progress(Mutex::new(Instant::now())), &AtomicBool::new(false));
+        let received = &|bytes| progress.at(throttle(bytes));
+        let from = |node| async move {
+            self.peers.raft().fetch(GroupId::CONTROL, hash, &[node], received).await.unwrap_or_else(|error| {
+                tracing::debug!(blob = %hash, %node, %error, "blob fetch failed");
+                has_failed.store(true, Ordering::Relaxed);
+                None
+            })
+        };
+        match first_of(self.blob_sources(&hash).into_iter(), from, &progress).await {
+            None if has_failed.load(Ordering::Relaxed) => Err(Error::FetchFailed),
+            None => {
+                tracing::debug!(blob = %hash, "blob not found on any reachable node");
+                Ok(None)
+            }
+            blob => Ok(blob),
+        }
     }
 
     /// The other connected nodes, in an order that depends on the hash to spread the load.
@@ -147,7 +153,7 @@ impl MailStore {
 }
 
 async fn within<T>(timeout: Duration, fetch: impl Future<Output = T>) -> Result<T, Error> {
-    tokio::time::timeout(timeout, fetch).await.map_err(|_| Error::FetchTimeout)
+    tokio::time::timeout(timeout, fetch).await.map_err(|_| Error::FetchFailed)
 }
 
 /// The time of the latest progress from any node. Deliberate throttling does not count as a stall.

@@ -46,9 +46,9 @@ pub enum Error {
     /// The cutover of the account's migration took longer than the timeout.
     #[error("account {} is migrating to another shard; try again later", .0.0)]
     Migrating(AccountId),
-    /// Blobs that this replica lacks did not arrive in time. Those that did are kept for the retry.
-    #[error("timed out fetching messages from another node; try again later")]
-    FetchTimeout,
+    /// The transfer of a blob that this replica lacks has failed or timed out.
+    #[error("cannot fetch messages from another node; try again later")]
+    FetchFailed,
     /// No shard is available for a queue entry.
     #[error("no shard is available for the mail queue")]
     NoQueue,
@@ -82,7 +82,7 @@ impl Error {
             Error::Mailbox(_) | Error::MessageLog(_) | Error::Tickets(_) | Error::Unexpected => true,
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
             Error::DiskFull | Error::NoShard(_) | Error::Migrating(_) | Error::NoQueue => false,
-            Error::FetchTimeout | Error::Random => false,
+            Error::FetchFailed | Error::Random => false,
         }
     }
 

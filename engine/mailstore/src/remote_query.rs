@@ -347,8 +347,8 @@ impl MailStore {
         if self.shards.is_local(shard) || !self.peers.is_joined() {
             return match self.respond(request.clone()).await {
                 // Another replica can answer without transferring whole messages.
-                Err(Error::FetchTimeout) => {
-                    self.query_other_replicas(&request).await.ok_or(Error::FetchTimeout)
+                Err(Error::FetchFailed) => {
+                    self.query_other_replicas(&request).await.ok_or(Error::FetchFailed)
                 }
                 result => result,
             };

@@ -23,7 +23,8 @@ impl MailStore {
     /// Maps the sort keys of emails, and returns the results in their order. This call blocks.
     ///
     /// # Errors
-    /// [`Error::Storage`] if a message that is not indexed cannot be read; [`Error::FetchTimeout`].
+    /// [`Error::Storage`] if a message that is not indexed cannot be read, and [`Error::FetchFailed`]
+    /// if it cannot be fetched.
     pub fn email_sort_keys<T>(
         self: &std::sync::Arc<Self>,
         view: &AccountView,
@@ -36,8 +37,7 @@ impl MailStore {
             let mut fetched = Ok(());
             let fetch = |blobs: Vec<BlobHash>| fetched = self.prefetch(blobs);
             let keys = index.sort_keys(self.source(), emails, |email| *email, wanted, fetch, map);
-            fetched?;
-            Ok(keys?)
+            keys.or_else(|error| fetched.and(Err(error.into())))
         })
     }
 

@@ -45,7 +45,8 @@ fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMe
             kept.truncate(LARGEST_MAX);
         }
     }
-    mail.prefetch(kept.iter().map(|(_, stored)| stored.row.blob))?;
+    // These messages may be too large to arrive in time, and their sizes are known without them.
+    let _ = mail.prefetch(kept.iter().map(|(_, stored)| stored.row.blob));
     let items = kept.into_iter().map(|(name, stored)| {
         // A message that cannot be read still takes space, so it is listed without its headers.
         let header = messages::prefix(store, &stored.row, false).unwrap_or_default();

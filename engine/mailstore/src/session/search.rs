@@ -97,7 +97,7 @@ impl AccountSession {
     /// Searches the messages `among`. `with_modseqs` requests the mod-sequences of the matches.
     ///
     /// # Errors
-    /// [`Error::MailboxGone`], [`Error::Relocated`], [`Error::FetchTimeout`]; [`Error::Storage`] if a
+    /// [`Error::MailboxGone`], [`Error::Relocated`], [`Error::FetchFailed`]; [`Error::Storage`] if a
     /// message cannot be read.
     pub async fn search<Q: Query>(
         &self,
@@ -229,8 +229,9 @@ impl<Q: Query> Search<Q> {
             let must_fetch = thread == Thread::Blocking
                 && result.as_ref().is_err_and(|error| error.missing_blob().is_some());
             if must_fetch {
-                self.fetch_ahead(message, slice.after(message.uid))?;
-                result = self.query.matches(&mut candidate);
+                // A failed fetch matters only if this message is still missing.
+                let fetched = self.fetch_ahead(message, slice.after(message.uid));
+                result = self.query.matches(&mut candidate).or_else(|error| fetched.and(Err(error)));
             }
             if result? {
                 self.matches.add(message);

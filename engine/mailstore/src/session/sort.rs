@@ -129,8 +129,7 @@ impl AccountSession {
                     let mut fetched = Ok(());
                     let fetch = |blobs: Vec<BlobHash>| fetched = mail.prefetch(blobs);
                     let keys = index.sort_keys(mail.source(), &messages, email, wanted, fetch, &mut map);
-                    fetched?;
-                    results.extend(keys?);
+                    results.extend(keys.or_else(|error| fetched.and(Err(error.into())))?);
                 }
                 Ok(results)
             })
