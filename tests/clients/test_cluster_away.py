@@ -133,7 +133,9 @@ def assert_deferred(node, account):
 
 def test_a_node_without_a_quorum_defers_until_another_returns(cluster, account):
     deliver(cluster.any(), account, text("before"))
-    last, one, two = cluster.nodes
+    # The survivor is a follower. A leader would append the delivery, and wait a minute for its outcome.
+    one = leader(cluster, group_of(cluster, account))
+    last, two = (node for node in cluster.nodes if node is not one)
     talk = Talk(last, account, timeout=REFUSAL_SECONDS_MAX)
     talk.select("INBOX")
     one.kill()
