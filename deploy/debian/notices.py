@@ -28,7 +28,7 @@ def crates():
     # The lock file does not tell which dependencies of our own crates are only for tests.
     for_tests = {member["package"]["name"]: set(member.get("dev-dependencies", ())) - set(member.get("dependencies", ()))
                  for member in members}
-    pending, found = ["estafette-server"], {}
+    pending, found = ["estafette-main"], {}
     while pending:
         name, *version = pending.pop().split()[:2]
         crate = next(crate for crate in locked if crate["name"] == name and version in ([], [crate["version"]]))

@@ -1,10 +1,10 @@
 """Generates the reference pages for the settings, the command line and the HTTP API.
 
-- The settings come from deploy/estafette.example.toml. Tests in engine/server check that this file
+- The settings come from deploy/estafette.example.toml. Tests in engine/main check that this file
   lists every setting with its default.
 - The command line and the manual page come from the program itself.
 - The API comes from the program's OpenAPI document, which is derived from the annotations of the
-  handlers in engine/api and from the types in engine/api-types.
+  handlers in engine/admin/api and from the types in engine/types/api.
 """
 
 import collections

@@ -19,11 +19,11 @@ def tenant(server):
 def codes():
     """Returns the error codes in the sources of the API and of the directory's `code` functions."""
     found = set()
-    for path in (ROOT / "engine/api/src").rglob("*.rs"):
+    for path in (ROOT / "engine/admin/api/src").rglob("*.rs"):
         source = path.read_text().split("#[cfg(test)]\nmod tests {")[0] if path.name != "tests.rs" else ""
         for before in (r"StatusCode::\w+,\s*", r"(?:Coded|ApiError)::invalid\(\s*[^,]+,\s*", r"(?<!::)\binvalid\(\s*(?=.\w+-)"):
             found.update(re.findall(before + CODE, source))
-    for path in (ROOT / "engine/directory/src").rglob("*.rs"):
+    for path in (ROOT / "engine/state/directory/src").rglob("*.rs"):
         if "refusal" in path.name or "Refusal {" in path.read_text() or path.name == "password.rs":
             for body in re.findall(r"fn code\(.*?\n    }\n", path.read_text(), re.S):
                 found.update(re.findall(r"=> " + CODE, body))

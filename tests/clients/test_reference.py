@@ -41,7 +41,7 @@ def test_the_document_is_served_without_a_login(server):
 
 def test_no_route_bypasses_the_document():
     """`routes!` adds a handler to the router and to the document. These methods would add it to the router alone."""
-    sources = reference.ROOT / "engine/api/src"
+    sources = reference.ROOT / "engine/admin/api/src"
     # JMAP and DAV only share the listener; their RFCs describe their routes. A starting node repeats three routes.
     for path in set(sources.rglob("*.rs")) - {sources / "jmap.rs", sources / "dav.rs", sources / "startup.rs"}:
         assert not re.search(r"\.(route|route_service|nest_service)\(", path.read_text()), path

@@ -8,111 +8,141 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const FILE_LINES_MAX: usize = 800;
-/// The server crate only wires services together, so that an edit recompiles little.
-const SERVER_LINES_MAX: usize = 3_500;
+/// The main crate holds only wiring and local commands, so that an edit recompiles little.
+const MAIN_LINES_MAX: usize = 4_000;
 
 /// Every crate of the product, with the crates that it may use. A crate may use only crates that
 /// are listed before it. Adding an edge is a design decision: see `docs/design/architecture.md`.
 const EDGES: &[(&str, &str)] = &[
-    // Protocols: no sockets, clocks or threads.
-    ("types", ""),
+    // protocols
+    ("dav", ""),
     ("machine", ""),
     ("mime", ""),
-    ("sasl", ""),
-    ("proxy", ""),
-    ("srs", ""),
     ("dkim", "mime"),
     ("message", "mime"),
-    ("smtp", "machine sasl types"),
-    ("imap", "machine mime sasl types"),
-    ("pop3", "machine mime sasl types"),
+    ("proxy", ""),
+    ("sasl", ""),
     ("managesieve", "machine sasl"),
     ("sieve", "mime"),
-    ("jmap", "message mime smtp types"),
-    ("dav", ""),
+    ("srs", ""),
+    ("types", ""),
+    ("imap", "machine mime sasl types"),
     ("mailfile", "imap mime types"),
-    // Storage and consensus, which know nothing of mail.
+    ("pop3", "machine mime sasl types"),
+    ("smtp", "machine sasl types"),
+    ("jmap", "message mime smtp types"),
+    // storage
     ("storage", ""),
+    // raft
     ("raft", "storage"),
-    // Engine, layer 1.
-    ("directory", "raft sieve storage types"),
-    ("mailbox", "mime storage types"),
-    ("msglog", "storage types"),
-    ("tickets", "storage types"),
-    ("filter", "message mime"),
-    ("reactor", "machine proxy types"),
-    ("mesh", ""),
-    ("net", "types"),
+    // engine/web
+    ("web", ""),
+    // engine/types
     ("api-types", ""),
-    // Layer 2.
+    // engine/io
+    ("egress", "types"),
+    ("mesh", ""),
+    ("reactor", "machine proxy types"),
+    // engine/state
+    ("directory", "raft sieve storage types"),
+    ("directory-index", "directory types"),
+    ("mailbox", "mime storage types"),
+    ("message-log", "storage types"),
     ("queue", "mailbox raft smtp storage types"),
-    ("search", "mailbox mime storage types"),
-    ("peers", "directory mesh raft storage types"),
-    ("web", "directory types"),
-    ("dnscheck", "api-types net"),
-    ("lists", "directory types"),
-    // Layer 3.
-    ("mailstore", "directory mailbox mesh mime peers queue msglog raft search storage tickets types"),
-    ("acme", "api-types directory net peers raft reactor types"),
-    // Layer 4.
-    ("auth", "directory mailbox mailstore peers raft reactor sasl storage types"),
+    ("search-index", "mailbox mime storage types"),
+    ("tickets", "storage types"),
+    // engine/cluster
+    ("node", "directory mesh raft storage types"),
+    (
+        "mailstore",
+        "directory mailbox mesh message-log mime node queue raft search-index storage tickets types",
+    ),
+    ("controller", "api-types directory mailbox mailstore mesh node raft reactor storage types"),
+    // engine/hosting
+    ("acme", "api-types directory egress node raft reactor types"),
+    ("auth", "directory mailbox mailstore node raft reactor sasl storage types"),
+    ("backup", "api-types directory egress mailbox mailstore mesh message node raft storage types"),
+    ("domain-setup", "api-types directory egress types"),
+    ("import-export", "directory egress imap mailbox mailfile mailstore mesh node raft storage types"),
+    // engine/mail
+    ("spam-checks", "message mime"),
     (
         "delivery",
-        "directory filter machine mailbox mailstore message mime queue msglog raft sieve srs storage types",
-    ),
-    ("backup", "api-types directory mailbox mailstore mesh message net peers raft storage types"),
-    ("signing", "directory dkim net peers srs storage types"),
-    // Layer 5.
-    (
-        "antispam",
-        "delivery directory filter mailbox mailstore mime queue msglog raft sieve smtp storage types",
+        "directory machine mailbox mailstore message message-log mime queue raft sieve spam-checks srs \
+        storage types",
     ),
     (
         "outbound",
-        "delivery directory dkim mailbox mailstore message mime net peers queue raft signing smtp storage types",
-    ),
-    ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
-    (
-        "reports",
-        "antispam api-types delivery directory filter mailstore \
-        message mime net outbound peers queue raft storage types",
-    ),
-    ("limits", "antispam delivery directory filter mailstore queue msglog raft smtp storage types"),
-    ("notify", "delivery directory mailbox mailstore queue msglog raft storage types"),
-    ("migration", "directory imap mailbox mailfile mailstore mesh net peers raft storage types"),
-    // Layer 6.
-    (
-        "inbound",
-        "antispam auth delivery directory filter machine limits mailbox mailstore mesh message notify peers queue msglog raft reactor reports smtp storage types",
+        "delivery directory dkim egress mailbox mailstore message mime node queue raft smtp srs storage \
+        types",
     ),
     (
-        "access",
-        "auth directory imap machine mailbox mailstore managesieve mesh message mime peers pop3 raft reactor sieve storage types",
+        "spam-filter",
+        "delivery directory mailbox mailstore message-log mime queue raft sieve smtp spam-checks storage \
+        types",
     ),
-    // Layers 7 and 8.
     (
-        "jmap-server",
-        "directory inbound jmap mailbox mailstore mesh mime msglog net peers raft reactor storage types",
+        "dmarc-tlsrpt",
+        "api-types delivery directory egress mailstore message mime node outbound queue raft spam-checks \
+        spam-filter storage types",
+    ),
+    (
+        "sending-limits",
+        "delivery directory mailstore message-log queue raft smtp spam-checks spam-filter storage types",
+    ),
+    // engine/servers
+    (
+        "imap-pop3",
+        "auth directory imap machine mailbox mailstore managesieve mesh message mime node pop3 raft \
+        reactor sieve storage types",
+    ),
+    (
+        "smtp-server",
+        "auth delivery directory dmarc-tlsrpt machine mailbox mailstore mesh message message-log node \
+        queue raft reactor sending-limits smtp spam-checks spam-filter storage types",
     ),
     (
         "dav-server",
-        "dav directory inbound mailbox mailstore mesh message mime peers raft reactor storage types",
+        "dav directory mailbox mailstore mesh message mime node raft reactor smtp-server storage types",
     ),
+    (
+        "jmap-server",
+        "directory egress jmap mailbox mailstore mesh message-log mime node raft reactor smtp-server \
+        storage types",
+    ),
+    // engine/admin
     (
         "api",
-        "acme dav-server jmap-server proxy reactor web \
-        antispam api-types auth backup cluster delivery directory dnscheck filter limits lists mailbox \
-        mailstore mesh migration net notify outbound peers queue msglog raft reports sieve signing smtp storage tickets types",
+        "acme api-types auth backup controller dav-server delivery directory directory-index dmarc-tlsrpt \
+        domain-setup egress import-export jmap-server mailbox mailstore mesh message-log node outbound \
+        proxy queue raft reactor sending-limits sieve smtp spam-checks spam-filter storage tickets types \
+        web",
     ),
-    // The program.
     ("cli", "api-types mailfile types"),
-    ("filter-cli", "api api-types cli filter"),
+    // engine/main
     (
-        "server",
-        "acme dav-server jmap-server web \
-        access antispam api api-types auth backup cli cluster delivery directory \
-        filter-cli inbound limits mailstore migration net notify outbound peers msglog raft reactor reports signing storage types",
+        "main",
+        "acme api api-types auth backup cli controller dav-server delivery directory dmarc-tlsrpt \
+        domain-setup egress imap-pop3 import-export jmap-server mailstore message-log node outbound raft \
+        reactor sending-limits smtp-server spam-checks spam-filter storage types",
     ),
+];
+
+/// The folders of the product, lowest first.
+const FOLDERS: &[&str] = &[
+    "protocols",
+    "storage",
+    "raft",
+    "engine/web",
+    "engine/types",
+    "engine/io",
+    "engine/state",
+    "engine/cluster",
+    "engine/hosting",
+    "engine/mail",
+    "engine/servers",
+    "engine/admin",
+    "engine/main",
 ];
 
 /// Crates that may use any other, and that the product never uses.
@@ -123,15 +153,19 @@ fn root() -> PathBuf {
     Path::new(&std::env::var("CARGO_MANIFEST_DIR").unwrap()).parent().unwrap().to_owned()
 }
 
-/// Each of our crates, with those of our crates that it uses outside its tests.
-fn dependencies() -> BTreeMap<String, BTreeSet<String>> {
+fn metadata() -> Value {
     let output = Command::new(env!("CARGO"))
         .args(["metadata", "--format-version", "1", "--no-deps", "--offline"])
         .current_dir(root())
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let metadata: Value = serde_json::from_slice(&output.stdout).unwrap();
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Each of our crates, with those of our crates that it uses outside its tests.
+fn dependencies() -> BTreeMap<String, BTreeSet<String>> {
+    let metadata = metadata();
     let ours = |package: &Value| Some(package["name"].as_str()?.strip_prefix("estafette-")?.to_owned());
     let used = |package: &Value| {
         let all = package["dependencies"].as_array().unwrap().iter();
@@ -160,11 +194,27 @@ fn crates_use_exactly_the_listed_edges() {
 }
 
 #[test]
-fn the_server_crate_stays_small() {
+fn no_folder_uses_a_higher_one() {
+    let metadata = metadata();
+    let level = |name: &str| {
+        let mut packages = metadata["packages"].as_array().unwrap().iter();
+        let package = packages.find(|package| package["name"] == format!("estafette-{name}")).unwrap();
+        let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+        FOLDERS.iter().position(|folder| manifest.starts_with(root().join(folder))).unwrap()
+    };
+    for (name, edges) in EDGES {
+        for used in edges.split_whitespace() {
+            assert!(level(used) <= level(name), "{name} uses {used}, which is in a higher folder");
+        }
+    }
+}
+
+#[test]
+fn the_main_crate_stays_small() {
     let mut files = Vec::new();
-    sources(&root().join("engine/server"), &mut files);
+    sources(&root().join("engine/main"), &mut files);
     let lines: usize = files.iter().map(|path| std::fs::read_to_string(path).unwrap().lines().count()).sum();
-    assert!((1..=SERVER_LINES_MAX).contains(&lines), "engine/server has {lines} lines");
+    assert!((1..=MAIN_LINES_MAX).contains(&lines), "engine/main has {lines} lines");
 }
 
 fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
@@ -206,7 +256,7 @@ fn only_the_reactor_has_unsafe_code() {
     sources(&root(), &mut files);
     // The fuzz targets are no part of the product; one of them counts what is allocated.
     let elsewhere = |path: &Path| {
-        !path.starts_with(root().join("engine/reactor")) && !path.starts_with(root().join("tests/fuzz"))
+        !path.starts_with(root().join("engine/io/reactor")) && !path.starts_with(root().join("tests/fuzz"))
     };
     for path in files.iter().filter(|path| elsewhere(path) && !path.ends_with("architecture.rs")) {
         let text = std::fs::read_to_string(path).unwrap();

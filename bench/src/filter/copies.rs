@@ -4,7 +4,7 @@
 
 use crate::message::Dice;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use estafette_filter::Message;
+use estafette_spam_checks::Message;
 
 /// A technique for varying a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,14 +2,14 @@
 //! time of the filter pipeline.
 
 use super::{Letter, Row, cpu, each, per_second, row, share};
-use estafette_filter::bayes::{Example, Excerpt, Model, Sample};
-use estafette_filter::builtin_rules::matching_builtins;
-use estafette_filter::evidence::{History, Lookups};
-use estafette_filter::phishing::{Organization, Phishing, person_key};
-use estafette_filter::rules::Rules;
-use estafette_filter::sketch::Checksums;
-use estafette_filter::verdict::{EffectivePolicy, decide};
-use estafette_filter::{Evidence, Message, stages};
+use estafette_spam_checks::bayes::{Example, Excerpt, Model, Sample};
+use estafette_spam_checks::builtin_rules::matching_builtins;
+use estafette_spam_checks::evidence::{History, Lookups};
+use estafette_spam_checks::phishing::{Organization, Phishing, person_key};
+use estafette_spam_checks::rules::Rules;
+use estafette_spam_checks::sketch::Checksums;
+use estafette_spam_checks::verdict::{EffectivePolicy, decide};
+use estafette_spam_checks::{Evidence, Message, stages};
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 

@@ -4,8 +4,8 @@ use super::copies::{HARDER, KINDS, Stock, copy};
 use super::pictures::{Noise, drawn};
 use super::{Letter, Row, cpu, each, row, share};
 use crate::message::Dice;
-use estafette_filter::Message;
-use estafette_filter::sketch::{Campaigns, Checksums};
+use estafette_spam_checks::Message;
+use estafette_spam_checks::sketch::{Campaigns, Checksums};
 use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 

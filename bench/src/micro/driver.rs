@@ -2,13 +2,13 @@
 
 use super::arrival::arrives;
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now};
+use estafette_machine::{Action, Actions, Now, SessionMachine};
 use std::time::Duration;
 
 const NOW: Now = Now { monotonic: Duration::from_secs(1000), unix_ms: 1_700_000_000_000 };
 
 /// A session and its backend.
-pub(super) struct Driver<M: Machine> {
+pub(super) struct Driver<M: SessionMachine> {
     machine: M,
     answer: fn(M::Request) -> M::Response,
     input: BytesMut,
@@ -17,7 +17,7 @@ pub(super) struct Driver<M: Machine> {
     pub(super) sent: usize,
 }
 
-impl<M: Machine> Driver<M> {
+impl<M: SessionMachine> Driver<M> {
     /// A session that is open.
     pub(super) fn new(machine: M, answer: fn(M::Request) -> M::Response) -> Driver<M> {
         let mut driver = Driver { machine, answer, input: BytesMut::new(), actions: Vec::new(), sent: 0 };

@@ -19,7 +19,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// A run that transfers more snapshots is in a livelock. Healthy runs transfer about four.
 const SNAPSHOTS_MAX: u64 = 500;
 /// The crates whose log lines are traced.
-const TRACED: [&str; 3] = ["estafette_cluster", "estafette_mailstore", "estafette_peers"];
+const TRACED: [&str; 3] = ["estafette_controller", "estafette_mailstore", "estafette_node"];
 
 /// The work that the controllers completed after the cluster was built.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

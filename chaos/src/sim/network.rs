@@ -6,7 +6,7 @@
 
 use crate::random::Random;
 use bytes::{Buf, Bytes};
-use estafette_peers::{Handlers, Service};
+use estafette_node::{Handlers, Service};
 use estafette_raft::{Call, Channel, Node, NodeId, Transport, TransportError};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -177,11 +177,11 @@ pub(super) struct Endpoint {
 
 impl Transport for Endpoint {
     fn call(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
-        estafette_peers::Network::call(self, to, Service::Raft, lane, request)
+        estafette_node::Network::call(self, to, Service::Raft, lane, request)
     }
 }
 
-impl estafette_peers::Network for Endpoint {
+impl estafette_node::Network for Endpoint {
     fn local_node(&self) -> Option<NodeId> {
         self.is_joined.then_some(NodeId(self.id))
     }

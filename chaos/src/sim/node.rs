@@ -6,10 +6,10 @@ use super::network::{Endpoint, Network};
 use super::plan::Plan;
 use crate::random::Random;
 use bytes::Bytes;
-use estafette_cluster::ClusterController;
+use estafette_controller::ClusterController;
 use estafette_directory::DirectoryMachine;
 use estafette_mailstore::{MailStore, QueueClient};
-use estafette_peers::{FIRST_NODE, Peers};
+use estafette_node::{FIRST_NODE, Peers};
 use estafette_raft::{
     Context, Error, Group, GroupClient, GroupId, Machine, MachineError, Node, NodeId, Timeouts,
 };
@@ -178,7 +178,7 @@ async fn start_services(
     store: Store,
     endpoint: Arc<Endpoint>,
     tasks: &mut JoinSet<()>,
-) -> Result<Arc<MailStore>, estafette_cluster::Error> {
+) -> Result<Arc<MailStore>, estafette_controller::Error> {
     let (id, settings) = (NodeId(endpoint.id), plan.raft_settings(&folder.join("snapshots")));
     let raft = Arc::new(Node::connected(store.clone(), id, Arc::clone(&endpoint) as _, settings)?);
     endpoint.network.join(&endpoint, &raft);
@@ -191,7 +191,7 @@ async fn start_services(
     let peers = Peers::new(endpoint, raft, GroupClient::new(control, timeouts), directory);
     peers.sync_nodes();
     let mail = MailStore::new(&estafette_mailstore::Settings::default(), store, Arc::clone(&peers), timeouts);
-    let settings = estafette_cluster::Settings {
+    let settings = estafette_controller::Settings {
         shards_per_node: plan.shards_per_node,
         repair_bytes_per_second: REPAIR_RATE,
         scrub_bytes_per_second: SCRUB_RATE,

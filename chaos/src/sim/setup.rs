@@ -10,7 +10,7 @@ use estafette_directory::{
     Administrator, AuthorityKey, Change, NewAccount, NewCluster, NewDomain, PlanFields, PlanId, PlanSource,
     QuotaChoice, Reply, Role,
 };
-use estafette_peers::{Error, FIRST_NODE};
+use estafette_node::{Error, FIRST_NODE};
 use estafette_types::{AccountId, Address, Domain, LocalPart, ShardId};
 use std::time::Duration;
 

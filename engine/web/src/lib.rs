@@ -1,103 +1,193 @@
-//! The server's public names, and the documents that announce them: MTA-STS policies and the
-//! configuration of mail clients (Thunderbird, Outlook and Apple Mail). Also the files of the web
-//! application.
+//! Serves the web application, which `app/` builds into `app/dist`.
 //!
-//! All documents are served without a login. They depend on the domain of an address and never on
-//! its local part, so they do not reveal whether an account exists.
+//! A release build embeds that folder. A development build reads it at each request, so that the
+//! pages can change without compiling the server; there `ESTAFETTE_PAGES` may name another folder.
+//!
+//! The name of an asset contains a hash of its content, so browsers keep it for ever. The start page
+//! answers for every URL of the application, and is never cached.
+//!
+//! The webmail puts the HTML of a message into an empty page that has a policy of its own, because a
+//! frame without a URL would inherit the application's, which allows no inline style.
 #![forbid(unsafe_code)]
 
-pub mod autodiscover;
-mod clients;
-mod mta_sts;
-mod pages;
-mod public;
+use axum::body::Body;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use std::borrow::Cow;
+
+const START_PAGE: &str = "index.html";
+/// The first segments of the paths that belong to the server, whether or not they exist.
+const RESERVED: [&str; 8] =
+    ["api", "assets", ".well-known", "autodiscover", "health", "mail", "metrics", "release"];
+const NOT_BUILT: &str = "The web pages are not built into this program. Build it with deploy/run, or \
+                         run deploy/pages before cargo build. The API is at /api/v1.\n";
+
+/// The pages load nothing from other sites, run no inline script or style, and cannot be framed.
+const SECURITY_HEADERS: [(&str, &str); 7] = [
+    (
+        "content-security-policy",
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
+         frame-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
+    ),
+    ("x-content-type-options", "nosniff"),
+    ("x-frame-options", "DENY"),
+    ("referrer-policy", "same-origin"),
+    ("cross-origin-opener-policy", "same-origin"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("permissions-policy", "camera=(), microphone=(), geolocation=()"),
+];
+
+/// With this document type, an image in a table cell has no gap below it, as mail expects.
+const FRAME: &str = r#"<!DOCTYPE html PUBLIC "-//W3C//DTD XHTML 1.0 Transitional//EN" ""><title></title>"#;
+/// The paths of the frames for mail, with the sources from which each may load images and fonts.
+const FRAMES: [(&str, &str); 2] = [("mail/frame", ""), ("mail/frame-remote", " https: http:")];
+const FRAME_HEADERS: [(&str, &str); 3] = [
+    ("x-content-type-options", "nosniff"),
+    ("x-dns-prefetch-control", "off"),
+    ("referrer-policy", "no-referrer"),
+];
+
+type Content = Cow<'static, [u8]>;
+
+/// Reads a file of the bundle.
+#[cfg(not(debug_assertions))]
+fn read(name: &str) -> Option<Content> {
+    #[derive(rust_embed::Embed)]
+    #[folder = "app/dist"]
+    #[allow_missing = true]
+    struct Bundle;
+
+    Bundle::get(name).map(|file| file.data)
+}
+
+/// Reads a file of the bundle. The caller has checked that the name stays inside the folder.
+#[cfg(debug_assertions)]
+fn read(name: &str) -> Option<Content> {
+    let built = || concat!(env!("CARGO_MANIFEST_DIR"), "/app/dist").into();
+    let folder = std::env::var_os("ESTAFETTE_PAGES").unwrap_or_else(built);
+    std::fs::read(std::path::Path::new(&folder).join(name)).ok().map(Cow::Owned)
+}
+
+/// Whether this program has the web pages.
+pub fn has_pages() -> bool {
+    read(START_PAGE).is_some()
+}
+
+/// Answers a request that no route has matched. Returns `None` if it is not for the application.
+pub fn page(method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
+    respond(method, uri.path(), headers, read)
+}
+
+fn respond(
+    method: &Method,
+    path: &str,
+    headers: &HeaderMap,
+    read: impl Fn(&str) -> Option<Content>,
+) -> Option<Response> {
+    if method != Method::GET && method != Method::HEAD {
+        return None;
+    }
+    let path = path.strip_prefix('/')?;
+    if let Some((_, remote)) = FRAMES.iter().find(|(name, _)| *name == path) {
+        return Some(frame(remote));
+    }
+    let mut response = if let Some(name) = path.strip_prefix("assets/") {
+        asset(name, accepts_gzip(headers), read)?
+    } else if RESERVED.contains(&path.split('/').next()?) {
+        return None;
+    } else if let Some(content) = read(START_PAGE) {
+        file(content, "text/html; charset=utf-8", "no-store")
+    } else {
+        (StatusCode::NOT_FOUND, NOT_BUILT).into_response()
+    };
+    for (name, value) in SECURITY_HEADERS {
+        response.headers_mut().insert(HeaderName::from_static(name), HeaderValue::from_static(value));
+    }
+    Some(response)
+}
+
+/// The page for a message, which can neither run a script nor send a form.
+fn frame(remote: &str) -> Response {
+    let policy = format!(
+        "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data: blob:{remote}; \
+         font-src data:{remote}; base-uri 'none'; form-action 'none'; frame-ancestors 'self'; \
+         sandbox allow-same-origin allow-popups allow-popups-to-escape-sandbox"
+    );
+    let page = file(Cow::Borrowed(FRAME.as_bytes()), "text/html; charset=utf-8", "public, max-age=3600");
+    (FRAME_HEADERS, [(header::CONTENT_SECURITY_POLICY, policy)], page).into_response()
+}
+
+fn asset(name: &str, gzip: bool, read: impl Fn(&str) -> Option<Content>) -> Option<Response> {
+    if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
+        return None;
+    }
+    let media_type = match name.rsplit_once('.')?.1 {
+        "js" => "text/javascript; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "svg" => "image/svg+xml",
+        _ => return None,
+    };
+    let packed = if gzip { read(&format!("assets/{name}.gz")) } else { None };
+    let is_packed = packed.is_some();
+    let content = packed.or_else(|| read(&format!("assets/{name}")))?;
+    let mut response = file(content, media_type, "public, max-age=31536000, immutable");
+    response.headers_mut().insert(header::VARY, HeaderValue::from_static("accept-encoding"));
+    if is_packed {
+        response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    Some(response)
+}
+
+fn file(content: Content, media_type: &'static str, caching: &'static str) -> Response {
+    ([(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, caching)], Body::from(content))
+        .into_response()
+}
+
+/// Whether `Accept-Encoding` names gzip with a weight above zero (RFC 9110 §12.5.3).
+fn accepts_gzip(headers: &HeaderMap) -> bool {
+    let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
+    values.flat_map(|value| value.split(',')).any(|coding| {
+        let (name, weight) = coding.split_once(';').unwrap_or((coding, "1"));
+        name.trim().eq_ignore_ascii_case("gzip") && weight.contains(|digit| ('1'..='9').contains(&digit))
+    })
+}
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use super::*;
 
-pub use mta_sts::MtaStsPolicy;
-pub use pages::{has_pages, page};
-pub use public::{Ports, Public, Settings};
-
-use askama::Template;
-use axum::Router;
-use axum::extract::{DefaultBodyLimit, State};
-use axum::http::{HeaderMap, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
-use estafette_types::{Address, Domain};
-use std::sync::Arc;
-
-const XML: &str = "text/xml; charset=utf-8";
-
-/// Builds the router of all documents, for a listener with TLS or behind a reverse proxy.
-pub fn router(public: &Arc<Public>) -> Router {
-    let mut router = autoconfig_paths()
-        .route("/.well-known/mta-sts.txt", get(mta_sts::policy))
-        .route("/mail/profile.mobileconfig", get(clients::apple_profile))
-        .route("/autodiscover/autodiscover.json", get(autodiscover::by_query))
-        .route("/autodiscover/autodiscover.json/v1.0/{address}", get(autodiscover::by_path));
-    // Exchange ignores the case of paths, and its clients use all of these spellings.
-    for path in [
-        autodiscover::PATH,
-        "/Autodiscover/Autodiscover.xml",
-        "/AutoDiscover/AutoDiscover.xml",
-        "/autodiscover/Autodiscover.xml",
-    ] {
-        router = router.route(path, post(autodiscover::settings));
+    fn get(path: &str, encodings: &'static str) -> Option<Response> {
+        let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static(encodings))]);
+        respond(&Method::GET, path, &headers, |name| (!name.contains("gone")).then_some(Cow::Borrowed(b"x")))
     }
-    router.layer(DefaultBodyLimit::max(autodiscover::REQUEST_MAX_BYTES)).with_state(Arc::clone(public))
-}
 
-/// Builds the router for a public listener without TLS. It serves Thunderbird's autoconfig, and
-/// redirects every other request to HTTPS.
-pub fn plain_router(public: &Arc<Public>) -> Router {
-    autoconfig_paths().fallback(redirect).with_state(Arc::clone(public))
-}
-
-fn autoconfig_paths() -> Router<Arc<Public>> {
-    Router::new()
-        .route("/mail/config-v1.1.xml", get(clients::autoconfig))
-        .route("/.well-known/autoconfig/mail/config-v1.1.xml", get(clients::autoconfig))
-}
-
-/// Redirects to the server's own name, which has a certificate even if the requested one has none.
-/// Outlook follows only the status 302.
-async fn redirect(State(public): State<Arc<Public>>, uri: Uri) -> Response {
-    let path = uri.path_and_query().map(|path| path.as_str()).filter(|path| path.starts_with('/'));
-    match public.url(path.unwrap_or("/")) {
-        Some(url) => (StatusCode::FOUND, [(header::LOCATION, url)]).into_response(),
-        None => StatusCode::NOT_FOUND.into_response(),
-    }
-}
-
-/// Returns the name in the `Host` header, without its port and final dot.
-fn host(headers: &HeaderMap) -> Option<Domain> {
-    let name = headers.get(header::HOST)?.to_str().ok()?.split(':').next()?;
-    Domain::parse(name.strip_suffix('.').unwrap_or(name)).ok()
-}
-
-/// Returns the domain that follows `prefix`, such as `mta-sts.`, in a host name.
-fn domain_after(prefix: &str, host: &Domain) -> Option<Domain> {
-    Domain::parse(host.as_str().strip_prefix(prefix)?).ok()
-}
-
-/// Parses an address that a document will repeat. XML 1.0 §2.2 excludes two characters that an
-/// address may contain.
-fn parse_address(text: &str) -> Option<Address> {
-    Address::parse(text).ok().filter(|_| !text.contains(['\u{fffe}', '\u{ffff}']))
-}
-
-fn not_hosted() -> Response {
-    (StatusCode::NOT_FOUND, "This server does not host the domain.\n").into_response()
-}
-
-fn document(media_type: &'static str, template: &impl Template) -> Response {
-    match template.render() {
-        Ok(text) => ([(header::CONTENT_TYPE, media_type)], text).into_response(),
-        Err(error) => {
-            tracing::error!(%error, "cannot render a client configuration");
-            StatusCode::INTERNAL_SERVER_ERROR.into_response()
+    #[test]
+    fn the_start_page_answers_for_the_application_only() {
+        for path in ["/", "/domains/example.org/accounts", "/apiary"] {
+            let response = get(path, "").unwrap();
+            assert_eq!(response.headers()[header::CACHE_CONTROL], "no-store", "{path}");
+            assert!(response.headers().contains_key(header::CONTENT_SECURITY_POLICY));
         }
+        for path in ["/api", "/api/v2/x", "/.well-known/x", "/assets/gone.js", "/assets/../a.js", "/assets/a"]
+        {
+            assert!(get(path, "gzip").is_none(), "{path}");
+        }
+        assert!(respond(&Method::POST, "/", &HeaderMap::new(), |_| None).is_none());
+    }
+
+    #[test]
+    fn assets_are_compressed_for_those_who_accept_it() {
+        for (encodings, packed) in
+            [("br, GZIP", true), ("gzip;q=0.5", true), ("gzip; q=0.0", false), ("br", false)]
+        {
+            let response = get("/assets/index-Ab_1.js", encodings).unwrap();
+            assert_eq!(response.headers().contains_key(header::CONTENT_ENCODING), packed, "{encodings}");
+        }
+    }
+
+    #[test]
+    fn a_program_without_pages_says_so() {
+        let response = respond(&Method::GET, "/", &HeaderMap::new(), |_| None).unwrap();
+        assert_eq!(response.status(), StatusCode::NOT_FOUND);
     }
 }

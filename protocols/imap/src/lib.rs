@@ -7,7 +7,7 @@
 //! ```
 //! use bytes::BytesMut;
 //! use estafette_imap::session::{Config, Session};
-//! use estafette_machine::{Action, Machine, Now};
+//! use estafette_machine::{Action, SessionMachine, Now};
 //! use std::sync::Arc;
 //!
 //! let mut session = Session::new(Arc::new(Config::default()));

@@ -19,13 +19,13 @@
 //! - `revoked` may be called in any state, and is the last call. A pending request is abandoned.
 //! - The actions of a step are performed in order.
 //! - Bytes left in `input` are offered again together with later bytes. The driver buffers up to
-//!   [`Machine::input_limit`] bytes, and calls `overflowed` beyond that.
+//!   [`SessionMachine::input_limit`] bytes, and calls `overflowed` beyond that.
 //!
 //! ```
-//! use estafette_machine::{Action, Machine, Now};
+//! use estafette_machine::{Action, SessionMachine, Now};
 //!
 //! /// Opens a session and returns its greeting.
-//! fn greeting(session: &mut impl Machine) -> Vec<u8> {
+//! fn greeting(session: &mut impl SessionMachine) -> Vec<u8> {
 //!     let (mut actions, mut output) = (Vec::new(), Vec::new());
 //!     session.opened(Now::default(), &mut actions);
 //!     for action in actions {
@@ -88,7 +88,7 @@ pub struct Tls {
 }
 
 /// A protocol session without I/O.
-pub trait Machine {
+pub trait SessionMachine {
     /// A request from the session to the engine.
     type Request;
     /// The engine's response to a request.
@@ -130,7 +130,7 @@ pub trait Machine {
     fn drained(&mut self, _now: Now, _out: &mut Actions<Self::Request>) {}
     /// Something that the session watches has changed (new mail while in IDLE).
     fn notified(&mut self, _now: Now, _out: &mut Actions<Self::Request>) {}
-    /// The unconsumed input exceeds [`Machine::input_limit`].
+    /// The unconsumed input exceeds [`SessionMachine::input_limit`].
     fn overflowed(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Self::Request>);
     /// Returns the number of input bytes that the driver may buffer in the current state.
     fn input_limit(&self) -> usize;

@@ -7,7 +7,7 @@
 //! a script is always a literal, while names and human-readable texts are quoted strings.
 //!
 //! ```
-//! use estafette_machine::{Action, Machine, Now};
+//! use estafette_machine::{Action, SessionMachine, Now};
 //! use estafette_managesieve::{Config, Session};
 //! use std::sync::Arc;
 //!

@@ -15,7 +15,7 @@ use crate::framer::{Framer, Limits, Word};
 use crate::reply::{literal, response, string};
 use crate::{Code, Config, Request, Response};
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
+use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
 use estafette_sasl::{self as sasl, Exchange, Mechanism, Step};
 use std::sync::Arc;
 use std::time::Duration;
@@ -281,7 +281,7 @@ impl Session {
     }
 }
 
-impl Machine for Session {
+impl SessionMachine for Session {
     type Request = Request;
     type Response = Response;
 

@@ -11,7 +11,7 @@
 //! stored sizes.
 //!
 //! ```
-//! use estafette_machine::{Action, Machine, Now};
+//! use estafette_machine::{Action, SessionMachine, Now};
 //! use estafette_pop3::{Config, Session};
 //! use std::sync::Arc;
 //!

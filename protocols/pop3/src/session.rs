@@ -17,7 +17,7 @@ use crate::config::{COMMAND_LINE_MAX_BYTES, OUTPUT_BATCH_BYTES, PIPELINE_MAX_BYT
 use crate::maildrop::Maildrop;
 use crate::{Config, Error, Failure, Request, Response};
 use bytes::{Buf, Bytes, BytesMut};
-use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
+use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
 use estafette_sasl::{Exchange, Mechanism};
 use estafette_types::AccountId;
 use sending::{Listing, Reading};
@@ -324,7 +324,7 @@ fn code(failure: Failure) -> &'static str {
     }
 }
 
-impl Machine for Session {
+impl SessionMachine for Session {
     type Request = Request;
     type Response = Response;
 

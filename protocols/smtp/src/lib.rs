@@ -1,7 +1,7 @@
 //! SMTP (RFC 5321), message submission (RFC 6409) and LMTP (RFC 2033) as sans-I/O state machines.
 //!
 //! - [`codec`] frames lines, DATA and BDAT, and parses them. It alone handles bare CR and LF.
-//! - [`server`] is an [`estafette_machine::Machine`] that replies to the client and sends requests
+//! - [`server`] is an [`estafette_machine::SessionMachine`] that replies to the client and sends requests
 //!   to the engine.
 //! - [`client`] sends messages to another server, and reports one outcome per recipient.
 //! - [`BounceClass`] names the cause of a negative reply.
@@ -9,7 +9,7 @@
 //! This crate opens no socket, reads no clock and knows nothing about mailboxes.
 //!
 //! ```
-//! use estafette_machine::{Action, Machine, Now};
+//! use estafette_machine::{Action, SessionMachine, Now};
 //! use estafette_smtp::server::{Kind, ServerConfig, Session};
 //!
 //! let mut session = Session::new(ServerConfig::new(Kind::Mx, "mx.example.org").into());

@@ -3,14 +3,14 @@
 
 use crate::Rng;
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now, Tls};
+use estafette_machine::{Action, Actions, Now, SessionMachine, Tls};
 use std::time::Duration;
 
 /// Marks the point in the input at which a TLS handshake completes.
 pub const HANDSHAKE: &[u8] = b"<TLS>";
 
 /// Answers the requests of a session.
-pub trait Backend<M: Machine> {
+pub trait Backend<M: SessionMachine> {
     fn answer(&mut self, ask: M::Request) -> M::Response;
 }
 
@@ -38,7 +38,7 @@ impl End {
 }
 
 /// A session with its backend and its output so far.
-pub struct Driver<M: Machine, E> {
+pub struct Driver<M: SessionMachine, E> {
     pub machine: M,
     pub backend: E,
     pub output: Vec<u8>,
@@ -51,7 +51,7 @@ pub struct Driver<M: Machine, E> {
     clock: Duration,
 }
 
-impl<M: Machine, E: Backend<M>> Driver<M, E> {
+impl<M: SessionMachine, E: Backend<M>> Driver<M, E> {
     pub fn new(machine: M, backend: E, implicit_tls: bool) -> Driver<M, E> {
         let mut driver = Driver {
             machine,
@@ -184,7 +184,7 @@ fn sections(mut data: &[u8]) -> Vec<&[u8]> {
 }
 
 /// Plays an input to its end, in random segments if `cut` is given and otherwise section by section.
-pub fn play<M: Machine, E: Backend<M>>(
+pub fn play<M: SessionMachine, E: Backend<M>>(
     mut driver: Driver<M, E>,
     data: &[u8],
     mut cut: Option<Rng>,
@@ -207,7 +207,11 @@ pub fn play<M: Machine, E: Backend<M>>(
 
 /// Plays an input and injects the other events that the contract allows: timeouts, a closed
 /// connection, notifications and shutdown. Only the contract is checked, not the output.
-pub fn play_with_events<M: Machine, E: Backend<M>>(mut driver: Driver<M, E>, data: &[u8], mut rng: Rng) {
+pub fn play_with_events<M: SessionMachine, E: Backend<M>>(
+    mut driver: Driver<M, E>,
+    data: &[u8],
+    mut rng: Rng,
+) {
     let mut latency = Latency::Late(rng.clone());
     'pieces: for (number, section) in sections(data).into_iter().enumerate() {
         if number > 0 && driver.handshake && !driver.closed {

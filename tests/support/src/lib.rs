@@ -10,7 +10,7 @@ use estafette_directory::{
     Reply, Role,
 };
 use estafette_mailstore::MailStore;
-use estafette_peers::{MeshNetwork, Peers};
+use estafette_node::{MeshNetwork, Peers};
 use estafette_raft::{
     Error, Fault, FaultInjector, Group, GroupClient, GroupId, Machine, Node, NodeId, Timeouts,
 };

@@ -2,7 +2,7 @@
 
 use crate::TestNode;
 use estafette_mesh::{Authority, NodeKey, NodeName};
-use estafette_peers::{Network, NodeIdentity, Service};
+use estafette_node::{Network, NodeIdentity, Service};
 use estafette_raft::{Channel, NodeId};
 use std::path::Path;
 use std::time::Duration;

@@ -50,7 +50,7 @@ use crate::codec::framer::{Framed, Framer, Limits, Line};
 use crate::codec::parse;
 use crate::codec::response::{Code, Condition};
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
+use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
 use estafette_sasl::Exchange;
 use std::sync::Arc;
 use std::time::Duration;
@@ -441,7 +441,7 @@ impl Session {
     }
 }
 
-impl Machine for Session {
+impl SessionMachine for Session {
     type Request = Request;
     type Response = Response;
 

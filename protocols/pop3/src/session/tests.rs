@@ -74,7 +74,7 @@ impl Backend {
     }
 }
 
-/// A driver that follows the `Machine` contract and checks that the session does too.
+/// A driver that follows the `SessionMachine` contract and checks that the session does too.
 struct Client {
     session: Session,
     backend: Backend,

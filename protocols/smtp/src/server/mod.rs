@@ -1,4 +1,4 @@
-//! The SMTP server. [`Session`] is an [`estafette_machine::Machine`] that exchanges [`Request`]s
+//! The SMTP server. [`Session`] is an [`estafette_machine::SessionMachine`] that exchanges [`Request`]s
 //! and [`Response`]s with the engine.
 //!
 //! `verb` holds the command table, and each group of commands has its own module. After a response,

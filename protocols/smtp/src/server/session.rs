@@ -13,7 +13,7 @@ use super::{auth, mail, message, verb};
 use crate::codec::{BLANKS, LineReader};
 use crate::{Error, Reply};
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
+use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -300,7 +300,7 @@ fn shutting_down() -> Reply {
     Reply::new(421, (4, 3, 2), "Service shutting down, closing transmission channel")
 }
 
-impl Machine for Session {
+impl SessionMachine for Session {
     type Request = Request;
     type Response = Response;
 

@@ -3,7 +3,7 @@
 //! Properties: the parser never panics, and the address that it finds survives a round trip through
 //! a new request.
 
-use estafette_web::autodiscover::Request;
+use estafette_domain_setup::autoconfig::autodiscover::Request;
 
 pub(super) fn run(data: &[u8]) {
     let Some(request) = Request::parse(data) else { return };

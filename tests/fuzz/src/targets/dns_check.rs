@@ -2,7 +2,7 @@
 //! terms that take effect in an SPF record mean the same when they stand alone.
 
 use crate::bounded;
-use estafette_dnscheck::syntax::{has_version, is_spf, policy_fields, spf_terms, tag};
+use estafette_domain_setup::syntax::{has_version, is_spf, policy_fields, spf_terms, tag};
 
 pub(super) fn run(data: &[u8]) {
     bounded(1024 * 1024 + 1000 * data.len(), || {

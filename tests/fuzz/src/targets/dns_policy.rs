@@ -2,7 +2,7 @@
 //! records does not matter.
 
 use crate::bounded;
-use estafette_filter::network::{select_dmarc, select_spf};
+use estafette_spam_checks::network::{select_dmarc, select_spf};
 use std::mem::discriminant;
 
 pub(super) fn run(data: &[u8]) {

@@ -1,7 +1,7 @@
 //! Checks the reader of returned DSNs. Its memory is bounded, and each result needs its own fields.
 
 use crate::bounded;
-use estafette_limits::failed_recipients;
+use estafette_sending_limits::failed_recipients;
 
 pub(super) fn run(data: &[u8]) {
     let failed = bounded(64 * 1024 + 64 * data.len(), || failed_recipients(data));

@@ -2,11 +2,11 @@
 //! the phishing checks stay within a memory bound, and a message matches its own fingerprint.
 
 use crate::bounded;
-use estafette_filter::Message;
-use estafette_filter::bayes::{Corpus, Excerpt, Sample};
-use estafette_filter::builtin_rules::matching_builtins;
-use estafette_filter::phishing::{Organization, Phishing};
-use estafette_filter::sketch::{Campaigns, Checksums};
+use estafette_spam_checks::Message;
+use estafette_spam_checks::bayes::{Corpus, Excerpt, Sample};
+use estafette_spam_checks::builtin_rules::matching_builtins;
+use estafette_spam_checks::phishing::{Organization, Phishing};
+use estafette_spam_checks::sketch::{Campaigns, Checksums};
 use std::sync::LazyLock;
 
 static PHISHING: LazyLock<Phishing> = LazyLock::new(|| Phishing::shipped().unwrap_or_default());

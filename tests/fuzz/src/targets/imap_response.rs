@@ -3,7 +3,7 @@
 
 use crate::bounded;
 use bytes::Bytes;
-use estafette_migration::{Response, literal_length};
+use estafette_import_export::{Response, literal_length};
 
 pub(super) fn run(data: &[u8]) {
     if let Some((start, _)) = literal_length(data) {

@@ -4,7 +4,7 @@
 use crate::bounded;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use estafette_cluster::JoinToken;
+use estafette_controller::JoinToken;
 
 /// serde reserves at most 1 MiB for a sequence before it has seen the elements.
 const RESERVED_MAX_BYTES: usize = 1024 * 1024;

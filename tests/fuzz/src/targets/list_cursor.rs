@@ -3,7 +3,7 @@
 
 use crate::bounded;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
-use estafette_lists::{Cursor, encode_cursor, parse_cursor};
+use estafette_directory_index::{Cursor, encode_cursor, parse_cursor};
 use estafette_mailstore::QuarantinePosition;
 use estafette_queue::{EntryId, EntryKey};
 use serde::Serialize;

@@ -2,15 +2,15 @@
 //! trip. The row codecs are private, so this target compiles their source files.
 #![allow(dead_code)]
 
-#[path = "../../../../engine/mailbox/src/codec.rs"]
+#[path = "../../../../engine/state/mailbox/src/codec.rs"]
 mod codec;
-#[path = "../../../../engine/mailbox/src/email.rs"]
+#[path = "../../../../engine/state/mailbox/src/email.rs"]
 mod email;
-#[path = "../../../../engine/mailbox/src/flags.rs"]
+#[path = "../../../../engine/state/mailbox/src/flags.rs"]
 mod flags;
-#[path = "../../../../engine/mailbox/src/objects.rs"]
+#[path = "../../../../engine/state/mailbox/src/objects.rs"]
 mod objects;
-#[path = "../../../../engine/mailbox/src/rows.rs"]
+#[path = "../../../../engine/state/mailbox/src/rows.rs"]
 mod rows;
 
 macro_rules! round_trip {

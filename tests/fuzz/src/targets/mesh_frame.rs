@@ -3,7 +3,7 @@
 //! this target compiles its source file.
 #![allow(dead_code)]
 
-#[path = "../../../../engine/mesh/src/frame.rs"]
+#[path = "../../../../engine/io/mesh/src/frame.rs"]
 mod frame;
 
 use bytes::BytesMut;

@@ -1,11 +1,11 @@
 //! Decodes arbitrary bytes as a command of the message log, and as the filter's part of a record. A
 //! command that decodes can be applied, and its rows can then be searched and removed.
 
-use estafette_antispam::{decode_results, decode_verdict};
-use estafette_msglog::{
+use estafette_message_log::{
     Command, CountersQuery, Filter, Grouping, Party, Position, Query, QueueId, Record, Scope, Search, Viewer,
     Writer, accounts,
 };
+use estafette_spam_filter::{decode_results, decode_verdict};
 use estafette_types::ShardId;
 
 const SHARD: ShardId = ShardId(1);

@@ -3,7 +3,7 @@
 
 use crate::bounded;
 use estafette_api_types::Report;
-use estafette_reports::format::{read_file, read_message, write};
+use estafette_dmarc_tlsrpt::format::{read_file, read_message, write};
 
 pub(super) fn run(data: &[u8]) {
     // Deflate expands a byte to at most about a thousand, and there may be two layers of it.

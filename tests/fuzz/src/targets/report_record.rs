@@ -2,7 +2,7 @@
 
 use crate::bounded;
 use estafette_api_types::ReportKind;
-use estafette_reports::format::destinations;
+use estafette_dmarc_tlsrpt::format::destinations;
 
 pub(super) fn run(data: &[u8]) {
     bounded(1024 * 1024 + 100 * data.len(), || {

@@ -9,7 +9,7 @@ use estafette_mailbox::{
     read,
 };
 use estafette_mime::Folded;
-use estafette_search::{
+use estafette_search_index::{
     Content, EmailFilter, EmailSearch, Filter, Limits, Reader, Review, SortFields, Source, TextField, Writer,
     seal,
 };
@@ -134,5 +134,5 @@ pub(super) fn run(data: &[u8]) {
     Writer::open(account.source, &account.view()).and_then(|one| one.review(Review::Rebuild)).expect("rows");
     account.settle();
     assert!(account.is_proposed(&filters, &last));
-    estafette_search::remove(store(), at).expect("a store that works");
+    estafette_search_index::remove(store(), at).expect("a store that works");
 }

@@ -2,7 +2,7 @@
 //! positive and descend, and only the word `virus` makes a score infinite.
 
 use crate::bounded;
-use estafette_filter::verdict::adverse_stages;
+use estafette_spam_checks::verdict::adverse_stages;
 
 pub(super) fn run(data: &[u8]) {
     let text = String::from_utf8_lossy(data);

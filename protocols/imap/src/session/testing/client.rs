@@ -3,7 +3,7 @@
 use super::Backend;
 use crate::session::{Config, Request, Session};
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now, Tls};
+use estafette_machine::{Action, Actions, Now, SessionMachine, Tls};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;

@@ -64,14 +64,14 @@ fn updates_during_idle_are_flushed() {
     let mut idling = Compressing::new(Client::selected(&world(&[]), "INBOX"));
     assert_eq!(idling.run("a IDLE\r\n", 100), "+ idling\r\n");
     idling.client.world.borrow_mut().deliver("INBOX", b"x");
-    idling.client.step(estafette_machine::Machine::notified);
+    idling.client.step(estafette_machine::SessionMachine::notified);
     let wire = idling.client.take();
     assert_eq!(idling.unpacked(&wire), "* 1 EXISTS\r\n");
 }
 
 #[test]
 fn inflating_waits_for_a_client_that_does_not_read() {
-    use estafette_machine::{Machine, Now};
+    use estafette_machine::{Now, SessionMachine};
     let mut client = Compressing::new(Client::new(&world(&[])));
     let mut input = client.packed(&"a CAPABILITY\r\n".repeat(5000)).as_slice().into();
     let (mut out, mut rounds, mut answered) = (Vec::new(), 0, 0);

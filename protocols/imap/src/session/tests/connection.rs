@@ -2,7 +2,7 @@
 
 use crate::session::testing::{Client, world};
 use crate::session::{Config, Response, Session};
-use estafette_machine::{Action, Machine, Now};
+use estafette_machine::{Action, Now, SessionMachine};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -114,7 +114,7 @@ fn time_runs_out() {
 
 #[test]
 fn logout_and_shutdown() {
-    use estafette_machine::Machine;
+    use estafette_machine::SessionMachine;
     let mut client = Client::new(&world(&[]));
     let output = client.run("a LOGOUT\r\nb NOOP");
     assert!(output.starts_with("* BYE ") && output.ends_with("\r\na OK LOGOUT completed\r\n"), "{output}");
@@ -139,7 +139,7 @@ fn logout_and_shutdown() {
 
 #[test]
 fn a_half_closed_client_gets_its_answers() {
-    use estafette_machine::Machine;
+    use estafette_machine::SessionMachine;
     let mut client = Client::new(&world(&[]));
     client.slow = true;
     client.run("a STATUS INBOX (MESSAGES)\r\nb STATUS INBOX (UNSEEN)");
@@ -211,7 +211,7 @@ fn a_proxied_session_starts_authenticated() {
 
 #[test]
 fn a_session_whose_account_is_remote_ends_with_bye() {
-    use estafette_machine::Machine;
+    use estafette_machine::SessionMachine;
     let mut client = Client::new(&world(&[]));
     client.slow = true;
     client.run("a STATUS INBOX (MESSAGES)");

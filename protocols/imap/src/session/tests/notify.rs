@@ -3,7 +3,7 @@
 use crate::session::Config;
 use crate::session::request::Failure;
 use crate::session::testing::{Client, world};
-use estafette_machine::Machine;
+use estafette_machine::SessionMachine;
 
 const TEXT: &[u8] = b"Subject: x\r\n\r\nbody\r\n";
 const MESSAGES: &str = "MessageNew MessageExpunge";

@@ -4,7 +4,7 @@ use crate::codec::framer::PART_BYTES;
 use crate::session::Config;
 use crate::session::request::Failure;
 use crate::session::testing::{Backend, Client, world};
-use estafette_machine::Machine;
+use estafette_machine::SessionMachine;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;

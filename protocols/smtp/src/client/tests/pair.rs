@@ -3,7 +3,7 @@
 use super::*;
 use crate::Reply;
 use crate::server::{Delivery, Kind, Request, Response, ServerConfig, Session};
-use estafette_machine::{Action, Machine, Now, Tls};
+use estafette_machine::{Action, Now, SessionMachine, Tls};
 use proptest::prelude::*;
 use std::collections::VecDeque;
 

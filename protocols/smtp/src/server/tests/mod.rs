@@ -8,7 +8,7 @@ mod transcripts;
 use super::*;
 use crate::Reply;
 use bytes::BytesMut;
-use estafette_machine::{Action, Machine, Now, SpoolHandle, Tls};
+use estafette_machine::{Action, Now, SessionMachine, SpoolHandle, Tls};
 use estafette_types::{AccountId, ForwardPath, ReversePath, Username};
 use std::sync::Arc;
 

@@ -1,0 +1,271 @@
+//! Handlers for `/deleted`: accounts and domains whose deletion can still be undone.
+//!
+//! They are named by ID, because several may have had the same name. The directory decides who may
+//! restore and purge them.
+
+use super::purge;
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::paging::ShortList;
+use crate::{Api, ApiError, accounts, domains};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Change, DeletedAccount, DeletedDomain, Directory, HostingChange, PlanSource, Refusal, Removed, Reply,
+    Right,
+};
+use estafette_types::{AccountId, DomainId};
+use std::collections::BTreeSet;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show_settings, set_settings))
+        .routes(routes!(list_accounts))
+        .routes(routes!(purge_account))
+        .routes(routes!(restore_account))
+        .routes(routes!(list_domains))
+        .routes(routes!(purge_domain))
+        .routes(routes!(restore_domain))
+}
+
+const ACCOUNTS: ShortList<wire::DeletedAccount> = ShortList {
+    id: |one| one.id.into(),
+    text: |one| format!("{} {} {}", one.username, one.address.as_deref().unwrap_or_default(), one.real_name),
+    sorts: &[
+        ("deleted", |one| one.deleted_ms.into()),
+        ("address", |one| one.address.as_deref().unwrap_or(&one.username).into()),
+        ("username", |one| one.username.as_str().into()),
+    ],
+    order: wire::Order::Desc,
+};
+
+const DOMAINS: ShortList<wire::DeletedDomain> = ShortList {
+    id: |one| one.id.into(),
+    text: |one| one.name.clone(),
+    sorts: &[("deleted", |one| one.deleted_ms.into()), ("name", |one| one.name.as_str().into())],
+    order: wire::Order::Desc,
+};
+
+/// Makes a change on behalf of the caller.
+pub(crate) async fn change(api: &Api, caller: Caller, change: HostingChange) -> Result<Reply, ApiError> {
+    Ok(api.peers.change(caller.actor, caller.origin, Change::Hosting(change)).await?)
+}
+
+/// Completes a deletion or a purge: removes the mail that the reply names, and describes the result.
+pub(crate) async fn finish(api: &Api, id: u64, reply: Reply, kept_accounts: usize) -> wire::Deletion {
+    let Reply::Removed(removed) = reply else {
+        let purge_ms = estafette_storage::now_ms().saturating_add(api.directory().keep_deleted_ms());
+        return wire::Deletion { id, accounts: kept_accounts, purged: false, purge_ms: Some(purge_ms) };
+    };
+    let accounts = removed.iter().map(|Removed { account, .. }| account).collect::<BTreeSet<_>>().len();
+    wire::Deletion { id, accounts, purged: purge::mailboxes(&api.mail, removed).await, purge_ms: None }
+}
+
+fn permits(directory: &Directory, caller: Caller, change: HostingChange) -> bool {
+    caller.require_permission(directory, &Change::Hosting(change)).is_ok()
+}
+
+fn account(directory: &Directory, caller: Caller, deleted: &DeletedAccount) -> wire::DeletedAccount {
+    let DeletedAccount { account, note, .. } = deleted;
+    let name_of = |id| match directory.deleted_domain(id) {
+        Some(deleted) => Some(&deleted.domain.name),
+        None => Some(&directory.domain(id)?.name),
+    };
+    let address = account.addresses.first().zip(account.domain.and_then(name_of));
+    wire::DeletedAccount {
+        id: account.id.0,
+        username: account.username.to_string(),
+        address: address.map(|(address, domain)| format!("{}@{domain}", address.local)),
+        real_name: account.real_name.to_string(),
+        deleted_ms: note.time_ms,
+        deleted_by: note.by.clone(),
+        purge_ms: directory.purge_time_ms(note),
+        permitted: permits(directory, caller, HostingChange::RestoreAccount(account.id)),
+    }
+}
+
+fn domain(directory: &Directory, caller: Caller, deleted: &DeletedDomain) -> wire::DeletedDomain {
+    let DeletedDomain { domain, note, .. } = deleted;
+    wire::DeletedDomain {
+        id: domain.id.0,
+        name: domain.name.to_string(),
+        plan: match domain.plan_source {
+            PlanSource::Plan(plan) => directory.plan(plan).map(|plan| plan.fields.name.clone()),
+            PlanSource::Subdomain { .. } => None,
+        },
+        subdomain: matches!(domain.plan_source, PlanSource::Subdomain { .. }),
+        accounts: directory.deleted_accounts_of(domain.id).filter(|one| one.with_domain).count(),
+        deleted_ms: note.time_ms,
+        deleted_by: note.by.clone(),
+        purge_ms: directory.purge_time_ms(note),
+        permitted: permits(directory, caller, HostingChange::RestoreDomain { domain: domain.id, plan: None }),
+    }
+}
+
+/// Refuses a restore into a domain that is deleted too.
+fn require_domain(directory: &Directory, id: Option<DomainId>) -> Result<(), Coded> {
+    let Some(deleted) = id.and_then(|id| directory.deleted_domain(id)) else { return Ok(()) };
+    let name = deleted.domain.name.as_str();
+    let message = format!("the domain {name} is deleted; restore it first");
+    Err(Coded::new(StatusCode::CONFLICT, "domain-deleted", message).value("domain", name))
+}
+
+/// Returns how long deletions can be undone.
+#[utoipa::path(
+    get, path = "/deleted/settings", operation_id = "show_deletion_settings", tag = "deleted",
+    responses((status = 200, description = "Success.", body = wire::DeletionSettings)),
+)]
+async fn show_settings(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::DeletionSettings>, ApiError> {
+    let directory = api.directory();
+    caller.require_staff(&directory)?;
+    Ok(Json(wire::DeletionSettings { keep_ms: directory.keep_deleted_ms() }))
+}
+
+/// Sets how long deletions can be undone. Whatever was deleted longer ago is purged.
+#[utoipa::path(
+    put, path = "/deleted/settings", operation_id = "set_deletion_settings", tag = "deleted",
+    request_body = wire::DeletionSettings,
+    responses((status = 200, description = "Success.", body = wire::DeletionSettings)),
+)]
+async fn set_settings(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::DeletionSettings>,
+) -> Result<Json<wire::DeletionSettings>, ApiError> {
+    change(&api, caller, HostingChange::KeepDeleted { keep_ms: input.keep_ms }).await?;
+    Ok(Json(input))
+}
+
+/// Lists the accounts that were deleted on their own, newest first. Only operators may omit
+/// `domain`. The sort keys are `deleted`, `address` and `username`.
+#[utoipa::path(
+    get, path = "/deleted/accounts", operation_id = "list_deleted_accounts", tag = "deleted",
+    params(wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DeletedAccount>)),
+)]
+async fn list_accounts(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(query): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::DeletedAccount>>, ApiError> {
+    let directory = api.directory();
+    let all: Vec<_> = match &query.domain {
+        Some(name) => {
+            directory.deleted_accounts_of(caller.domain_for(&directory, name, Right::Accounts)?.id).collect()
+        }
+        None => caller.require_operator(&directory).map(|()| directory.deleted_accounts().collect())?,
+    };
+    let single = all.into_iter().filter(|one| !one.with_domain);
+    ACCOUNTS.page(single.map(|one| account(&directory, caller, one)), &query).map(Json)
+}
+
+/// Restores a deleted account with its mail, settings and credentials. Its addresses must be free,
+/// and the plan must have room.
+#[utoipa::path(
+    post, path = "/deleted/accounts/{id}/restore", operation_id = "restore_account", tag = "deleted",
+    params(("id" = u64, Path, description = "The identifier of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+async fn restore_account(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(id): PathParams<u64>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (id, restore) = (AccountId(id), HostingChange::RestoreAccount(AccountId(id)));
+    {
+        let directory = api.directory();
+        caller.require_permission(&directory, &Change::Hosting(restore.clone()))?;
+        require_domain(&directory, directory.deleted_account(id).and_then(|one| one.account.domain))?;
+    }
+    change(&api, caller, restore).await?;
+    accounts::details(&api, id).await.map(Json)
+}
+
+/// Removes a deleted account and its mail for good.
+#[utoipa::path(
+    delete, path = "/deleted/accounts/{id}", operation_id = "purge_account", tag = "deleted",
+    params(("id" = u64, Path, description = "The identifier of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Deletion)),
+)]
+async fn purge_account(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(id): PathParams<u64>,
+) -> Result<Json<wire::Deletion>, ApiError> {
+    let reply = change(&api, caller, HostingChange::PurgeAccount(AccountId(id))).await?;
+    Ok(Json(finish(&api, id, reply, 0).await))
+}
+
+/// Lists the deleted domains, newest first, or with `domain` the deleted subdomains of that one.
+/// Only operators may omit it. The sort keys are `deleted` and `name`.
+#[utoipa::path(
+    get, path = "/deleted/domains", operation_id = "list_deleted_domains", tag = "deleted",
+    params(wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DeletedDomain>)),
+)]
+async fn list_domains(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(query): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::DeletedDomain>>, ApiError> {
+    let directory = api.directory();
+    let parent = match &query.domain {
+        Some(name) => Some(PlanSource::Subdomain { of: caller.domain(&directory, name)?.id }),
+        None => caller.require_operator(&directory).map(|()| None)?,
+    };
+    let found = directory.deleted_domains().filter(|one| parent.is_none_or(|p| p == one.domain.plan_source));
+    DOMAINS.page(found.map(|one| domain(&directory, caller, one)), &query).map(Json)
+}
+
+/// Restores a deleted domain with its accounts, mail, aliases and DKIM keys. Its names must be free,
+/// and the plan must have room.
+#[utoipa::path(
+    post, path = "/deleted/domains/{id}/restore", operation_id = "restore_domain", tag = "deleted",
+    params(("id" = u64, Path, description = "The identifier of the domain.")),
+    request_body = wire::DomainRestore,
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+async fn restore_domain(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(id): PathParams<u64>,
+    JsonBody(input): JsonBody<wire::DomainRestore>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let domain = DomainId(id);
+    let restore = {
+        let directory = api.directory();
+        let plan = input.plan.map(|plan| caller.plan(&directory, &plan)).transpose()?;
+        let restore = HostingChange::RestoreDomain { domain, plan: plan.map(|plan| plan.id) };
+        caller.require_permission(&directory, &Change::Hosting(restore.clone()))?;
+        let deleted = directory.deleted_domain(domain).ok_or(Refusal::UnknownDomain)?;
+        if let PlanSource::Subdomain { of } = deleted.domain.plan_source {
+            require_domain(&directory, Some(of))?;
+        }
+        restore
+    };
+    change(&api, caller, restore).await?;
+    domains::details(&api.directory(), domain).map(Json)
+}
+
+/// Removes a deleted domain, its accounts and their mail for good.
+#[utoipa::path(
+    delete, path = "/deleted/domains/{id}", operation_id = "purge_domain", tag = "deleted",
+    params(("id" = u64, Path, description = "The identifier of the domain.")),
+    responses((status = 200, description = "Success.", body = wire::Deletion)),
+)]
+async fn purge_domain(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(id): PathParams<u64>,
+) -> Result<Json<wire::Deletion>, ApiError> {
+    let reply = change(&api, caller, HostingChange::PurgeDomain(DomainId(id))).await?;
+    Ok(Json(finish(&api, id, reply, 0).await))
+}

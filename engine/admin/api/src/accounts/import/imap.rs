@@ -1,0 +1,251 @@
+//! Handlers for the jobs that copy mail from another IMAP server.
+//!
+//! A login is tested only if the directory would accept its job. No response contains a password.
+
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Account, Change, Command, Directory, ImapImport, ImapImportChange, ImapImportState, ImapSecurity,
+    ImapSource, Right, SealedPassword,
+};
+use estafette_types::Domain;
+use futures_util::StreamExt;
+use std::net::IpAddr;
+use tokio::sync::Semaphore;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The most accounts whose logins one request tests.
+const TESTED_MAX: usize = 50;
+/// The most accounts of one request that are started or tested at once.
+const CONCURRENT_MAX: usize = 4;
+/// The longest password, in bytes.
+const PASSWORD_MAX_BYTES: usize = 1024;
+
+/// Limits the tests of all requests together.
+static TESTS: Semaphore = Semaphore::const_new(4 * CONCURRENT_MAX);
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, start)).routes(routes!(show, update, cancel))
+}
+
+fn to_wire(
+    directory: &Directory,
+    account: &Account,
+    job: &ImapImport,
+    all_folders: bool,
+) -> wire::ImapImport {
+    let folders = job.progress.folders.iter().filter(|folder| all_folders || folder.error.is_some());
+    let folders = folders.map(|folder| wire::ImapImportFolder {
+        name: folder.name.clone(),
+        total: folder.total,
+        done: folder.done,
+        keeps_uids: folder.keeps_uids,
+        error: folder.error.clone(),
+    });
+    wire::ImapImport {
+        username: account.username.to_string(),
+        address: directory.primary_address(account).map(|address| address.to_string()).unwrap_or_default(),
+        host: job.source.host.clone(),
+        login: job.source.login.clone(),
+        state: match job.state {
+            ImapImportState::Running => wire::ImapImportState::Running,
+            ImapImportState::Paused => wire::ImapImportState::Paused,
+            ImapImportState::Done => wire::ImapImportState::Done,
+            ImapImportState::Failed => wire::ImapImportState::Failed,
+        },
+        has_password: job.password.is_some(),
+        started_ms: job.started_ms,
+        updated_ms: job.updated_ms,
+        total: job.progress.total,
+        done: job.progress.done,
+        added: job.progress.added,
+        flagged: job.progress.flagged,
+        expunged: job.progress.expunged,
+        error: job.progress.error.clone(),
+        folders: folders.collect(),
+    }
+}
+
+fn find(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::ImapImport>, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, name)?;
+    let absent =
+        || Coded::new(StatusCode::NOT_FOUND, "unknown-imap-import", "the account has no IMAP import");
+    let job = directory.imap_import(account.id).ok_or_else(absent)?;
+    Ok(Json(to_wire(&directory, &account, job, true)))
+}
+
+/// Lists the IMAP imports of the accounts that the caller manages, with the folders that have an error.
+#[utoipa::path(
+    get, path = "/imap-imports", operation_id = "list_imap_imports", tag = "accounts",
+    params(wire::ImapImportQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::ImapImport>)),
+)]
+async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(query): QueryParams<wire::ImapImportQuery>,
+) -> Result<Json<wire::Page<wire::ImapImport>>, ApiError> {
+    let directory = api.directory();
+    caller.require_right(&directory, Right::Accounts)?;
+    let domain =
+        query.domain.map(|name| caller.domain_for(&directory, &name, Right::Accounts)).transpose()?;
+    let jobs = directory.imap_imports().filter_map(|job| {
+        let account = directory.account(job.account)?;
+        let is_wanted = domain.as_ref().is_none_or(|domain| account.domain == Some(domain.id));
+        (is_wanted && caller.opens(&directory, account, Right::Accounts))
+            .then(|| to_wire(&directory, account, job, false))
+    });
+    Ok(Json(wire::Page::complete(jobs.collect())))
+}
+
+fn source(input: &wire::NewImapImports, by_operator: bool) -> Result<ImapSource, ApiError> {
+    let host = input.host.trim();
+    let host = match (host.parse::<IpAddr>(), Domain::parse(host)) {
+        (Ok(address), _) => address.to_string(),
+        (_, Ok(name)) if !name.is_literal() => name.to_ascii().to_string(),
+        _ => return Err(ApiError::field("host", "must be a host name or an IP address, without a port")),
+    };
+    let (security, port) = match input.security {
+        wire::ImapSecurity::Tls => (ImapSecurity::Tls, 993),
+        wire::ImapSecurity::Starttls => (ImapSecurity::StartTls, 143),
+        wire::ImapSecurity::None => (ImapSecurity::None, 143),
+    };
+    let (port, master) = (input.port.unwrap_or(port), input.master.clone().filter(|name| !name.is_empty()));
+    Ok(ImapSource { host, port, security, login: String::new(), master, by_operator })
+}
+
+/// Starts or tests the job of one row, and returns the number of messages that a test has found.
+async fn start_one(
+    (api, caller): (&Api, Caller),
+    input: &wire::NewImapImports,
+    source: &ImapSource,
+    [name, login, password]: &[String; 3],
+) -> Result<Option<u64>, ApiError> {
+    let account = caller.account(&api.directory(), name)?.id;
+    let source = ImapSource { login: if login.is_empty() { name } else { login }.clone(), ..source.clone() };
+    // One account's password must never be tried on another account.
+    let shared = input.password.as_ref().filter(|_| source.master.is_some());
+    let password = shared.unwrap_or(password);
+    if !(1..=PASSWORD_MAX_BYTES).contains(&password.len()) {
+        return Err(ApiError::field("password", "the password of the account or of a master user is needed"));
+    }
+    let start = |password| {
+        let change =
+            ImapImportChange::Start { source: source.clone(), password, deletions: !input.keep_deleted };
+        Change::ImapImport { account, change: Box::new(change) }
+    };
+    let change = start(SealedPassword { key_id: [0; 32], ciphertext: Vec::new() });
+    api.directory().validate(&Command { actor: caller.actor, origin: caller.origin, change })?;
+    let failed = |error: estafette_import_export::Error| {
+        Coded::new(StatusCode::UNPROCESSABLE_ENTITY, "imap-import-failed", &error)
+            .value("reason", error.to_string())
+    };
+    if input.test {
+        let _permit = TESTS.acquire().await.map_err(|_| ApiError::Unexpected)?;
+        return Ok(Some(api.importer.test(&source, password).await.map_err(failed)?));
+    }
+    let change = start(api.importer.seal(password).await.map_err(failed)?);
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(None)
+}
+
+/// Starts a pass for one account or for each row of a CSV file, or tests their logins.
+///
+/// A pass copies the folders, messages, flags and subscriptions of the old server. A later pass carries
+/// over what has changed there. It replaces the account's previous job.
+#[utoipa::path(
+    post, path = "/imap-imports", operation_id = "start_imap_imports", tag = "accounts",
+    request_body = wire::NewImapImports,
+    responses((status = 200, description = "Success, even if rows failed.", body = wire::Page<wire::ImapImportStart>)),
+)]
+async fn start(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewImapImports>,
+) -> Result<Json<wire::Page<wire::ImapImportStart>>, ApiError> {
+    caller.require_right(&api.directory(), Right::Accounts)?;
+    let source = source(&input, caller.is_operator(&api.directory()))?;
+    let mut rows = match (&input.account, &input.csv) {
+        (Some(_), None) => {
+            vec![[&input.account, &input.login, &input.password].map(|cell| cell.clone().unwrap_or_default())]
+        }
+        (None, Some(csv)) => wire::parse_logins(csv).map_err(|reason| {
+            ApiError::invalid("csv", "imap-import-failed", &reason).with("reason", reason)
+        })?,
+        _ => return Err(ApiError::field("account", "give either an account or a CSV file")),
+    };
+    let more = input.test && rows.len() > TESTED_MAX;
+    if more {
+        rows.truncate(TESTED_MAX);
+    }
+    let (api, input, source) = (&api, &input, &source);
+    let results = futures_util::stream::iter(rows).map(|row| async move {
+        let outcome = Box::pin(start_one((api, caller), input, source, &row)).await;
+        let ([account, ..], messages) = (row, outcome.as_ref().ok().copied().flatten());
+        wire::ImapImportStart { account, error: outcome.err().map(ApiError::into_body), messages }
+    });
+    Ok(Json(wire::Page::partial(results.buffered(CONCURRENT_MAX).collect().await, more)))
+}
+
+/// Shows the progress or the result of an account's IMAP import, for each folder.
+#[utoipa::path(
+    get, path = "/accounts/{account}/imap-import", operation_id = "show_imap_import", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::ImapImport)),
+)]
+async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::ImapImport>, ApiError> {
+    find(&api, caller, &name)
+}
+
+async fn change(api: &Api, caller: Caller, name: &str, change: ImapImportChange) -> Result<(), ApiError> {
+    let account = caller.account(&api.directory(), name)?.id;
+    let change = Change::ImapImport { account, change: Box::new(change) };
+    caller.require_permission(&api.directory(), &change)?;
+    drop(find(api, caller, name)?);
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(())
+}
+
+/// Pauses or resumes an account's IMAP import. One that has ended stays as it is.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/imap-import", operation_id = "pause_imap_import", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::ImapImportUpdate,
+    responses((status = 200, description = "Success.", body = wire::ImapImport)),
+)]
+async fn update(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::ImapImportUpdate>,
+) -> Result<Json<wire::ImapImport>, ApiError> {
+    change(&api, caller, &name, ImapImportChange::SetPaused(input.paused)).await?;
+    find(&api, caller, &name)
+}
+
+/// Stops an account's IMAP import, and removes the job with its password. The mail stays.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/imap-import", operation_id = "cancel_imap_import", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn cancel(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    change(&api, caller, &name, ImapImportChange::Cancel).await?;
+    Ok(Json(wire::Empty {}))
+}

@@ -1,0 +1,116 @@
+//! Handlers for `/accounts/{account}/messages/mirror`, through which the CLI copies a Maildir.
+//!
+//! They are for operators, because the caller chooses UIDs and can expunge what it has imported.
+
+use crate::accounts::messages;
+use crate::http::caller::Caller;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::{Request, State};
+use estafette_api_types as wire;
+use estafette_api_types::batch;
+use estafette_import_export::SourceMessage;
+use estafette_mailbox::{MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, SpecialUse};
+use estafette_types::{AccountId, Uid, UidValidity};
+use std::num::NonZeroU32;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(step)).routes(routes!(add))
+}
+
+fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiError> {
+    caller.require_operator(&api.directory())?;
+    Ok(messages::target(api, caller, name)?.account)
+}
+
+fn key(text: &str) -> Result<MirrorKey, ApiError> {
+    Ok(messages::import_id(text)?.message)
+}
+
+fn to_wire(done: Mirrored) -> Json<wire::MirrorResult> {
+    let Mirrored { pass, is_new, keeps_uids, folders, pending, changed, more } = done;
+    let folders = folders.iter().map(hex::encode).collect();
+    Json(wire::MirrorResult { pass, new: is_new, keeps_uids, folders, pending, changed, more })
+}
+
+/// Applies one step of a pass that copies a folder of another server.
+///
+/// A pass is `open`, any number of `compare` and of batches, `close`, a batch without UIDs for each
+/// message whose UID was taken, and optionally `sweep`. A new `open` ends an unfinished pass.
+#[utoipa::path(
+    post, path = "/accounts/{account}/messages/mirror", operation_id = "mirror_step", tag = "mailboxes",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::MirrorRequest,
+    responses((status = 200, description = "Success.", body = wire::MirrorResult)),
+)]
+async fn step(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::MirrorRequest>,
+) -> Result<Json<wire::MirrorResult>, ApiError> {
+    let account = target(&api, caller, &name)?;
+    let entry = |one: &wire::MirrorEntry| {
+        Ok::<_, ApiError>((key(&one.id)?, messages::flags(one.flags.iter().map(String::as_str))?))
+    };
+    let step = match input.step {
+        wire::MirrorStep::List => MirrorStep::List(key(&input.source)?),
+        wire::MirrorStep::Open => MirrorStep::Open(MirrorFolder {
+            source: key(&input.source)?,
+            name: MailboxName::parse(&input.name)?,
+            uid_validity: NonZeroU32::new(input.uid_validity).map(UidValidity),
+            special_use: SpecialUse::ALL
+                .into_iter()
+                .find(|one| input.special_use.as_deref() == Some(one.attribute())),
+            subscribed: input.subscribed,
+        }),
+        wire::MirrorStep::Compare => {
+            MirrorStep::Compare(input.messages.iter().map(entry).collect::<Result<_, _>>()?)
+        }
+        wire::MirrorStep::Close => MirrorStep::Close(Uid::new(input.uid_next).unwrap_or(Uid::MIN)),
+        wire::MirrorStep::Sweep => MirrorStep::Sweep,
+        wire::MirrorStep::Remove => MirrorStep::Remove,
+    };
+    let folder =
+        if input.step == wire::MirrorStep::List { MirrorKey::default() } else { key(&input.folder)? };
+    let mirror = Mirror { folder, pass: input.pass, step };
+    Ok(to_wire(estafette_import_export::apply(&api.mail, account, mirror).await?))
+}
+
+/// Adds messages in a pass, all or none. The body is that of `…/messages/batch`, in ascending order of
+/// the UIDs. A message whose UID is taken is not added, but returned as pending.
+#[utoipa::path(
+    post, path = "/accounts/{account}/messages/mirror/batch", operation_id = "mirror_batch", tag = "mailboxes",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::MirrorBatchQuery,
+    ),
+    request_body(content = String, content_type = "application/x-estafette-messages"),
+    responses((status = 200, description = "Success.", body = wire::MirrorResult)),
+)]
+async fn add(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::MirrorBatchQuery>,
+    request: Request,
+) -> Result<Json<wire::MirrorResult>, ApiError> {
+    let (account, pass) = (target(&api, caller, &name)?, (key(&query.folder)?, query.pass));
+    let (body, _permit) =
+        messages::body(&api, request, batch::MEDIA_TYPE, messages::batch_max_bytes(&api)).await?;
+    let mut messages = Vec::new();
+    for (header, body) in batch::parse(body, api.message_max_bytes)? {
+        messages.push(SourceMessage {
+            key: key(&header.id)?,
+            uid: header.uid.and_then(Uid::new),
+            unique_id: header.unique_id,
+            flags: messages::flags(header.flags.iter().map(String::as_str))?,
+            date_ms: header.date_ms,
+            body,
+        });
+    }
+    Ok(to_wire(estafette_import_export::add(&api.mail, account, pass, messages).await?))
+}

@@ -1,0 +1,63 @@
+//! Handlers that rename a domain, and move an account to another domain. Both are for operators.
+
+use crate::http::caller::Caller;
+use crate::http::extract::{self, JsonBody, PathParams};
+use crate::{Api, ApiError, accounts, domains};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::Change;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(rename)).routes(routes!(move_account))
+}
+
+/// Renames a domain. The old name becomes a domain alias, so mail and logins with it go on working.
+#[utoipa::path(
+    post, path = "/domains/{domain}/rename", operation_id = "rename_domain", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::DomainRename,
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+async fn rename(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(domain): PathParams<String>,
+    JsonBody(input): JsonBody<wire::DomainRename>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let (domain, name) = (caller.domain(&api.directory(), &domain)?.id, domains::domain_name(&input.name)?);
+    api.peers.change(caller.actor, caller.origin, Change::RenameDomain { domain, name }).await?;
+    domains::details(&api.directory(), domain).map(Json)
+}
+
+/// Moves an account to another domain, with its username, password and mail. Its old addresses become
+/// aliases, and its folders are no longer shared.
+#[utoipa::path(
+    post, path = "/accounts/{account}/move", operation_id = "move_account", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::AccountMove,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+async fn move_account(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::AccountMove>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let (account, address) =
+        (caller.account(&api.directory(), &name)?, extract::address("address", &input.address)?);
+    let domain = caller.domain(&api.directory(), address.domain.as_str())?.id;
+    if account.domain == Some(domain) {
+        return Err(ApiError::field(
+            "address",
+            "the account is in this domain already; add an address instead",
+        ));
+    }
+    let change = Change::MoveAccount { account: account.id, domain, local: address.local };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account.id).await.map(Json)
+}

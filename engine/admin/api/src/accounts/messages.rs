@@ -1,0 +1,176 @@
+//! Handlers for `/accounts/{account}/messages`, which import messages.
+//!
+//! The account remembers the import ID of every message permanently, so a repeated request adds
+//! nothing. A batch is applied atomically and in order.
+
+use crate::http::caller::Caller;
+use crate::http::extract::{PathParams, QueryParams};
+use crate::{Api, ApiError, IMPORT_BUDGET_KIB};
+use axum::Json;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, header};
+use bytes::Bytes;
+use estafette_api_types as wire;
+use estafette_api_types::batch;
+use estafette_directory::Refusal;
+use estafette_mailbox::{AccountRef, DeliveryId, Flags, Imported, MailboxName};
+use estafette_mailstore::ImportedMessage;
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use std::time::Duration;
+use tokio::sync::SemaphorePermit;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The amount by which a batch may exceed the maximum size of one message.
+const BATCH_MORE_BYTES: u64 = 8 * 1024 * 1024;
+/// The timeout for receiving a body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(300);
+/// The maximum number of flags and keywords of one message. Further ones are ignored.
+const FLAGS_MAX: usize = 256;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(one)).routes(routes!(batch))
+}
+
+/// The maximum size of a batch.
+pub(crate) fn batch_max_bytes(api: &Api) -> u64 {
+    api.message_max_bytes.saturating_add(BATCH_MORE_BYTES)
+}
+
+/// Imports the `message/rfc822` body unchanged; its lines should end with CRLF. An import ID that
+/// the account has seen before adds nothing, even if that message was deleted.
+#[utoipa::path(
+    post, path = "/accounts/{account}/messages", operation_id = "import_message", tag = "mailboxes",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::ImportQuery,
+    ),
+    request_body(content = String, content_type = "message/rfc822"),
+    responses((status = 200, description = "Success.", body = wire::ImportedMessage)),
+)]
+pub(crate) async fn one(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(account): PathParams<String>,
+    QueryParams(params): QueryParams<wire::ImportQuery>,
+    request: Request,
+) -> Result<Json<wire::ImportedMessage>, ApiError> {
+    let at = target(&api, caller, &account)?;
+    let name = MailboxName::parse(&params.mailbox)?;
+    let id = import_id(&params.id)?;
+    let flags = flags(params.flags.split(' ').filter(|flag| !flag.is_empty()))?;
+    let limit = api.message_max_bytes;
+    let (body, _permit) = body(&api, request, "message/rfc822", limit).await?;
+    let message = ImportedMessage { id, flags, date_ms: params.date_ms, body };
+    let imported = api.mail.import(at, name, vec![message]).await?;
+    imported.first().map(to_wire).map(Json).ok_or(ApiError::Unexpected)
+}
+
+/// Imports several messages atomically. The `application/x-estafette-messages` body has, for each
+/// message, a `BatchHeader` as one line of JSON, a line feed, and `size` bytes.
+#[utoipa::path(
+    post, path = "/accounts/{account}/messages/batch", operation_id = "import_batch", tag = "mailboxes",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::BatchQuery,
+    ),
+    request_body(content = String, content_type = "application/x-estafette-messages"),
+    responses((status = 200, description = "Success.", body = wire::ImportedBatch)),
+)]
+pub(crate) async fn batch(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(account): PathParams<String>,
+    QueryParams(params): QueryParams<wire::BatchQuery>,
+    request: Request,
+) -> Result<Json<wire::ImportedBatch>, ApiError> {
+    let at = target(&api, caller, &account)?;
+    let name = MailboxName::parse(&params.mailbox)?;
+    let (body, _permit) = body(&api, request, batch::MEDIA_TYPE, batch_max_bytes(&api)).await?;
+    let messages = parse_batch(body, api.message_max_bytes)?;
+    let imported = api.mail.import(at, name, messages).await?;
+    Ok(Json(wire::ImportedBatch { items: imported.iter().map(to_wire).collect() }))
+}
+
+fn to_wire(imported: &Imported) -> wire::ImportedMessage {
+    wire::ImportedMessage {
+        uid: imported.delivered.uid.value(),
+        uid_validity: imported.delivered.uid_validity.0.get(),
+        duplicate: imported.duplicate,
+    }
+}
+
+/// Returns the location of the target account.
+pub(crate) fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
+    let account = caller.account(&api.directory(), name)?;
+    let shard = account.shard.filter(|_| account.services.mailbox).ok_or(Refusal::NoMailbox)?;
+    if !api.mail.accepts_mail() {
+        return Err(ApiError::DiskFull);
+    }
+    Ok(AccountRef { shard, account: account.id })
+}
+
+/// Buffers the body after checking its type and size. The permit counts it against the memory
+/// budget of all imports, and must be held until the messages are stored.
+pub(crate) async fn body<'a>(
+    api: &'a Api,
+    request: Request,
+    kind: &'static str,
+    limit: u64,
+) -> Result<(Bytes, SemaphorePermit<'a>), ApiError> {
+    let announced = announced(request.headers(), kind, limit)?;
+    let permit = usize::try_from(announced / 1024).unwrap_or(usize::MAX).clamp(1, IMPORT_BUDGET_KIB);
+    let permit = u32::try_from(permit).unwrap_or(u32::MAX);
+    let permit = api.import_budget.acquire_many(permit).await.map_err(|_| ApiError::Unexpected)?;
+    Ok((collect(request.into_body(), limit).await?, permit))
+}
+
+/// Returns the `Content-Length`, or `limit` if there is none.
+fn announced(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<u64, ApiError> {
+    let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
+    let given = text(header::CONTENT_TYPE).unwrap_or_default();
+    if !given.get(..kind.len()).is_some_and(|start| start.eq_ignore_ascii_case(kind)) {
+        return Err(ApiError::ContentType { wanted: kind });
+    }
+    let length = text(header::CONTENT_LENGTH).and_then(|text| text.parse().ok()).unwrap_or(limit);
+    if length > limit { Err(ApiError::TooLarge { limit }) } else { Ok(length) }
+}
+
+async fn collect(body: Body, limit: u64) -> Result<Bytes, ApiError> {
+    let limited = Limited::new(body, usize::try_from(limit).unwrap_or(usize::MAX));
+    match tokio::time::timeout(BODY_TIMEOUT, limited.collect()).await {
+        Ok(Ok(collected)) => Ok(collected.to_bytes()),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(ApiError::TooLarge { limit }),
+        Ok(Err(_)) | Err(_) => Err(ApiError::IncompleteBody),
+    }
+}
+
+pub(crate) fn parse_batch(body: Bytes, message_max: u64) -> Result<Vec<ImportedMessage>, ApiError> {
+    let message = |(header, body): (wire::BatchHeader, Bytes)| {
+        Ok(ImportedMessage {
+            id: import_id(&header.id)?,
+            flags: flags(header.flags.iter().map(String::as_str))?,
+            date_ms: header.date_ms,
+            body,
+        })
+    };
+    batch::parse(body, message_max)?.into_iter().map(message).collect()
+}
+
+pub(crate) fn import_id(text: &str) -> Result<DeliveryId, ApiError> {
+    let message = hex::FromHex::from_hex(text)
+        .map_err(|_| ApiError::invalid("id", "invalid-import-id", "must be 32 hexadecimal digits"))?;
+    Ok(DeliveryId { message, recipient: 0 })
+}
+
+/// Parses flags and keywords. `\Recent` cannot be set and is ignored (RFC 3501 §2.3.2).
+pub(crate) fn flags<'a>(names: impl Iterator<Item = &'a str>) -> Result<Flags, ApiError> {
+    let mut flags = Flags::default();
+    for name in names.take(FLAGS_MAX).filter(|name| !name.eq_ignore_ascii_case("\\Recent")) {
+        flags
+            .add(name)
+            .map_err(|error| ApiError::invalid("flags", "invalid-flag", format!("'{name}': {error}")))?;
+    }
+    Ok(flags)
+}

@@ -1,0 +1,200 @@
+//! Handlers for `/accounts` and `/me`.
+
+pub(crate) mod acl;
+pub(crate) mod addresses;
+pub(crate) mod attachments;
+pub(crate) mod bulk_creation;
+pub(crate) mod deleted;
+pub(crate) mod import;
+pub(crate) mod mailboxes;
+pub(crate) mod messages;
+pub(crate) mod own_account;
+pub(crate) mod purge;
+pub(crate) mod send_as;
+pub(crate) mod services;
+pub(crate) mod user_rules;
+
+use crate::http::caller::Caller;
+use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::login::credentials::Onboarding;
+use crate::login::passwords::Names;
+use crate::{Api, ApiError, convert};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{
+    AccountChange, AccountInfo, Change, HostingChange, NewAccount, Refusal, Reply, Right,
+};
+use estafette_mailbox::{AccountRef, Action};
+use estafette_mailstore::AccountActivity;
+use estafette_types::AccountId;
+use std::collections::BTreeMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(me)).routes(routes!(create)).routes(routes!(show, change, delete))
+}
+
+/// Returns an account with its current storage use.
+pub(super) async fn details(api: &Api, id: AccountId) -> Result<wire::AccountDetails, ApiError> {
+    let info = {
+        let directory = api.directory();
+        directory.account_info(directory.account(id).ok_or(Refusal::UnknownAccount)?)
+    };
+    with_usage(api, vec![info]).await.pop().ok_or(ApiError::Unexpected)
+}
+
+/// Adds the storage use of each account, which is unknown if its shard is unreachable.
+pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::AccountDetails> {
+    let at: Vec<AccountRef> =
+        infos.iter().filter_map(|info| api.mail.account_ref(AccountId(info.id))).collect();
+    let known: BTreeMap<AccountId, Option<AccountActivity>> =
+        at.iter().map(|at| at.account).zip(api.mail.activity(&at).await).collect();
+    let with_usage = |info: AccountInfo| {
+        let activity = known.get(&AccountId(info.id)).copied().unwrap_or(Some(AccountActivity::default()));
+        wire::AccountDetails {
+            account: convert::account(info),
+            used_bytes: activity.map(|activity| activity.bytes),
+            messages: activity.map(|activity| activity.messages),
+            last_sign_in_ms: activity.and_then(|activity| activity.last_sign_in_ms),
+            last_received_ms: activity.and_then(|activity| activity.last_received_ms),
+        }
+    };
+    infos.into_iter().map(with_usage).collect()
+}
+
+/// Returns the caller's own account.
+#[utoipa::path(
+    get, path = "/me", operation_id = "show_me", tag = "accounts",
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+pub(super) async fn me(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let id = caller.own().ok_or(Refusal::UnknownAccount)?;
+    details(&api, id).await.map(Json)
+}
+
+/// Returns an account with its storage use.
+#[utoipa::path(
+    get, path = "/accounts/{account}", operation_id = "show_account", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let id = caller.account(&api.directory(), &name)?.id;
+    details(&api, id).await.map(Json)
+}
+
+/// Creates an account.
+#[utoipa::path(
+    post, path = "/accounts", operation_id = "create_account", tag = "accounts",
+    request_body = wire::NewAccount,
+    responses((status = 201, description = "Created.", body = wire::CreatedAccount)),
+)]
+pub(super) async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewAccount>,
+) -> Result<(StatusCode, Json<wire::CreatedAccount>), ApiError> {
+    caller.may_give_role(input.role.is_some_and(|role| role != wire::Role::Owner))?;
+    let address = extract::address("address", &input.address)?;
+    let (domain, shard) = {
+        let directory = api.directory();
+        let domain = caller.domain_for(&directory, address.domain.as_str(), Right::Accounts)?;
+        (domain, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
+    };
+    let names = Names { username: None, prefix: Some(&domain.prefix), addresses: vec![address.to_string()] };
+    let onboarding = Onboarding::parse(input.onboarding)?;
+    let password = api.password(onboarding.password(input.password), names).await?;
+    let account = NewAccount {
+        local: address.local,
+        real_name: input.real_name,
+        quota: input.quota.map(convert::quota).unwrap_or_default(),
+        password_hash: password.hash.clone(),
+        role: convert::role(input.role.unwrap_or(wire::Role::Owner)),
+        shard,
+    };
+    let change = Change::CreateAccount { domain: domain.id, account };
+    let reply = api.peers.change(caller.actor, caller.origin, change).await?;
+    let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
+    api.store_scram_verifier(id, &password).await;
+    ensure_mailboxes(&api, id).await;
+    let onboarding = onboarding.finish(&api, caller, id).await;
+    let account = details(&api, id).await?;
+    Ok((
+        StatusCode::CREATED,
+        Json(wire::CreatedAccount { account, password: password.generated, onboarding }),
+    ))
+}
+
+/// Creates the default mailboxes of a new account. The first delivery would also create them, so a
+/// failure is only logged.
+pub(super) async fn ensure_mailboxes(api: &Api, account: AccountId) {
+    let Some(at) = api.mail.account_ref(account) else { return };
+    if let Err(error) = api.mail.execute(at, Action::Ensure, Vec::new()).await {
+        tracing::warn!(account = account.0, %error, "cannot create the default mailboxes of a new account");
+    }
+}
+
+/// Changes an account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}", operation_id = "change_account", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::AccountUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+pub(super) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::AccountUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    caller.may_give_role(input.role.is_some_and(|role| role != wire::Role::Owner))?;
+    let primary =
+        input.primary.map(|text| crate::accounts::addresses::find(&api, caller, &name, &text)).transpose()?;
+    let primary = primary.map(|(_, local)| local);
+    let change = AccountChange {
+        real_name: input.real_name,
+        quota: input.quota.map(convert::quota),
+        role: input.role.map(convert::role),
+        disabled: input.disabled,
+        locked: input.locked,
+        primary,
+    };
+    api.peers.change(caller.actor, caller.origin, Change::ChangeAccount { account, change }).await?;
+    details(&api, account).await.map(Json)
+}
+
+/// Deletes an account. Unless `purge` is given, its mail and settings are kept for a restore.
+#[utoipa::path(
+    delete, path = "/accounts/{account}", operation_id = "delete_account", tag = "accounts",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::DeleteQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::Deletion)),
+)]
+pub(super) async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(wire::DeleteQuery { confirm, purge }): QueryParams<wire::DeleteQuery>,
+) -> Result<Json<wire::Deletion>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?;
+    let change = Change::DeleteAccount { account: account.id };
+    caller.require_permission(&api.directory(), &change)?;
+    extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())?;
+    let undoable = Change::Hosting(HostingChange::DeleteAccount(account.id));
+    let change = if purge { change } else { undoable };
+    let reply = api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(deleted::finish(&api, account.id.0, reply, 1).await))
+}

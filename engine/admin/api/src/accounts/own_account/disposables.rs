@@ -1,0 +1,196 @@
+//! Handlers for `/accounts/{account}/disposable-aliases`, and the task that expires them.
+
+use super::commit;
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::http::paging::ShortList;
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{AliasId, Directory, Disposable, DisposableFields, OwnerChange, Refusal, Reply};
+use estafette_node::Peers;
+use estafette_raft::GroupId;
+use estafette_storage::now_ms;
+use std::sync::Arc;
+use std::time::Duration;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The interval at which the leader of the control group looks for expired aliases.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The most aliases that expire in one interval.
+const EXPIRIES_MAX: usize = 100;
+/// The latest expiry time, the end of the year 9999, in milliseconds since the Unix epoch.
+const EXPIRY_MAX_MS: u64 = 253_402_300_799_999;
+/// The characters of generated names: 32 that are not easily confused.
+const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
+/// The length of a generated name. Its 50 bits can be neither guessed nor expected to collide.
+const NAME_CHARS: usize = 10;
+
+const LIST: ShortList<wire::DisposableAlias> = ShortList {
+    id: |alias| alias.address.as_str().into(),
+    text: |alias| format!("{} {}", alias.address, alias.note),
+    sorts: &[
+        ("created", |alias| alias.created_ms.into()),
+        ("address", |alias| alias.address.as_str().into()),
+        ("note", |alias| alias.note.as_str().into()),
+        ("expires", |alias| alias.expires_ms.unwrap_or(u64::MAX).into()),
+    ],
+    order: wire::Order::Desc,
+};
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(change, delete))
+}
+
+/// Proposes the expiry of aliases while this node leads the control group. Never returns.
+pub(crate) async fn expire_disposables(peers: Arc<Peers>) {
+    loop {
+        tokio::time::sleep(EXPIRY_INTERVAL).await;
+        if !peers.raft().group(GroupId::CONTROL).is_some_and(|group| group.is_leader()) {
+            continue;
+        }
+        let due: Vec<_> = peers.directory().read().due_expiries(now_ms()).take(EXPIRIES_MAX).collect();
+        for change in due {
+            if let Err(error) = peers.system_change(change).await {
+                tracing::debug!(%error, "the expiry of a disposable alias is postponed");
+            }
+        }
+    }
+}
+
+fn to_wire(directory: &Directory, id: AliasId) -> Option<wire::DisposableAlias> {
+    let (alias, record) = (directory.alias(id)?, directory.disposable(id)?);
+    Some(wire::DisposableAlias {
+        address: format!("{}@{}", alias.local, directory.domain(alias.domain)?.name),
+        note: record.fields.note.clone(),
+        expires_ms: record.fields.expires_ms,
+        expired: record.expired,
+        enabled: record.fields.enabled,
+        created_ms: alias.created_ms,
+    })
+}
+
+fn shown(api: &Api, id: AliasId) -> Result<Json<wire::DisposableAlias>, ApiError> {
+    Ok(Json(to_wire(&api.directory(), id).ok_or(Refusal::UnknownAlias)?))
+}
+
+/// Finds a disposable alias of the named account by its address or local part.
+fn find(api: &Api, caller: Caller, account: &str, name: &str) -> Result<Disposable, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, account)?.id;
+    let local = extract::local_part("alias", name)?.folded();
+    let found = directory.disposables_of(account).find(|(alias, _)| alias.local.as_str() == local);
+    Ok(found.ok_or(Refusal::UnknownAlias)?.1.clone())
+}
+
+fn check_expiry(expires_ms: Option<u64>) -> Result<(), Coded> {
+    if expires_ms.is_none_or(|time_ms| (now_ms()..=EXPIRY_MAX_MS).contains(&time_ms)) {
+        return Ok(());
+    }
+    Err(Coded::invalid("expires_ms", "invalid-expiry", "expires_ms: choose a time in the future"))
+}
+
+fn generated_name() -> Result<String, ApiError> {
+    let mut random = [0_u8; NAME_CHARS];
+    getrandom::fill(&mut random).map_err(|_| ApiError::Unexpected)?;
+    let letters = random.iter().filter_map(|byte| ALPHABET.get(usize::from(*byte) % ALPHABET.len()));
+    Ok(letters.map(|letter| char::from(*letter)).collect())
+}
+
+/// Lists the disposable aliases of an account. The sort keys are `created`, `address`, `note` and
+/// `expires`.
+#[utoipa::path(
+    get, path = "/accounts/{account}/disposable-aliases", operation_id = "list_disposable_aliases", tag = "aliases",
+    params(("account" = String, Path, description = "The username or an address of the account."), wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DisposableAlias>)),
+)]
+async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::DisposableAlias>>, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, &name)?.id;
+    let items = directory.disposables_of(account).filter_map(|(alias, _)| to_wire(&directory, alias.id));
+    LIST.page(items, &query).map(Json)
+}
+
+/// Creates a disposable alias, within the account's permissions and the domain's plan.
+#[utoipa::path(
+    post, path = "/accounts/{account}/disposable-aliases", operation_id = "create_disposable_alias", tag = "aliases",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::NewDisposableAlias,
+    responses((status = 201, description = "Created.", body = wire::DisposableAlias)),
+)]
+async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewDisposableAlias>,
+) -> Result<(StatusCode, Json<wire::DisposableAlias>), ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    check_expiry(input.expires_ms)?;
+    let chosen = input.name.map_or_else(generated_name, |name| Ok(name.trim().to_lowercase()))?;
+    let local = estafette_types::LocalPart::parse(&chosen)
+        .map_err(|_| Refusal::from(estafette_directory::OwnerRefusal::InvalidName))?;
+    let fields = DisposableFields { note: input.note, expires_ms: input.expires_ms, enabled: true };
+    match commit(&api, caller, account, OwnerChange::CreateDisposable { local, fields }).await? {
+        Reply::Alias(id) => Ok((StatusCode::CREATED, shown(&api, id)?)),
+        _ => Err(ApiError::Unexpected),
+    }
+}
+
+/// Changes the note or the expiry time of a disposable alias, or switches it on or off.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/disposable-aliases/{alias}", operation_id = "change_disposable_alias",
+    tag = "aliases",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("alias" = String, Path, description = "The address of the alias, or its local part."),
+    ),
+    request_body = wire::DisposableAliasUpdate,
+    responses((status = 200, description = "Success.", body = wire::DisposableAlias)),
+)]
+async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, name)): PathParams<(String, String)>,
+    JsonBody(input): JsonBody<wire::DisposableAliasUpdate>,
+) -> Result<Json<wire::DisposableAlias>, ApiError> {
+    let Disposable { alias, owner, fields: before, .. } = find(&api, caller, &account, &name)?;
+    let fields = DisposableFields {
+        note: input.note.unwrap_or(before.note),
+        expires_ms: input.expires_ms.unwrap_or(before.expires_ms),
+        enabled: input.enabled.unwrap_or(before.enabled),
+    };
+    if fields.expires_ms != before.expires_ms {
+        check_expiry(fields.expires_ms)?;
+    }
+    commit(&api, caller, owner, OwnerChange::ChangeDisposable { alias, fields }).await?;
+    shown(&api, alias)
+}
+
+/// Deletes a disposable alias, which frees its address for others.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/disposable-aliases/{alias}", operation_id = "delete_disposable_alias",
+    tag = "aliases",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("alias" = String, Path, description = "The address of the alias, or its local part."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let Disposable { alias, owner, .. } = find(&api, caller, &account, &name)?;
+    commit(&api, caller, owner, OwnerChange::DeleteDisposable { alias }).await?;
+    Ok(Json(wire::Empty {}))
+}

@@ -1,0 +1,158 @@
+//! Lists past mailboxes and messages.
+
+use super::{Scope, Selection, cursor, messages};
+use crate::http::caller::Caller;
+use crate::http::extract::{PathParams, QueryParams};
+use crate::mail::quarantine::describe::{attachments, line, text};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::PAGE_MAX;
+use estafette_directory_index::fold;
+use estafette_mailbox::{CurrentLocation, PastMessage, SystemFlags};
+use estafette_mailstore::MailStore;
+use estafette_spam_checks::Message;
+use estafette_storage::Direction;
+use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The most messages that one request tests against its filters.
+const FILTERED_MAX: usize = 2000;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(mailboxes)).routes(routes!(list)).routes(routes!(preview))
+}
+
+fn describe(selection: &Selection, past: &PastMessage, message: &Message<'_>) -> wire::PastMessage {
+    let system = SystemFlags::NAMES.into_iter().filter(|(flag, _)| past.flags.system.has(*flag));
+    let keywords = past.flags.keywords.iter().map(|keyword| keyword.as_str().to_owned());
+    let (state, deleted_ms) = match past.current_location {
+        CurrentLocation::Present => (wire::PastMessageState::Present, None),
+        CurrentLocation::Moved => (wire::PastMessageState::Moved, None),
+        CurrentLocation::Trashed => (wire::PastMessageState::Trashed, None),
+        CurrentLocation::Deleted(time_ms) => (wire::PastMessageState::Deleted, Some(time_ms)),
+    };
+    wire::PastMessage {
+        id: past.position.to_string(),
+        mailbox: selection.mailbox_of(past).name.to_string(),
+        flags: system.map(|(_, name)| name.to_owned()).chain(keywords).collect(),
+        time_ms: u64::try_from(past.received_ms).unwrap_or(0),
+        size: past.size,
+        from: message.field("from").map(|value| line(&value)),
+        subject: message.field("subject").map(|value| line(&value)),
+        state,
+        deleted_ms,
+    }
+}
+
+/// Lists the mailboxes as they were at a moment. Only the owner may do this.
+#[utoipa::path(
+    get, path = "/accounts/{account}/mail-history/mailboxes", operation_id = "list_past_mailboxes", tag = "mailboxes",
+    params(("account" = String, Path, description = "The username or an address of the account."), wire::MomentQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::PastMailbox>)),
+)]
+async fn mailboxes(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::MomentQuery>,
+) -> Result<Json<wire::Page<wire::PastMailbox>>, ApiError> {
+    let scope = Scope::of(&api, caller, &name).await?;
+    let work = move |mail: &Arc<MailStore>| {
+        let Selection { history, .. } = scope.open(mail.store(), query.at_ms, None)?;
+        let mut items: Vec<wire::PastMailbox> = Vec::new();
+        for past in history.mailboxes().values() {
+            let current_name = past.current.as_ref().map(|(_, name)| name.to_string());
+            items.push(wire::PastMailbox { name: past.name.to_string(), current_name });
+        }
+        items.sort_by(|one, other| one.name.cmp(&other.name));
+        items.dedup();
+        Ok(Json(wire::Page::complete(items)))
+    };
+    messages::scan(&api, work).await
+}
+
+fn page(
+    mail: &Arc<MailStore>,
+    scope: Scope,
+    query: &wire::PastMessageQuery,
+) -> Result<wire::Page<wire::PastMessage>, ApiError> {
+    let selection = scope.open(mail.store(), query.at_ms, query.deleted_since_ms)?;
+    let selection = selection.narrow(query.mailbox.as_deref(), query.drafts)?;
+    let (limit, search) = (query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX), fold(query.search.trim()));
+    let (first, last) = selection.positions.clone().into_inner();
+    let last = last.min(cursor(query.after.as_deref())?.unwrap_or(last));
+    let count = if selection.is_moment && search.is_empty() { limit } else { FILTERED_MAX };
+    let found = selection.history.page(first..=last, Direction::Backward, count)?;
+    let (mut items, mut next) = (Vec::new(), found.next);
+    let included = || found.messages.iter().filter(|past| selection.includes(past));
+    let wanted = included().take(if search.is_empty() { limit } else { count });
+    mail.prefetch(wanted.map(|past| past.blob))?;
+    for past in included() {
+        if items.len() == limit {
+            next = Some(past.position);
+            break;
+        }
+        // One unreadable message must not hide the others.
+        let header = messages::blob_prefix(mail.store(), past.blob, past.size, false).unwrap_or_default();
+        let item = describe(&selection, past, &Message::read(&header, false));
+        if search.is_empty()
+            || item.from.iter().chain(&item.subject).any(|field| fold(field).contains(&search))
+        {
+            items.push(item);
+        }
+    }
+    Ok(wire::Page::with_next(items, next.map(|position| position.to_string())))
+}
+
+/// Lists the messages as they were at a moment, by mailbox and newest first, or else the deleted
+/// messages, the last deleted first. Only the owner may do this.
+#[utoipa::path(
+    get, path = "/accounts/{account}/mail-history/messages", operation_id = "list_past_messages", tag = "mailboxes",
+    params(("account" = String, Path, description = "The username or an address of the account."), wire::PastMessageQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::PastMessage>)),
+)]
+async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::PastMessageQuery>,
+) -> Result<Json<wire::Page<wire::PastMessage>>, ApiError> {
+    let scope = Scope::of(&api, caller, &name).await?;
+    messages::scan(&api, move |mail| page(mail, scope, &query)).await.map(Json)
+}
+
+/// Returns the text of a past message, without markup, images or attachments. Only the owner may do this.
+#[utoipa::path(
+    get, path = "/accounts/{account}/mail-history/messages/{id}", operation_id = "preview_past_message", tag = "mailboxes",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("id" = String, Path, description = "The ID of a listed message."),
+        wire::MomentQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::PastMessagePreview)),
+)]
+async fn preview(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((name, id)): PathParams<(String, String)>,
+    QueryParams(query): QueryParams<wire::MomentQuery>,
+) -> Result<Json<wire::PastMessagePreview>, ApiError> {
+    let scope = Scope::of(&api, caller, &name).await?;
+    let work = move |mail: &Arc<MailStore>| {
+        let selection = scope.open(mail.store(), query.at_ms, None)?;
+        let past = selection.named(&[id])?.pop().ok_or(ApiError::UnknownMessage)?;
+        mail.prefetch([past.blob])?;
+        let bytes = messages::blob_prefix(mail.store(), past.blob, past.size, true)?;
+        let message = Message::read(&bytes, bytes.len() as u64 == past.size);
+        Ok(Json(wire::PastMessagePreview {
+            message: describe(&selection, &past, &message),
+            to: message.field("to").map(|value| line(&value)),
+            text: text(&message).0,
+            attachments: attachments(&message),
+        }))
+    };
+    messages::scan(&api, work).await
+}

@@ -1,0 +1,192 @@
+//! Handlers for an account's preferences, its delivery and the settings of mail clients.
+
+use super::commit;
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{Destination, Language, OwnerChange, Preferences, Refusal, SendingLimit, Theme};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The areas of the IANA time zone database.
+const ZONE_AREAS: [&str; 11] = [
+    "Africa",
+    "America",
+    "Antarctica",
+    "Arctic",
+    "Asia",
+    "Atlantic",
+    "Australia",
+    "Etc",
+    "Europe",
+    "Indian",
+    "Pacific",
+];
+/// The longest name of a time zone, in bytes.
+const ZONE_MAX_BYTES: usize = 64;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show_preferences, change_preferences))
+        .routes(routes!(show_delivery))
+        .routes(routes!(show_client_settings))
+}
+
+fn to_wire(preferences: &Preferences) -> Json<wire::Preferences> {
+    Json(wire::Preferences {
+        language: preferences.language.map(|language| match language {
+            Language::En => wire::PreferredLanguage::En,
+            Language::Fr => wire::PreferredLanguage::Fr,
+        }),
+        time_zone: preferences.time_zone.clone(),
+        theme: match preferences.theme {
+            Theme::System => wire::Theme::System,
+            Theme::Light => wire::Theme::Light,
+            Theme::Dark => wire::Theme::Dark,
+        },
+    })
+}
+
+/// Checks only the form of the name. Browsers apply the zone, and their databases may be newer than
+/// any list in the server.
+fn check_time_zone(name: &str) -> Result<(), Coded> {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/_+-".contains(&byte);
+    let has_area =
+        name.split_once('/').is_some_and(|(area, place)| ZONE_AREAS.contains(&area) && !place.is_empty());
+    if (has_area || name == "UTC") && name.len() <= ZONE_MAX_BYTES && name.bytes().all(is_plain) {
+        return Ok(());
+    }
+    Err(Coded::invalid(
+        "time_zone",
+        "invalid-time-zone",
+        "time_zone: use a name such as Europe/Paris, or UTC",
+    ))
+}
+
+/// Returns the language, the time zone and the theme of an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/preferences", operation_id = "show_preferences", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Preferences)),
+)]
+async fn show_preferences(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Preferences>, ApiError> {
+    let directory = api.directory();
+    Ok(to_wire(directory.preferences(caller.account(&directory, &name)?.id)))
+}
+
+/// Changes the language, the time zone or the theme of an account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/preferences", operation_id = "change_preferences", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::PreferencesUpdate,
+    responses((status = 200, description = "Success.", body = wire::Preferences)),
+)]
+async fn change_preferences(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::PreferencesUpdate>,
+) -> Result<Json<wire::Preferences>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    let before = api.directory().preferences(account).clone();
+    input.time_zone.iter().flatten().try_for_each(|zone| check_time_zone(zone))?;
+    let language = |language| match language {
+        wire::PreferredLanguage::En => Language::En,
+        wire::PreferredLanguage::Fr => Language::Fr,
+    };
+    let after = Preferences {
+        language: input.language.map_or(before.language, |chosen| chosen.map(language)),
+        time_zone: input.time_zone.unwrap_or_else(|| before.time_zone.clone()),
+        theme: input.theme.map_or(before.theme, |theme| match theme {
+            wire::Theme::System => Theme::System,
+            wire::Theme::Light => Theme::Light,
+            wire::Theme::Dark => Theme::Dark,
+        }),
+    };
+    let response = to_wire(&after);
+    if after != before {
+        commit(&api, caller, account, OwnerChange::SetPreferences(after)).await?;
+    }
+    Ok(response)
+}
+
+/// Returns the forward and the group of an account, even if they are switched off, and the groups
+/// that the account is in.
+#[utoipa::path(
+    get, path = "/accounts/{account}/delivery", operation_id = "show_delivery", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AccountDelivery)),
+)]
+async fn show_delivery(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDelivery>, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, &name)?;
+    let list = |enabled, to: &[Destination], keep_copy| wire::DeliveryList {
+        enabled,
+        to: to.iter().map(|to| directory.destination_name(to)).collect(),
+        keep_copy,
+    };
+    let forward = account.forwarding.as_deref().cloned().or_else(|| directory.paused_forwarding(account.id));
+    let forward = forward.map(|forward| list(account.forwarding.is_some(), &forward.to, forward.keep_copy));
+    let group = account.group.as_deref().cloned().unwrap_or_default();
+    let groups = directory.groups_of(account.id).into_iter().filter(|group| group.services.group);
+    Ok(Json(wire::AccountDelivery {
+        forward: forward.unwrap_or_default(),
+        group: list(account.services.group, &group.members, group.keep_copy),
+        member_of: groups.filter_map(|group| Some(directory.primary_address(&group)?.to_string())).collect(),
+    }))
+}
+
+/// Returns the host names, ports and limits with which a mail client uses an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/client-settings", operation_id = "show_client_settings", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::ClientSettings)),
+)]
+async fn show_client_settings(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::ClientSettings>, ApiError> {
+    use wire::ClientProtocol::{Imap, Pop3, Smtp};
+    let directory = api.directory();
+    let account = caller.account(&directory, &name)?;
+    let (domain, address) =
+        account.domain.zip(directory.primary_address(&account)).ok_or(Refusal::NoMailbox)?;
+    let (address, ports) = (address.to_string(), api.public.ports());
+    let offered = [
+        (Imap, ports.imaps, false),
+        (Pop3, ports.pop3s, false),
+        (Smtp, ports.submissions, false),
+        (Smtp, ports.submission, true),
+    ];
+    let servers = offered.into_iter().filter_map(|(protocol, port, starttls)| {
+        Some(wire::ClientServer { protocol, host: api.public.hostname().to_owned(), port: port?, starttls })
+    });
+    let has_profile = ports.imaps.or(ports.pop3s).and(ports.submissions.or(ports.submission)).is_some();
+    let escaped = utf8_percent_encode(&address, NON_ALPHANUMERIC).to_string();
+    let limits = &directory.domain_sending(domain).limits;
+    Ok(Json(wire::ClientSettings {
+        username: account.username.to_string(),
+        servers: servers.collect(),
+        message_max_bytes: limits
+            .effective(SendingLimit::MessageSize, api.message_max_bytes)
+            .min(api.message_max_bytes),
+        needs_app_password: directory.has_second_factor(account.id),
+        apple_profile_path: has_profile.then(|| format!("/mail/profile.mobileconfig?emailaddress={escaped}")),
+        dav_url: api.public.url(estafette_dav_server::ROOT),
+        address,
+    }))
+}

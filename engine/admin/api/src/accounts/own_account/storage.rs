@@ -1,0 +1,122 @@
+//! Handlers for `/accounts/{account}/storage`: the largest messages, and emptying mailboxes.
+
+use super::messages::{self, execute};
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{self, JsonBody, PathParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_mailbox::{AccountRef, Action, MailboxName, Response, SpecialUse, read};
+use estafette_mailstore::{BATCH_MESSAGES, MailStore};
+use estafette_spam_checks::Message;
+use estafette_types::Uid;
+use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The number of messages in the list of the largest.
+const LARGEST_MAX: usize = 50;
+/// The most message rows that are examined for that list.
+const ROWS_MAX: usize = 1_000_000;
+/// The most commands with which one request deletes messages.
+const EXPUNGES_MAX: usize = 8;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(largest)).routes(routes!(empty))
+}
+
+fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMessages, ApiError> {
+    let store = mail.store();
+    let mailboxes = read::mailboxes(store, at)?;
+    // Sorted by descending size.
+    let mut kept: Vec<(&MailboxName, read::Message)> = Vec::with_capacity(LARGEST_MAX + 1);
+    let (mut rows_left, mut complete) = (ROWS_MAX, true);
+    for listed in mailboxes.iter().filter(|listed| !listed.name.is_hidden()) {
+        let Some((mailbox, row)) = &listed.mailbox else { continue };
+        complete &= row.exists as usize <= rows_left;
+        for message in read::messages(store, *mailbox, Uid::MIN..=Uid::MAX)?.take(rows_left) {
+            let message = message?;
+            rows_left -= 1;
+            let place = kept.partition_point(|(_, other)| other.row.size >= message.row.size);
+            kept.insert(place, (&listed.name, message));
+            kept.truncate(LARGEST_MAX);
+        }
+    }
+    // These messages may be too large to arrive in time, and their sizes are known without them.
+    let _ = mail.prefetch(kept.iter().map(|(_, stored)| stored.row.blob));
+    let items = kept.into_iter().map(|(name, stored)| {
+        // A message that cannot be read still takes space, so it is listed without its headers.
+        let header = messages::prefix(store, &stored.row, false).unwrap_or_default();
+        messages::summary(name, &stored, &Message::read(&header, false))
+    });
+    Ok(wire::LargestMessages { items: items.collect(), complete })
+}
+
+/// Lists the largest messages of an account. `…/mailboxes` gives the use per mailbox.
+#[utoipa::path(
+    get, path = "/accounts/{account}/storage/largest", operation_id = "list_largest_messages", tag = "mailboxes",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::LargestMessages)),
+)]
+async fn largest(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::LargestMessages>, ApiError> {
+    let at = messages::locate(&api, caller, &name).await?;
+    messages::scan(&api, move |mail| find_largest(mail, at)).await.map(Json)
+}
+
+/// Requires that the account stores no new mail, and that the request repeats its username.
+fn confirm_all(api: &Api, caller: Caller, name: &str, confirm: String) -> Result<(), ApiError> {
+    let account = caller.account(&api.directory(), name)?;
+    if account.services.mailbox {
+        let message = "all mail can be deleted only after the service 'mailbox' is disabled";
+        return Err(Coded::new(StatusCode::CONFLICT, "mailbox-enabled", message).into());
+    }
+    extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())
+}
+
+/// Deletes the messages in Trash or Junk, or all messages of an account whose mailbox is switched off.
+/// The mailboxes stay, and `…/mail-history` keeps the messages. Repeat the request while `more` is true.
+#[utoipa::path(
+    post, path = "/accounts/{account}/storage/empty", operation_id = "empty_mailboxes", tag = "mailboxes",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::EmptyMailboxes,
+    responses((status = 200, description = "Success.", body = wire::EmptiedMailboxes)),
+)]
+async fn empty(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::EmptyMailboxes>,
+) -> Result<Json<wire::EmptiedMailboxes>, ApiError> {
+    let at = messages::locate(&api, caller, &name).await?;
+    let only = match input.target {
+        wire::EmptyTarget::Trash => Some(messages::special_name(&api, at, SpecialUse::Trash)?),
+        wire::EmptyTarget::Junk => Some(messages::special_name(&api, at, SpecialUse::Junk)?),
+        wire::EmptyTarget::All => confirm_all(&api, caller, &name, input.confirm).map(|()| None)?,
+    };
+    let is_emptied =
+        |name: &MailboxName| only.as_ref().map_or(*name != MailboxName::files(), |only| only == name);
+    let (mut result, mut commands) = (wire::EmptiedMailboxes::default(), 0);
+    for listed in read::mailboxes(api.mail.store(), at)? {
+        let Some((mailbox, _)) = listed.mailbox.filter(|_| is_emptied(&listed.name)) else { continue };
+        let mut rest = read::uids(api.mail.store(), mailbox)?;
+        while !rest.is_empty() {
+            if commands == EXPUNGES_MAX {
+                return Ok(Json(wire::EmptiedMailboxes { more: true, ..result }));
+            }
+            commands += 1;
+            let uids = rest.split_off_first(BATCH_MESSAGES);
+            let action = Action::Expunge { mailbox: mailbox.mailbox, uids, only_deleted: false };
+            if let Response::Expunged { uids, .. } = execute(&api, at, action).await? {
+                result.deleted += u64::from(uids.len());
+            }
+        }
+    }
+    Ok(Json(result))
+}

@@ -1,0 +1,112 @@
+//! Handlers for the services, the forwarding and the group members of an account.
+
+use crate::http::caller::Caller;
+use crate::http::extract::{self, JsonBody, PathParams};
+use crate::{Api, ApiError, accounts};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{Change, Forwarding, OwnerChange, Services};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(change))
+        .routes(routes!(set_forward, remove_forward))
+        .routes(routes!(change_members))
+}
+
+/// Enables or disables the services of an account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/services", operation_id = "change_services", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::ServicesUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+pub(crate) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::ServicesUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?;
+    let before = account.services;
+    let services = Services {
+        mailbox: input.mailbox.unwrap_or(before.mailbox),
+        redirect: input.forward.unwrap_or(before.redirect),
+        group: input.group.unwrap_or(before.group),
+        autoresponders: input.auto_reply.unwrap_or(before.autoresponders),
+        filter: input.filter.unwrap_or(before.filter),
+        antivirus: input.antivirus.unwrap_or(before.antivirus),
+    };
+    let change = Change::SetServices { account: account.id, services };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account.id).await.map(Json)
+}
+
+/// Forwards the mail of an account, or switches forwarding off and keeps the list.
+#[utoipa::path(
+    put, path = "/accounts/{account}/forward", operation_id = "set_forward", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::Forward,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+pub(crate) async fn set_forward(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::Forward>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (account, to) = {
+        let directory = api.directory();
+        (caller.account(&directory, &name)?.id, extract::destinations(&directory, &input.to)?)
+    };
+    let forwarding = Forwarding { to, keep_copy: input.keep_copy };
+    let change = match input.enabled {
+        true => Change::SetForwarding { account, forwarding: Some(forwarding) },
+        false => Change::Owner { account, change: OwnerChange::PauseForwarding(forwarding) },
+    };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+/// Stops forwarding.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/forward", operation_id = "remove_forward", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+pub(crate) async fn remove_forward(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    let change = Change::SetForwarding { account, forwarding: None };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+/// Changes the members of a group account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/members", operation_id = "change_members", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::MembersUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+pub(crate) async fn change_members(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::MembersUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (group, add, remove) = {
+        let directory = api.directory();
+        let add = extract::destinations(&directory, &input.add)?;
+        (caller.account(&directory, &name)?.id, add, extract::destinations(&directory, &input.remove)?)
+    };
+    let change = Change::ChangeMembers { group, add, remove, keep_copy: input.keep_copy };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, group).await.map(Json)
+}

@@ -1,0 +1,207 @@
+//! Handlers for the audit log, newest first: `/audit`, its export, and the history of an account.
+
+mod activity;
+
+pub(super) use activity::{Recent, record, write as record_activity};
+
+use crate::http::caller::Caller;
+use crate::http::extract::{PathParams, QueryParams};
+use crate::http::paging::{decode_cursor, encode_cursor};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::header;
+use axum::response::IntoResponse;
+use estafette_api_types as wire;
+use estafette_directory::{
+    AUDIT_PAGE_MAX, AuditEntry, AuditPage, AuditQuery, AuditScope, Directory, Origin, StoreRows, audit,
+};
+use futures_util::stream::{self, StreamExt};
+use std::io;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The byte order mark makes spreadsheets read the file as UTF-8.
+const CSV_HEAD: &str = "\u{feff}time,sequence,actor,origin,domain,action,object,changes\r\n";
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(export)).routes(routes!(history))
+}
+
+fn to_wire(directory: &Directory, entry: AuditEntry) -> wire::AuditEntry {
+    let origin = match entry.origin {
+        Origin::Internal => "internal".to_owned(),
+        Origin::LocalSocket => "local".to_owned(),
+        Origin::Client(address) => address.to_string(),
+    };
+    let fields = entry.fields.into_iter().map(|field| wire::AuditField {
+        name: field.name,
+        before: field.before,
+        after: field.after,
+    });
+    let address = |name: &str| Some(directory.primary_address(&directory.login(name)?.account)?.to_string());
+    wire::AuditEntry {
+        time_ms: entry.time_ms,
+        sequence: entry.sequence,
+        actor_address: entry.actor_account.and_then(|_| address(&entry.actor)),
+        actor: entry.actor,
+        origin,
+        object_address: address(&entry.object).filter(|_| is_about_account(&entry.action)),
+        action: entry.action,
+        object: entry.object,
+        domain: entry.domain.and_then(|id| directory.domain(id)).map(|domain| domain.name.to_string()),
+        fields: fields.collect(),
+    }
+}
+
+/// Whether the object of an action is a username, if it looks like one. The name of a plan may too.
+fn is_about_account(action: &str) -> bool {
+    ["account.", "administrator.", "delegate.", "filter.", "group."]
+        .iter()
+        .any(|noun| action.starts_with(noun))
+}
+
+/// Converts the conditions. An address stands for its account, if the caller has rights in its domain.
+fn query_of(
+    directory: &Directory,
+    caller: Caller,
+    scope: Option<AuditScope>,
+    params: &wire::AuditQuery,
+) -> Result<AuditQuery, ApiError> {
+    let name = |text: &str| {
+        let account = directory.login(text).map(|login| login.account);
+        let known = account.filter(|one| one.domain.is_some_and(|home| caller.administers(directory, home)));
+        known.map_or_else(|| text.trim().to_lowercase(), |account| account.username.to_string())
+    };
+    let end = params.before_ms.map(|ms| (ms, params.before_sequence.unwrap_or(0)));
+    let cursor = params.after.as_deref().map(decode_cursor::<(u64, u64)>).transpose()?;
+    Ok(AuditQuery {
+        from_ms: params.from_ms,
+        before: end.into_iter().chain(cursor).min(),
+        scope,
+        actor: name(&params.actor),
+        not_by: None,
+        action: params.action.trim().to_owned(),
+        object: name(&params.object),
+        search: params.search.trim().to_lowercase(),
+        limit: params.limit.unwrap_or(AUDIT_PAGE_MAX).clamp(1, AUDIT_PAGE_MAX),
+    })
+}
+
+fn domain_query(api: &Api, caller: Caller, params: &wire::AuditQuery) -> Result<AuditQuery, ApiError> {
+    let directory = api.directory();
+    let scope = match &params.domain {
+        Some(name) => Some(AuditScope::Domain(caller.domain(&directory, name)?.id)),
+        None => caller.require_operator(&directory).map(|()| None)?,
+    };
+    query_of(&directory, caller, scope, params)
+}
+
+async fn read(api: &Api, query: AuditQuery) -> Result<(Vec<wire::AuditEntry>, Option<(u64, u64)>), ApiError> {
+    let store = api.mail.store().clone();
+    let AuditPage { entries, next } =
+        tokio::task::spawn_blocking(move || audit(&StoreRows(&store.view()), &query)).await??;
+    let directory = api.directory();
+    Ok((entries.into_iter().map(|entry| to_wire(&directory, entry)).collect(), next))
+}
+
+async fn page(api: &Api, query: AuditQuery) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
+    let (items, next) = read(api, query).await?;
+    Ok(Json(wire::Page::with_next(items, next.as_ref().map(encode_cursor))))
+}
+
+/// Returns the audit log, newest first. With selective conditions a page may be short or empty
+/// although more follow.
+#[utoipa::path(
+    get, path = "/audit", operation_id = "list_audit_entries", tag = "audit",
+    params(wire::AuditQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AuditEntry>)),
+)]
+async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::AuditQuery>,
+) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
+    page(&api, domain_query(&api, caller, &params)?).await
+}
+
+/// Returns what others changed or opened in an account, newest first. `domain` is ignored.
+#[utoipa::path(
+    get, path = "/accounts/{account}/history", operation_id = "list_account_history", tag = "audit",
+    params(("account" = String, Path, description = "The username or an address of the account."), wire::AuditQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AuditEntry>)),
+)]
+async fn history(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(params): QueryParams<wire::AuditQuery>,
+) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
+    let query = {
+        let directory = api.directory();
+        let account = caller.account(&directory, &name)?.id;
+        let query = query_of(&directory, caller, Some(AuditScope::Account(account)), &params)?;
+        AuditQuery { not_by: Some(account), ..query }
+    };
+    let mut page = page(&api, query).await?;
+    // The fields of a domain's deletion concern other accounts.
+    page.items
+        .iter_mut()
+        .filter(|entry| entry.action.starts_with("domain."))
+        .for_each(|entry| entry.fields.clear());
+    Ok(page)
+}
+
+/// Returns all matching entries of the audit log as CSV (RFC 4180), newest first. `limit` is ignored.
+#[utoipa::path(
+    get, path = "/audit/export", operation_id = "export_audit_entries", tag = "audit",
+    params(wire::AuditQuery),
+    responses((status = 200, description = "Success.", body = String, content_type = "text/csv")),
+)]
+async fn export(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::AuditQuery>,
+) -> Result<impl IntoResponse, ApiError> {
+    let first = AuditQuery { limit: AUDIT_PAGE_MAX, ..domain_query(&api, caller, &params)? };
+    let pages = stream::try_unfold(Some(first), move |query: Option<AuditQuery>| {
+        let api = api.clone();
+        async move {
+            let Some(query) = query else { return Ok::<_, io::Error>(None) };
+            let (entries, next) =
+                read(&api, query.clone()).await.map_err(|error| io::Error::other(error.to_string()))?;
+            Ok(Some((csv_rows(&entries)?, next.map(|next| AuditQuery { before: Some(next), ..query }))))
+        }
+    });
+    let headers = [
+        (header::CONTENT_TYPE, "text/csv; charset=utf-8"),
+        (header::CONTENT_DISPOSITION, "attachment; filename=\"audit.csv\""),
+    ];
+    Ok((headers, Body::from_stream(stream::iter([Ok(Vec::from(CSV_HEAD))]).chain(pages))))
+}
+
+fn csv_rows(entries: &[wire::AuditEntry]) -> io::Result<Vec<u8>> {
+    // Quoting every cell keeps a semicolon from starting a new one where that is the separator.
+    let mut writer = csv::WriterBuilder::new()
+        .terminator(csv::Terminator::CRLF)
+        .quote_style(csv::QuoteStyle::Always)
+        .from_writer(Vec::new());
+    for entry in entries {
+        let time = time::OffsetDateTime::from_unix_timestamp((entry.time_ms / 1000).cast_signed());
+        let time = time.map(|t| format!("{}T{:02}:{:02}:{:02}Z", t.date(), t.hour(), t.minute(), t.second()));
+        let (time, sequence, changes) =
+            (time.unwrap_or_default(), entry.sequence.to_string(), entry.changes());
+        let domain = entry.domain.clone().unwrap_or_default();
+        let cells =
+            [&time, &sequence, &entry.actor, &entry.origin, &domain, &entry.action, &entry.object, &changes];
+        writer.write_record(cells.map(|cell| inert(cell)))?;
+    }
+    writer.into_inner().map_err(csv::IntoInnerError::into_error)
+}
+
+/// Keeps a spreadsheet from evaluating a cell as a formula.
+fn inert(cell: &str) -> String {
+    let is_formula = cell.trim_start().starts_with(['=', '+', '-', '@']);
+    format!("{}{cell}", if is_formula { "'" } else { "" })
+}

@@ -1,0 +1,190 @@
+//! The handler for `/cluster/activity`: the load of all nodes during the last day.
+//!
+//! Each node samples itself once a minute and keeps the samples in memory, so they begin anew after
+//! a restart. Longer records are the task of Prometheus.
+//!
+//! Wire format between nodes: a version byte, then a [`Period`] or a [`wire::NodeActivity`] in
+//! postcard.
+
+use crate::http::caller::Caller;
+use crate::http::extract::QueryParams;
+use crate::{Api, ApiError, Services};
+use axum::Json;
+use axum::extract::State;
+use bytes::Bytes;
+use estafette_api_types as wire;
+use estafette_mesh::BoxFuture;
+use estafette_node::{RequestHandler, Service};
+use estafette_raft::{Channel, NodeId};
+use estafette_storage::now_ms;
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::{JoinSet, spawn_blocking};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+const VERSION: u8 = 1;
+const SAMPLE_INTERVAL_MS: u64 = 60_000;
+const HOUR_MS: u64 = 3_600_000;
+const HOURS_MAX: u32 = 24;
+const SAMPLES_MAX: usize = 24 * 60;
+/// A response has about this many samples of each node, if there are as many.
+const POINTS: u64 = 96;
+/// How long a request waits for another node.
+const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The samples of this process, oldest first.
+static SAMPLES: Mutex<VecDeque<wire::LoadSample>> = Mutex::new(VecDeque::new());
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct Period {
+    since_ms: u64,
+    step_ms: u64,
+}
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(show))
+}
+
+/// Queries the file system of the store. It blocks.
+pub(crate) fn disk(services: &Services) -> Option<wire::DiskSpace> {
+    let disk = rustix::fs::statvfs(services.mail.store().dir()).ok()?;
+    Some(wire::DiskSpace {
+        free_bytes: disk.f_bavail.saturating_mul(disk.f_frsize),
+        total_bytes: disk.f_blocks.saturating_mul(disk.f_frsize),
+        min_free_bytes: services.min_free_bytes,
+    })
+}
+
+/// Measures the present load. It blocks.
+fn sample(services: &Services) -> wire::LoadSample {
+    let (store, shards) = (services.mail.store(), services.mail.shards());
+    let led = shards
+        .all()
+        .into_iter()
+        .filter(|shard| shards.group(*shard).is_ok_and(|group| group.status().is_leader));
+    let counters = led.filter_map(|shard| estafette_queue::read::counters(store, shard).ok());
+    wire::LoadSample {
+        time_ms: now_ms(),
+        queue: counters.map(|counters| counters.entries).sum(),
+        sessions: services.auth.sessions().count() as u64,
+        disk_used_bytes: disk(services).map(|disk| disk.total_bytes.saturating_sub(disk.free_bytes)),
+    }
+}
+
+/// Keeps the last sample of each step, and dates it at the start of that step.
+fn thin(samples: impl Iterator<Item = wire::LoadSample>, period: Period) -> Vec<wire::LoadSample> {
+    let mut steps = BTreeMap::new();
+    for sample in samples.filter(|sample| sample.time_ms >= period.since_ms) {
+        let time_ms = sample.time_ms - sample.time_ms % period.step_ms.max(1);
+        steps.insert(time_ms, wire::LoadSample { time_ms, ..sample });
+    }
+    steps.into_values().collect()
+}
+
+/// Describes this node. It blocks.
+fn describe(services: &Services, period: Period) -> wire::NodeActivity {
+    let present = sample(services);
+    let samples = thin(SAMPLES.lock().iter().copied().chain([present]), period);
+    wire::NodeActivity {
+        node: services.peers.id().0,
+        hostname: services.hostname.to_string(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        disk: disk(services),
+        sessions: present.sessions,
+        samples,
+    }
+}
+
+async fn ask(services: Arc<Services>, node: NodeId, period: Period) -> Option<wire::NodeActivity> {
+    if node == services.peers.id() {
+        return spawn_blocking(move || describe(&services, period)).await.ok();
+    }
+    let request = postcard::to_extend(&period, vec![VERSION]).ok()?;
+    let call = services.peers.network().call(node, Service::Activity, Channel::Entries, vec![request.into()]);
+    let response = tokio::time::timeout(NODE_TIMEOUT, call).await.ok()?.ok()?;
+    postcard::from_bytes(response.strip_prefix(&[VERSION])?).ok()
+}
+
+/// Returns the version, the disk and the recent load of every node.
+#[utoipa::path(
+    get,
+    path = "/cluster/activity",
+    operation_id = "show_cluster_activity",
+    tag = "cluster",
+    params(wire::ClusterActivityQuery),
+    responses((status = 200, description = "The load of the nodes", body = wire::ClusterActivity))
+)]
+async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(query): QueryParams<wire::ClusterActivityQuery>,
+) -> Result<Json<wire::ClusterActivity>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let hours = query.hours.unwrap_or(HOURS_MAX);
+    if !(1..=HOURS_MAX).contains(&hours) {
+        return Err(ApiError::invalid("hours", "out-of-range", format!("must be from 1 to {HOURS_MAX}"))
+            .with("min", 1)
+            .with("max", HOURS_MAX));
+    }
+    let length_ms = u64::from(hours) * HOUR_MS;
+    let step_ms = (length_ms / POINTS).next_multiple_of(SAMPLE_INTERVAL_MS);
+    let period = Period { since_ms: now_ms().saturating_sub(length_ms), step_ms };
+    let mut ids: BTreeSet<NodeId> = api.directory().nodes().map(|node| node.id).collect();
+    ids.insert(api.peers.id());
+    let responses = join_all(ids.iter().map(|id| ask(Arc::clone(&api.services), *id, period))).await;
+    let silent = ids.iter().zip(&responses).filter(|(_, response)| response.is_none());
+    let unreachable_nodes = silent.map(|(id, _)| id.0).collect();
+    let nodes = responses.into_iter().flatten().collect();
+    Ok(Json(wire::ClusterActivity { nodes, unreachable_nodes, step_ms }))
+}
+
+struct Handler(Arc<Services>);
+
+impl RequestHandler for Handler {
+    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        let respond = move || {
+            let period = postcard::from_bytes(request.strip_prefix(&[VERSION])?).ok()?;
+            postcard::to_extend(&describe(&self.0, period), vec![VERSION]).ok()
+        };
+        Box::pin(async move { Bytes::from(spawn_blocking(respond).await.ok().flatten().unwrap_or_default()) })
+    }
+}
+
+/// Samples this node and answers the other nodes, until `tasks` is aborted.
+pub(crate) fn serve(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+    let handler = Arc::new(Handler(Arc::clone(services)));
+    services.peers.network().handlers().register(Service::Activity, &handler);
+    tasks.spawn(async move {
+        loop {
+            let services = Arc::clone(&handler.0);
+            if let Ok(present) = spawn_blocking(move || sample(&services)).await {
+                let mut samples = SAMPLES.lock();
+                if samples.len() == SAMPLES_MAX {
+                    samples.pop_front();
+                }
+                samples.push_back(present);
+            }
+            // All nodes sample at the start of each minute.
+            let wait_ms = SAMPLE_INTERVAL_MS - now_ms() % SAMPLE_INTERVAL_MS;
+            tokio::time::sleep(Duration::from_millis(wait_ms)).await;
+        }
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_step_keeps_its_last_sample() {
+        let at = |time_ms, queue| wire::LoadSample { time_ms, queue, sessions: 0, disk_used_bytes: None };
+        let samples = [at(90, 1), at(110, 2), at(190, 3), at(420, 4)];
+        let period = Period { since_ms: 100, step_ms: 100 };
+        assert_eq!(thin(samples.into_iter(), period), [at(100, 3), at(400, 4)]);
+    }
+}

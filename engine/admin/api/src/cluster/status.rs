@@ -1,0 +1,170 @@
+//! Handlers for `/status` and `/limits`.
+
+use crate::accounts::messages;
+use crate::http::caller::Caller;
+use crate::{Api, ApiError, Shared};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_queue::Counters;
+use estafette_raft::Status;
+use estafette_spam_checks::bayes::{ACCOUNTS_MIN, HTML_HAM_MIN, READY_MIN};
+use estafette_storage::{Health, now_ms};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(limits)).routes(routes!(status))
+}
+
+impl Shared {
+    /// Returns the name and status of every Raft group on this node.
+    pub(crate) fn groups(&self) -> Vec<(String, Status)> {
+        let services = &self.services;
+        let mut groups = vec![
+            ("control".to_owned(), services.peers.control().group().status()),
+            ("shared-state".to_owned(), services.shared_state.status()),
+        ];
+        for shard in services.mail.shards().all() {
+            if let Ok(group) = services.mail.shards().group(shard) {
+                groups.push((format!("shard-{shard}"), group.status()));
+            }
+        }
+        groups
+    }
+
+    /// Describes the quorum that this node lacks, if it lacks one.
+    pub(crate) fn waiting_for(&self) -> Option<String> {
+        self.peers
+            .time_without_quorum(self.peers.control().group().id())
+            .map(|_| self.peers.describe_quorum())
+    }
+
+    /// Whether every group is running and knows a leader. A stale leader counts while another group
+    /// has a quorum, because the node can still serve that group's accounts.
+    pub(crate) fn has_leaders(&self) -> bool {
+        // A partitioned node still remembers the previous leaders.
+        !self.peers.is_partitioned()
+            && self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
+    }
+}
+
+fn group(name: &str, status: &Status) -> wire::GroupStatus {
+    wire::GroupStatus {
+        name: name.to_owned(),
+        running: status.running,
+        leader: status.leader.map(|node| node.0),
+        is_leader: status.is_leader,
+        term: status.term,
+        last: status.last,
+        applied: status.applied,
+        snapshot: status.snapshot,
+        purged: status.purged,
+        voters: status.voters,
+    }
+}
+
+fn store_health(health: Health) -> wire::StoreHealth {
+    match health {
+        Health::Good => wire::StoreHealth::Good,
+        Health::Full => wire::StoreHealth::Full,
+        Health::Failed => wire::StoreHealth::Failed,
+    }
+}
+
+fn classifier(api: &Api) -> wire::ClassifierStatus {
+    let census = api.antispam.state().read().training().census();
+    let (spam_accounts, ham_accounts) = census.accounts.unwrap_or_default();
+    let progress = |count, required| wire::TrainingProgress { count, required };
+    wire::ClassifierStatus {
+        ready: census.is_ready(),
+        ready_for_html: census.is_ready_for_html(),
+        spam: progress(census.spam, READY_MIN),
+        spam_accounts: progress(spam_accounts, ACCOUNTS_MIN),
+        ham: progress(census.received_ham(), READY_MIN),
+        ham_accounts: progress(ham_accounts, ACCOUNTS_MIN),
+        html_ham: progress(census.html_ham, HTML_HAM_MIN),
+        sent_ham: census.sent,
+    }
+}
+
+/// Sums the queue counters of all reachable shards.
+async fn queued(api: &Api) -> Result<Counters, ApiError> {
+    let shards = api.directory().shards().to_vec();
+    let asked = shards.into_iter().map(|shard| api.mail.queue_count(shard));
+    let mut sum = Counters::default();
+    for of_shard in futures_util::future::join_all(asked).await {
+        match of_shard {
+            Ok(of_shard) => sum.add_all(&of_shard),
+            Err(error) if error.is_transient() => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(sum)
+}
+
+/// Returns the state of the responding node.
+#[utoipa::path(
+    get, path = "/status", operation_id = "show_status", tag = "monitoring",
+    responses((status = 200, description = "Success.", body = wire::NodeStatus)),
+)]
+pub(crate) async fn status(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::NodeStatus>, ApiError> {
+    let (counts, shards) = {
+        let directory = api.directory();
+        caller.require_operator(&directory)?;
+        let shards = directory
+            .shards()
+            .iter()
+            .map(|shard| wire::ShardLoad { shard: shard.0, accounts: directory.shard_load(*shard) })
+            .collect();
+        (directory.counts(), shards)
+    };
+    let held_accounts = api.directory().sending_holds().count();
+    let queued = queued(&api).await?;
+    let groups = api
+        .groups()
+        .into_iter()
+        .map(|(name, status)| group(&name, &api.peers.without_stale_leader(status)))
+        .collect();
+    let services = std::sync::Arc::clone(&api.services);
+    let disk = tokio::task::spawn_blocking(move || crate::cluster::activity::disk(&services)).await?;
+    Ok(Json(wire::NodeStatus {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        hostname: api.hostname.to_string(),
+        waiting_for: api.waiting_for(),
+        purging_accounts: api.mail.purging_accounts(),
+        pid: std::process::id(),
+        started_ms: api.started_ms,
+        uptime_seconds: now_ms().saturating_sub(api.started_ms) / 1000,
+        health: store_health(api.mail.store().health()),
+        accepts_mail: api.has_leaders() && api.mail.accepts_mail(),
+        domains: counts.0,
+        accounts: counts.1,
+        aliases: counts.2,
+        queue: queued.entries,
+        queue_recipients: queued.recipients,
+        queue_bytes: queued.bytes,
+        queue_held: queued.held,
+        held_accounts,
+        groups,
+        shards,
+        disk,
+        classifier: classifier(&api),
+    }))
+}
+
+/// Returns the size limits for imports.
+#[utoipa::path(
+    get, path = "/limits", operation_id = "show_limits", tag = "monitoring",
+    responses((status = 200, description = "Success.", body = wire::Limits)),
+)]
+pub(crate) async fn limits(State(api): State<Api>, _caller: Caller) -> Json<wire::Limits> {
+    Json(wire::Limits {
+        message_max_bytes: api.message_max_bytes,
+        batch_max_messages: wire::batch::MESSAGES_MAX,
+        batch_max_bytes: messages::batch_max_bytes(&api),
+    })
+}

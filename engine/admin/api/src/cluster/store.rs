@@ -1,0 +1,35 @@
+//! The handler for `/store/compact`, which concerns only this node.
+
+use crate::http::caller::Caller;
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(compact))
+}
+
+/// Does all pending work that frees disk space on this node, and responds when it is done. This may
+/// rewrite the whole store. Closing the connection ends the work.
+#[utoipa::path(
+    post, path = "/store/compact", operation_id = "compact_store", tag = "cluster",
+    responses((status = 200, description = "Success.", body = wire::StoreCompaction)),
+)]
+pub(crate) async fn compact(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::StoreCompaction>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let backups = Arc::clone(&api.backups);
+    let done = api.mail.compact(move || backups.is_reading()).await?;
+    Ok(Json(wire::StoreCompaction {
+        bytes_before: done.bytes_before,
+        bytes_after: done.bytes_after,
+        deleted_messages: done.deleted,
+        recompressed_messages: done.recompressed,
+    }))
+}

@@ -1,0 +1,136 @@
+//! Handlers for `/domains/{domain}/dns`. They describe the server to `estafette-domain-setup`.
+
+use crate::http::caller::Caller;
+use crate::http::extract::PathParams;
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_delivery::{DMARC_REPORTS, TLS_REPORTS};
+use estafette_directory::{DkimKey, DkimState, Refusal};
+use estafette_domain_setup::{Key, KeyState, Policy, Ports, Sender, Setup};
+use estafette_outbound::signing::{check_record, is_removable, record_name, record_value};
+use estafette_storage::now_ms;
+use estafette_types::Domain;
+use std::net::IpAddr;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(show)).routes(routes!(check))
+}
+
+/// Returns the DNS records that a domain or domain alias should publish.
+#[utoipa::path(
+    get, path = "/domains/{domain}/dns", operation_id = "show_domain_dns", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDns)),
+)]
+pub(crate) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDns>, ApiError> {
+    let name = managed(&api, caller, &name)?;
+    let setup = setup(&api, &name, api.keyring.keys(&name).await?);
+    Ok(Json(estafette_domain_setup::records(&setup, &api.net).await))
+}
+
+/// Looks up the published records, and returns what is wrong with them. A pending DKIM key whose
+/// record is found becomes active.
+#[utoipa::path(
+    post, path = "/domains/{domain}/dns/check", operation_id = "check_domain_dns", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDns)),
+)]
+pub(crate) async fn check(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDns>, ApiError> {
+    let name = managed(&api, caller, &name)?;
+    let mut keys = api.keyring.keys(&name).await?;
+    if keys.iter().any(|key| key.state == DkimState::Pending) {
+        keys = api.keyring.check(&name).await?.into_iter().map(|checked| checked.key).collect();
+    }
+    let checked = estafette_domain_setup::check(&setup(&api, &name, keys), &api.net).await;
+    api.findings.note_dns(&name, Some(&checked));
+    Ok(Json(checked))
+}
+
+/// Checks the published records without activating any key.
+pub(crate) async fn look_up(api: &Api, name: &Domain) -> Result<wire::DomainDns, ApiError> {
+    let setup = setup(api, name, api.keyring.keys(name).await?);
+    Ok(estafette_domain_setup::check(&setup, &api.net).await)
+}
+
+/// Parses the name of a domain or domain alias that the caller manages.
+fn managed(api: &Api, caller: Caller, name: &str) -> Result<Domain, Refusal> {
+    caller.domain(&api.directory(), name)?;
+    Domain::parse(name).map_err(|_| Refusal::UnknownDomain)
+}
+
+fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
+    let (domain, public) = (name.to_ascii(), &api.public);
+    let estafette_domain_setup::autoconfig::Ports {
+        imaps,
+        pop3s,
+        managesieve,
+        submissions,
+        submission,
+        https,
+    } = public.ports();
+    let needed = keys.into_iter().filter(|key| !is_removable(key, now_ms()));
+    Setup {
+        mx_hosts: public.mx_hosts(),
+        client_host: public.hostname().to_owned(),
+        manager_host: manager_host(api, name),
+        senders: senders(api, name),
+        spf_include: public.spf_include().map(str::to_owned),
+        keys: needed.map(|needed| key(needed, name)).collect(),
+        policy: public.mta_sts(name).map(|policy| Policy { id: policy.id, text: policy.text }),
+        dmarc_reports: format!("{DMARC_REPORTS}@{domain}"),
+        tls_reports: format!("{TLS_REPORTS}@{domain}"),
+        ports: Ports { imaps, pop3s, managesieve, submissions, submission, https },
+        domain,
+    }
+}
+
+/// The domain's own host name for the manager, if it is directly below `name`.
+fn manager_host(api: &Api, name: &Domain) -> Option<String> {
+    let directory = api.directory();
+    let host = directory.manager_host(directory.domain_named(name)?.id)?;
+    (host.as_str().split_once('.')?.1 == name.as_str()).then(|| host.to_ascii())
+}
+
+/// Pools are settings of one node, so the pool addresses of other nodes are not known here.
+fn senders(api: &Api, name: &Domain) -> Vec<Sender> {
+    let pool = api.directory().sending_of(name).and_then(|sending| sending.pool.clone());
+    let mut senders = Vec::new();
+    for source in api.shaper.sources(name, pool.as_deref()) {
+        let own = source.ehlo.as_deref().unwrap_or(&api.hostname);
+        let ehlo = Domain::parse(own).map_or_else(|_| own.to_owned(), |own| own.to_ascii());
+        let addresses = [source.ipv4.map(IpAddr::from), source.ipv6.map(IpAddr::from)];
+        if addresses == [None, None] {
+            let hosts = if source.ehlo.is_some() { vec![ehlo] } else { api.public.node_hosts() };
+            senders.extend(hosts.into_iter().map(|ehlo| Sender { ehlo, address: None }));
+        } else {
+            let bound = addresses.into_iter().filter(Option::is_some);
+            senders.extend(bound.map(|address| Sender { ehlo: ehlo.clone(), address }));
+        }
+    }
+    senders
+}
+
+fn key(key: DkimKey, domain: &Domain) -> Key {
+    Key {
+        name: record_name(&key, domain),
+        value: record_value(&key),
+        state: match key.state {
+            DkimState::Pending => KeyState::Pending,
+            DkimState::Active => KeyState::Active,
+            DkimState::Retired => KeyState::Retired,
+        },
+        check: Box::new(move |texts| check_record(&key, texts).map_err(|problem| problem.to_string())),
+    }
+}

@@ -1,0 +1,368 @@
+//! Handlers for `/domains`, including domain aliases and the catch-all address.
+
+pub(crate) mod address_test;
+pub(crate) mod aliases;
+pub(crate) mod certificates;
+pub(crate) mod dns;
+pub(crate) mod overcommit;
+pub(crate) mod plans;
+pub(crate) mod reports;
+pub(crate) mod signing;
+pub(crate) mod warnings;
+
+use crate::accounts::{self, deleted};
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::login::credentials::Onboarding;
+use crate::login::passwords::{Names, NewPassword};
+use crate::{Api, ApiError, convert};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, HostedDomain, HostingChange,
+    NewAccount, NewDomain, PlanSource, Refusal, Reply, Right,
+};
+use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(create))
+        .routes(routes!(show, change, delete))
+        .routes(routes!(add_alias, remove_alias))
+        .routes(routes!(set_catch_all, remove_catch_all))
+}
+
+pub(super) fn domain_name(text: &str) -> Result<Domain, ApiError> {
+    Domain::parse(text)
+        .map_err(|error| ApiError::invalid("name", "invalid-domain", format!("'{text}': {error}")))
+}
+
+/// Returns a domain with its use of the plan and its default addresses.
+pub(super) fn details(directory: &Directory, domain: DomainId) -> Result<wire::DomainDetails, ApiError> {
+    let summary = directory.domain_summary(domain).ok_or(Refusal::UnknownDomain)?;
+    let record = directory.domain(domain).ok_or(Refusal::UnknownDomain)?;
+    let defaults = DEFAULT_ADDRESSES.iter().filter_map(|name| default_address(directory, record, name));
+    Ok(convert::domain_details(summary, defaults.collect()))
+}
+
+fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> Option<wire::DefaultAddress> {
+    let address = Address { local: LocalPart::parse(name).ok()?, domain: domain.name.clone() };
+    let alias = directory.alias_at(&address).map(|alias| directory.alias_info(alias).destinations);
+    let account = directory.account_at(&address).map(|account| account.username.to_string());
+    let destinations: Vec<String> = account.into_iter().chain(alias.into_iter().flatten()).collect();
+    Some(wire::DefaultAddress { address: address.to_string(), destinations })
+}
+
+/// Returns a domain with its use of the plan.
+#[utoipa::path(
+    get, path = "/domains/{domain}", operation_id = "show_domain", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let directory = api.directory();
+    let domain = caller.domain_any(&directory, &name)?.id;
+    details(&directory, domain).map(Json)
+}
+
+fn plan_source(
+    directory: &Directory,
+    caller: Caller,
+    input: &wire::NewDomain,
+) -> Result<PlanSource, ApiError> {
+    match (&input.plan, &input.subdomain_of) {
+        (Some(plan), None) => Ok(PlanSource::Plan(caller.plan(directory, plan)?.id)),
+        (None, Some(of)) => Ok(PlanSource::Subdomain { of: caller.domain(directory, of)?.id }),
+        (None, None) => {
+            Err(ApiError::invalid("plan", "value-required", "either 'plan' or 'subdomain_of' is required"))
+        }
+        (Some(_), Some(_)) => Err(ApiError::invalid(
+            "plan",
+            "subdomain-plan",
+            "a subdomain shares the plan of its parent; omit 'plan'",
+        )),
+    }
+}
+
+/// Prepares the administrator account of a new domain. Also returns its password.
+async fn new_administrator(
+    api: &Api,
+    caller: Caller,
+    domain: &Domain,
+    prefix: Option<&str>,
+    new: wire::NewAdministrator,
+    shard: ShardId,
+) -> Result<(Administrator, NewPassword), ApiError> {
+    caller.may_give_role(new.role == wire::Role::Operator)?;
+    let local = extract::local_part("new_administrator.local", &new.local)?;
+    if estafette_types::Address::parse(&new.local).is_ok_and(|address| address.domain != *domain) {
+        return Err(estafette_directory::Refusal::OtherDomain.into());
+    }
+    let names = Names { username: None, prefix, addresses: vec![format!("{local}@{domain}")] };
+    let password = api.password(new.password, names).await?;
+    let account = NewAccount {
+        local,
+        real_name: new.real_name,
+        quota: new.quota.map(convert::quota).unwrap_or_default(),
+        password_hash: password.hash.clone(),
+        role: convert::role(new.role),
+        shard,
+    };
+    Ok((Administrator::New(account), password))
+}
+
+/// Creates a domain with its administrator and its default addresses.
+#[utoipa::path(
+    post, path = "/domains", operation_id = "create_domain", tag = "domains",
+    request_body = wire::NewDomain,
+    responses((status = 201, description = "Created.", body = wire::CreatedDomain)),
+)]
+pub(super) async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewDomain>,
+) -> Result<(StatusCode, Json<wire::CreatedDomain>), ApiError> {
+    let name = domain_name(&input.name)?;
+    let contact = input.contact.as_deref().map(|text| extract::address("contact", text)).transpose()?;
+    let (plan_source, shard) = {
+        let directory = api.directory();
+        caller.require_administrator(&directory)?;
+        let plan_source = plan_source(&directory, caller, &input)?;
+        if matches!(plan_source, PlanSource::Plan(_)) {
+            caller.require_operator(&directory)?;
+        }
+        (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
+    };
+    let onboarding = Onboarding::parse(input.onboarding)?;
+    let (administrator, password) = match &input.administrator {
+        Some(account) => {
+            (Administrator::Existing(caller.account(&api.directory(), account)?.id), NewPassword::default())
+        }
+        None => {
+            let prefix = input.prefix.as_deref();
+            let mut new = input.new_administrator;
+            new.password = onboarding.password(new.password);
+            new_administrator(&api, caller, &name, prefix, new, shard).await?
+        }
+    };
+    let new = NewDomain {
+        name,
+        prefix: input.prefix,
+        plan_source,
+        description: input.description,
+        contact,
+        default_quota_bytes: input.default_quota_bytes,
+        administrator,
+    };
+    let reply = api.peers.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
+    let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
+    api.store_scram_verifier(administrator, &password).await;
+    accounts::ensure_mailboxes(&api, administrator).await;
+    let onboarding = onboarding.finish(&api, caller, administrator).await;
+    let details = details(&api.directory(), id)?;
+    let administrator = wire::Credentials { username: username.to_string(), password: password.generated };
+    Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator, onboarding })))
+}
+
+/// Parses a domain's own host name for the manager. The names of other services are not available.
+fn manager_host(api: &Api, domain: DomainId, text: Option<String>) -> Result<Option<Domain>, ApiError> {
+    let Some(text) = text else { return Ok(None) };
+    let directory = api.directory();
+    let is_reserved =
+        matches!(text.to_lowercase().split('.').next(), Some("mta-sts" | "autoconfig" | "autodiscover"));
+    let host = Domain::parse(&text).ok().filter(|host| !is_reserved && directory.controls_host(domain, host));
+    if host.is_none() {
+        let name = directory.domain(domain).ok_or(Refusal::UnknownDomain)?.name.as_str();
+        let message = format!("choose an unused name directly below the domain, such as mail.{name}");
+        return Err(Coded::invalid("manager_host", "invalid-manager-host", message)
+            .value("domain", name)
+            .into());
+    }
+    Ok(host)
+}
+
+/// Changes a domain.
+#[utoipa::path(
+    patch, path = "/domains/{domain}", operation_id = "change_domain", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::DomainUpdate,
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+pub(super) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::DomainUpdate>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    caller.may_give_role(input.administrator.is_some())?;
+    let contact = match input.contact {
+        Some(Some(text)) => Some(Some(extract::address("contact", &text)?)),
+        Some(None) => Some(None),
+        None => None,
+    };
+    let (domain, change) = {
+        let directory = api.directory();
+        let domain = caller.domain(&directory, &name)?.id;
+        let plan = input.plan.map(|plan| caller.plan(&directory, &plan)).transpose()?;
+        let account = input.administrator.map(|account| caller.account(&directory, &account)).transpose()?;
+        let change = DomainChange {
+            description: input.description,
+            contact,
+            default_quota_bytes: input.default_quota_bytes,
+            plan: plan.map(|plan| plan.id),
+            suspended: input.suspended,
+            administrator: account.map(|account| account.id),
+        };
+        (domain, change)
+    };
+    let host = input.manager_host.map(|text| manager_host(&api, domain, text)).transpose()?;
+    let host = host.filter(|host| api.directory().manager_host(domain) != host.as_ref());
+    let address_book = input.address_book.filter(|on| *on != api.directory().has_address_book(domain));
+    if (host.is_none() && address_book.is_none()) || change != DomainChange::default() {
+        api.peers.change(caller.actor, caller.origin, Change::ChangeDomain { domain, change }).await?;
+    }
+    if let Some(host) = host {
+        deleted::change(&api, caller, HostingChange::ManagerHost { domain, host }).await?;
+    }
+    if let Some(enabled) = address_book {
+        deleted::change(&api, caller, HostingChange::AddressBook { domain, enabled }).await?;
+    }
+    details(&api.directory(), domain).map(Json)
+}
+
+/// Deletes a domain with its accounts. Unless `purge` is given, all is kept for a restore.
+#[utoipa::path(
+    delete, path = "/domains/{domain}", operation_id = "delete_domain", tag = "domains",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        wire::DeleteQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::Deletion)),
+)]
+pub(super) async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(wire::DeleteQuery { confirm, purge }): QueryParams<wire::DeleteQuery>,
+) -> Result<Json<wire::Deletion>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?;
+    let change = Change::DeleteDomain { domain: domain.id };
+    caller.require_permission(&api.directory(), &change)?;
+    extract::confirm(&wire::ConfirmQuery { confirm }, domain.name.as_str())?;
+    let accounts = api.directory().domain_summary(domain.id).map_or(0, |summary| summary.accounts);
+    let undoable = Change::Hosting(HostingChange::DeleteDomain(domain.id));
+    let change = if purge { change } else { undoable };
+    let reply = api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(deleted::finish(&api, domain.id.0, reply, accounts).await))
+}
+
+/// Adds a domain alias.
+#[utoipa::path(
+    put, path = "/domains/{domain}/aliases/{alias}", operation_id = "add_domain_alias", tag = "domains",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        ("alias" = String, Path, description = "The name of the domain alias."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+pub(super) async fn add_alias(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let name = domain_name(&name)?;
+    let domain = caller.domain(&api.directory(), &domain)?.id;
+    api.peers.change(caller.actor, caller.origin, Change::AddDomainAlias { domain, name }).await?;
+    details(&api.directory(), domain).map(Json)
+}
+
+/// Removes a domain alias.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/aliases/{alias}",
+    operation_id = "remove_domain_alias", tag = "domains",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        ("alias" = String, Path, description = "The name of the domain alias."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+pub(super) async fn remove_alias(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let name = domain_name(&name)?;
+    let domain = {
+        let directory = api.directory();
+        let domain = caller.domain(&directory, &domain)?.id;
+        if directory.domain_named(&name).is_none_or(|found| found.id != domain) {
+            return Err(Refusal::UnknownDomain.into());
+        }
+        domain
+    };
+    api.peers.change(caller.actor, caller.origin, Change::RemoveDomainAlias { name }).await?;
+    details(&api.directory(), domain).map(Json)
+}
+
+/// Resolves a catch-all target: an account by username or address, or an alias of the domain.
+fn catch_all(
+    directory: &Directory,
+    caller: Caller,
+    domain: DomainId,
+    to: &str,
+) -> Result<CatchAll, ApiError> {
+    let alias = Address::parse(to).ok().and_then(|address| directory.alias_at(&address));
+    let account = caller.account_for(directory, to, Right::Aliases);
+    match (account, alias.filter(|alias| alias.domain == domain)) {
+        (Ok(account), _) => Ok(CatchAll::Account(account.id)),
+        (Err(_), Some(alias)) => Ok(CatchAll::Alias(alias.id)),
+        (Err(refusal), None) => Err(refusal.into()),
+    }
+}
+
+/// Sets the recipient of mail to unknown addresses.
+#[utoipa::path(
+    put, path = "/domains/{domain}/catch-all", operation_id = "set_catch_all", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::CatchAll,
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+pub(super) async fn set_catch_all(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::CatchAll>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let (domain, to) = {
+        let directory = api.directory();
+        let domain = caller.domain_for(&directory, &name, Right::Aliases)?.id;
+        (domain, catch_all(&directory, caller, domain, &input.to)?)
+    };
+    api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: Some(to) }).await?;
+    details(&api.directory(), domain).map(Json)
+}
+
+/// Removes the catch-all, so that mail to unknown addresses is rejected.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/catch-all", operation_id = "remove_catch_all", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
+pub(super) async fn remove_catch_all(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let domain = caller.domain_for(&api.directory(), &name, Right::Aliases)?.id;
+    api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: None }).await?;
+    details(&api.directory(), domain).map(Json)
+}

@@ -1,0 +1,335 @@
+//! Authentication of API requests: by the control socket, a session cookie, an API token, or HTTP
+//! Basic. What the caller may then do is decided in `caller`, within the limits of [`scope`].
+
+pub(crate) mod cookie;
+pub(crate) mod scope;
+pub(crate) mod token;
+
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::{Access, Api, ApiError};
+use axum::extract::{ConnectInfo, FromRequestParts, Request};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::Response;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use estafette_api_types::SignInState;
+use estafette_auth::{Outcome, Purpose, Stage, TokenHash, WebSession, revocation};
+use estafette_directory::{Account, Actor, Directory, Origin};
+use estafette_mailbox::{SignInProtocol, SignInResult};
+use estafette_types::{AccountId, DomainId};
+use scope::Route;
+use serde::{Deserialize, Serialize};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+
+/// The maximum length of an `Authorization` header.
+const AUTHORIZATION_MAX_BYTES: usize = 2048;
+
+/// How a caller has proved its identity.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Credential {
+    /// By opening the control socket.
+    Console,
+    /// With the account's password, in HTTP Basic.
+    Password,
+    /// With an app password, in HTTP Basic.
+    AppPassword,
+    /// With a session cookie. `direct` is false unless the account's own password opened it.
+    Session { id: u64, direct: bool },
+    /// With an API token, which may be restricted to one domain.
+    Token { domain: Option<DomainId> },
+}
+
+impl Credential {
+    /// Whether the credential leaves the account's rights over other accounts as they are.
+    pub(crate) fn reaches_all(self) -> bool {
+        !matches!(self, Credential::AppPassword | Credential::Token { domain: Some(_) })
+    }
+
+    /// Whether the credential leaves the account its rights in a domain.
+    pub(crate) fn reaches(self, directory: &Directory, domain: DomainId) -> bool {
+        match self {
+            Credential::Token { domain: Some(only) } => scope::covers(directory, only, domain),
+            _ => self.reaches_all(),
+        }
+    }
+}
+
+#[derive(Clone)]
+enum Proof {
+    Password(Arc<Account>, estafette_auth::Proof),
+    Session(TokenHash),
+    Token(token::Presented),
+}
+
+/// The login of a request, which is checked again once the body has arrived. Otherwise a client
+/// could delay a body until after a password change, and still act with the old password.
+#[derive(Clone)]
+pub(crate) struct VerifiedLogin {
+    api: Api,
+    proof: Proof,
+}
+
+impl VerifiedLogin {
+    /// Whether the credential is a token that allows no changes.
+    pub(crate) fn is_read_only(&self) -> bool {
+        let Proof::Token(presented) = &self.proof else { return false };
+        presented.scope(&self.api.directory()).is_none_or(|scope| scope.read_only)
+    }
+
+    pub(crate) fn confirm(&self) -> Result<(), ApiError> {
+        let directory = self.api.directory();
+        match &self.proof {
+            Proof::Password(account, proof) => {
+                let of_account = revocation(&directory, account, Purpose::Other);
+                match of_account.or_else(|| proof.revocation(&directory, account.id)) {
+                    Some(_) => Err(ApiError::AuthenticationFailed),
+                    None => Ok(()),
+                }
+            }
+            Proof::Session(hash) => match self.api.sign_ins.get(hash) {
+                Some(session) if session.is_valid(&directory) => Ok(()),
+                _ => Err(session_ended()),
+            },
+            Proof::Token(presented) => presented.scope(&directory).map(drop).ok_or_else(token::invalid),
+        }
+    }
+}
+
+impl FromRequestParts<Api> for Caller {
+    type Rejection = ApiError;
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Caller, ApiError> {
+        // The proxy middleware or another node has authenticated the request already.
+        if let Some(caller) = parts.extensions.get::<Caller>() {
+            return Ok(*caller);
+        }
+        if api.access == Access::LocalSocket {
+            let credential = Credential::Console;
+            return Ok(Caller { actor: Actor::Console, origin: Origin::LocalSocket, credential });
+        }
+        let (from, route) = (client(parts), Route::of(parts).await);
+        // JMAP is open to other sites, unless the browser may have supplied the credentials. A cookie
+        // is checked again below.
+        let is_explicit =
+            authorization(parts, "bearer").is_some() || crate::http::jmap::needs_preflight(&parts.headers);
+        // Any method but POST needs a preflight, which DAV never allows.
+        let is_dav = route.is_dav() && parts.method != axum::http::Method::POST;
+        if !(is_dav || (route.is_jmap() && is_explicit)) {
+            cookie::reject_cross_site(parts)?;
+        }
+        let has_authorization = parts.headers.contains_key(header::AUTHORIZATION);
+        let (account, credential, proof) = if let Some(text) = authorization(parts, "bearer") {
+            by_token(api, &route, text, from).await?
+        } else if cookie::is_application(&parts.headers) || !has_authorization {
+            // A browser adds Basic credentials that it has cached, which would outlive a sign-out.
+            by_session(api, &route, parts, from).await?
+        } else {
+            by_password(api, &route, parts, from).await?
+        };
+        parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
+        Ok(Caller { actor: Actor::Account(account), origin: Origin::Client(from), credential })
+    }
+}
+
+type Authenticated = (AccountId, Credential, Proof);
+
+async fn by_token(api: &Api, route: &Route, text: &str, from: IpAddr) -> Result<Authenticated, ApiError> {
+    let presented = token::Presented::parse(text).ok_or_else(token::invalid)?;
+    if presented.scope(&api.directory()).is_none() {
+        // The token may be newer than this node's directory.
+        api.peers.directory_barrier().await?;
+    }
+    let directory = api.directory();
+    let scope = presented.scope(&directory).ok_or_else(token::invalid)?;
+    api.auth.record_sign_in(presented.account, SignInProtocol::Token, from, SignInResult::Success);
+    route.allow_token(&directory, scope)?;
+    Ok((presented.account, Credential::Token { domain: scope.domain }, Proof::Token(presented)))
+}
+
+async fn by_session(
+    api: &Api,
+    route: &Route,
+    parts: &Parts,
+    from: IpAddr,
+) -> Result<Authenticated, ApiError> {
+    let (hash, session) = find_session(api, parts).await?;
+    let directory = api.directory();
+    let state = state(&directory, &session);
+    if !route.is_open_in(&directory, state, session.account) {
+        return Err(incomplete(state, StatusCode::UNAUTHORIZED));
+    }
+    api.sign_ins.touch(hash, &session, from);
+    let credential = Credential::Session { id: session.id, direct: is_direct(&session) };
+    Ok((session.account, credential, Proof::Session(hash)))
+}
+
+async fn by_password(
+    api: &Api,
+    route: &Route,
+    parts: &Parts,
+    from: IpAddr,
+) -> Result<Authenticated, ApiError> {
+    let (name, password) = credentials(parts)?;
+    let (outcome, proof) = match route.is_jmap() {
+        true => api.auth.login_jmap(&name, &password, from).await,
+        false if route.is_dav() => api.auth.login_dav(&name, &password, from).await,
+        false => api.auth.login_basic(&name, &password, from).await,
+    };
+    let (account, directory) = (accepted(outcome)?, api.directory());
+    let is_management = !route.is_jmap() && !route.is_dav();
+    if let estafette_auth::Proof::AppPassword(_) = proof {
+        if is_management {
+            route.allow_app_password(&directory, account.id)?;
+        }
+        return Ok((account.id, Credential::AppPassword, Proof::Password(account, proof)));
+    }
+    // Like the other mail protocols, JMAP and DAV accept a password that its owner has yet to change.
+    let state = duty(&directory, account.id);
+    if is_management && !route.is_open_in(&directory, state, account.id) {
+        return Err(incomplete(state, StatusCode::FORBIDDEN));
+    }
+    Ok((account.id, Credential::Password, Proof::Password(account, proof)))
+}
+
+/// Returns the account of a successful login.
+pub(crate) fn accepted(outcome: Outcome) -> Result<Arc<Account>, ApiError> {
+    match outcome {
+        Outcome::Accepted(account) => Ok(account),
+        Outcome::InvalidCredentials | Outcome::NotAuthorized => Err(ApiError::AuthenticationFailed),
+        Outcome::Disabled => Err(ApiError::AccountDisabled),
+        Outcome::RateLimited => Err(ApiError::TooManyFailures),
+        Outcome::Unavailable => Err(ApiError::AuthenticationUnavailable),
+    }
+}
+
+/// Finds the valid session of a request's cookie, in whatever state.
+///
+/// Without a quorum the local replicas decide in favour of a session, so that an operator can still
+/// inspect the node. They never decide against one, because that would sign the user out.
+pub(crate) async fn find_session(api: &Api, parts: &Parts) -> Result<(TokenHash, Arc<WebSession>), ApiError> {
+    let hash = cookie::token_hash(api, &parts.headers).ok_or(ApiError::AuthenticationRequired)?;
+    cookie::require_application(parts)?;
+    let current = api.sign_ins.barrier().await;
+    let find = || api.sign_ins.get(&hash).filter(|session| session.is_valid(&api.directory()));
+    if let Some(session) = find() {
+        return Ok((hash, session));
+    }
+    current?;
+    api.peers.directory_barrier().await?;
+    find().map(|session| (hash, session)).ok_or_else(session_ended)
+}
+
+/// Whether the password of the session's present account opened it.
+pub(crate) fn is_direct(session: &WebSession) -> bool {
+    session.account == session.home && !session.shared
+}
+
+/// What a session may do now.
+pub(crate) fn state(directory: &Directory, session: &WebSession) -> SignInState {
+    match session.stage {
+        Stage::SecondFactor => SignInState::SecondFactorDue,
+        Stage::Choice => SignInState::AccountChoiceDue,
+        Stage::SignedIn => duty(directory, session.account),
+    }
+}
+
+/// What the owner of an account must do before anything else.
+pub(crate) fn duty(directory: &Directory, account: AccountId) -> SignInState {
+    if directory.must_change_password(account) {
+        SignInState::MustChangePassword
+    } else if directory.must_set_up_second_factor(account) {
+        SignInState::MustSetUpSecondFactor
+    } else {
+        SignInState::Active
+    }
+}
+
+/// The error for a request that must wait until the sign-in is complete.
+pub(crate) fn incomplete(state: SignInState, status: StatusCode) -> ApiError {
+    let (code, message) = match state {
+        SignInState::MustChangePassword => ("must-change-password", "the password must be changed first"),
+        SignInState::MustSetUpSecondFactor => {
+            ("must-set-up-second-factor", "a second factor must be set up first")
+        }
+        _ => ("sign-in-incomplete", "the sign-in is at another step; see GET /session"),
+    };
+    ApiError::Coded(Coded::new(status, code, message))
+}
+
+pub(crate) fn session_ended() -> ApiError {
+    ApiError::Coded(Coded::new(
+        StatusCode::UNAUTHORIZED,
+        "session-ended",
+        "the session has ended; sign in again",
+    ))
+}
+
+pub(crate) fn client(parts: &Parts) -> IpAddr {
+    let info = parts.extensions.get::<ConnectInfo<SocketAddr>>();
+    info.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip().to_canonical())
+}
+
+/// Returns the credentials of the `Authorization` header if it has this scheme (RFC 9110 §11.6.2).
+fn authorization<'a>(parts: &'a Parts, wanted: &str) -> Option<&'a str> {
+    let text = parts.headers.get(header::AUTHORIZATION)?.to_str().ok()?;
+    let (scheme, rest) = text.split_once(' ').filter(|_| text.len() <= AUTHORIZATION_MAX_BYTES)?;
+    scheme.eq_ignore_ascii_case(wanted).then(|| rest.trim())
+}
+
+/// Extracts the username and password of Basic authentication (RFC 7617 §2).
+pub(crate) fn credentials(parts: &Parts) -> Result<(String, String), ApiError> {
+    let encoded = authorization(parts, "basic").ok_or(ApiError::AuthenticationRequired)?;
+    let bytes = BASE64_STANDARD.decode(encoded).map_err(|_| ApiError::AuthenticationRequired)?;
+    let pair = String::from_utf8(bytes).map_err(|_| ApiError::AuthenticationRequired)?;
+    let (name, password) = pair.split_once(':').ok_or(ApiError::AuthenticationRequired)?;
+    Ok((name.to_owned(), password.to_owned()))
+}
+
+/// Middleware that replaces the Basic challenge unless the client may want it, because a browser
+/// would answer it with its own password dialog.
+pub(crate) async fn challenge(request: Request, next: Next) -> Response {
+    let has_token = |headers: &HeaderMap| {
+        let scheme = headers.get(header::AUTHORIZATION).and_then(|value| value.as_bytes().get(..7));
+        scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case(b"bearer "))
+    };
+    let headers = request.headers();
+    let replace = cookie::is_application(headers) || cookie::is_present(headers) || has_token(headers);
+    let mut response = next.run(request).await;
+    if let Some(challenge) = response.headers_mut().get_mut(header::WWW_AUTHENTICATE).filter(|_| replace) {
+        *challenge = HeaderValue::from_static("Bearer realm=\"Estafette\"");
+    }
+    response
+}
+
+impl Caller {
+    /// Requires that the caller has given the account's own password. Otherwise a token, an app
+    /// password or a link could be turned into a credential that outlives it.
+    pub(crate) fn require_direct(self) -> Result<(), ApiError> {
+        match self.credential {
+            Credential::Console | Credential::Password | Credential::Session { direct: true, .. } => Ok(()),
+            _ => Err(ApiError::Coded(Coded::new(
+                StatusCode::FORBIDDEN,
+                "direct-sign-in-required",
+                "sign in with this account's own password to do this",
+            ))),
+        }
+    }
+
+    /// Refuses a token that would give a role, because it can know the password of a new account.
+    pub(crate) fn may_give_role(self, gives_role: bool) -> Result<(), ApiError> {
+        let is_token = matches!(self.credential, Credential::Token { .. });
+        if is_token && gives_role { Err(scope::out_of_scope()) } else { Ok(()) }
+    }
+
+    /// The ID of the caller's web session.
+    pub(crate) fn session(self) -> Option<u64> {
+        if let Credential::Session { id, .. } = self.credential { Some(id) } else { None }
+    }
+
+    /// The client's address; the loopback address on the control socket.
+    pub(crate) fn client(self) -> IpAddr {
+        if let Origin::Client(address) = self.origin { address } else { Ipv4Addr::LOCALHOST.into() }
+    }
+}

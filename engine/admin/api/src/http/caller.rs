@@ -1,0 +1,237 @@
+//! The rules for what a caller may see.
+//!
+//! The control socket and operators see everything, domain administrators their domains and
+//! subdomains, delegates what their rights cover, and owners their own account. Only operators learn
+//! whether a name exists: all others get 403 where an operator would get 404.
+
+use super::authentication::Credential;
+use estafette_directory::{
+    Account, AccountInfo, Actor, Alias, Change, Directory, HostedDomain, Origin, Permission, Plan, Refusal,
+    Right, Role,
+};
+use estafette_types::{AccountId, Address, Domain, DomainId, Username};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The authenticated author of a request, and its origin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Caller {
+    pub(crate) actor: Actor,
+    pub(crate) origin: Origin,
+    pub(crate) credential: Credential,
+}
+
+impl Caller {
+    /// The caller's own account.
+    pub(crate) fn own(self) -> Option<AccountId> {
+        match self.actor {
+            Actor::Account(id) => Some(id),
+            Actor::System | Actor::Console => None,
+        }
+    }
+
+    fn role(self, directory: &Directory) -> Role {
+        match self.actor {
+            Actor::System | Actor::Console => Role::Operator,
+            Actor::Account(id) => directory.account(id).map_or(Role::Owner, |account| account.role),
+        }
+    }
+
+    pub(crate) fn is_operator(self, directory: &Directory) -> bool {
+        self.role(directory) == Role::Operator && self.credential.reaches_all()
+    }
+
+    pub(crate) fn require_operator(self, directory: &Directory) -> Result<(), Refusal> {
+        if self.is_operator(directory) { Ok(()) } else { Err(Refusal::NotAllowed) }
+    }
+
+    /// Requires an operator or the administrator of some domain.
+    pub(crate) fn require_administrator(self, directory: &Directory) -> Result<(), Refusal> {
+        if self.own().is_none_or(|id| directory.is_administrator(id)) {
+            Ok(())
+        } else {
+            Err(Refusal::NotAllowed)
+        }
+    }
+
+    /// Requires an operator, or an administrator or delegate of some domain.
+    pub(crate) fn require_staff(self, directory: &Directory) -> Result<(), Refusal> {
+        if self.own().is_none_or(|id| directory.is_staff(id)) { Ok(()) } else { Err(Refusal::NotAllowed) }
+    }
+
+    /// Requires a right in some domain.
+    pub(crate) fn require_right(self, directory: &Directory, right: Right) -> Result<(), Refusal> {
+        let domains = self.domains_with(directory, Some(right));
+        if domains.is_none_or(|domains| !domains.is_empty()) { Ok(()) } else { Err(Refusal::NotAllowed) }
+    }
+
+    pub(crate) fn administers(self, directory: &Directory, domain: DomainId) -> bool {
+        self.own()
+            .is_none_or(|id| directory.administers(id, domain) && self.credential.reaches(directory, domain))
+    }
+
+    /// Whether the caller administers a domain, or is a delegate there with this right.
+    pub(crate) fn has_right(self, directory: &Directory, domain: DomainId, right: Right) -> bool {
+        self.own().is_none_or(|id| {
+            directory.has_right(id, domain, right) && self.credential.reaches(directory, domain)
+        })
+    }
+
+    /// The domains in which the caller has this right, or any right. `None` stands for all domains.
+    pub(crate) fn domains_with(
+        self,
+        directory: &Directory,
+        right: Option<Right>,
+    ) -> Option<BTreeSet<DomainId>> {
+        let id = self.own().filter(|_| !self.is_operator(directory))?;
+        let mut domains = match self.role(directory) {
+            Role::Operator => directory.all_domains().map(|domain| domain.id).collect(),
+            Role::DomainAdministrator | Role::Owner => directory.domains_with(id, right),
+        };
+        domains.retain(|domain| self.credential.reaches(directory, *domain));
+        Some(domains)
+    }
+
+    /// Checks that the caller has a permission, if the account is the caller's own.
+    pub(crate) fn permit(
+        self,
+        directory: &Directory,
+        account: AccountId,
+        permission: Permission,
+    ) -> Result<(), Refusal> {
+        if self.own() == Some(account) { directory.permit(account, permission) } else { Ok(()) }
+    }
+
+    /// Checks the permission for a change before expensive work such as password hashing. The
+    /// directory checks it again when the change is applied.
+    pub(crate) fn require_permission(self, directory: &Directory, change: &Change) -> Result<(), Refusal> {
+        match self.actor {
+            Actor::System | Actor::Console => Ok(()),
+            Actor::Account(id) => directory.allowed(id, change),
+        }
+    }
+
+    fn require_open(self, directory: &Directory, account: &Account, right: Right) -> Result<(), Refusal> {
+        let Some(id) = self.own() else { return Ok(()) };
+        // A token for one domain must not lead to an account with power elsewhere.
+        let reaches = |domain| self.credential.reaches(directory, domain);
+        let is_within = || {
+            account.role != Role::Operator
+                && account.domain.is_some_and(reaches)
+                && directory.domains_with(account.id, None).into_iter().all(reaches)
+        };
+        if id != account.id && !self.credential.reaches_all() && !is_within() {
+            return Err(Refusal::NotAllowed);
+        }
+        directory.opens(id, account, right)
+    }
+
+    /// Whether the caller may use a right on an account; see [`Directory::opens`].
+    pub(crate) fn opens(self, directory: &Directory, account: &Account, right: Right) -> bool {
+        self.require_open(directory, account, right).is_ok()
+    }
+
+    /// Whether the caller may see and end the sessions and login blocks of an account.
+    pub(crate) fn manages(self, directory: &Directory, id: AccountId) -> bool {
+        self.is_operator(directory)
+            || directory.account(id).is_some_and(|account| self.opens(directory, account, Right::Accounts))
+    }
+
+    /// Finds an account that the caller [manages](Caller::manages) by its username or an address.
+    pub(crate) fn managed_account(self, directory: &Directory, name: &str) -> Result<AccountId, Refusal> {
+        Ok(self.account(directory, name)?.id)
+    }
+
+    /// Removes from the entry of a list where a closed account passes its mail on to.
+    pub(crate) fn redact(self, directory: &Directory, info: &mut AccountInfo) {
+        if !self.manages(directory, AccountId(info.id)) {
+            (info.redirect_to, info.members) = (Vec::new(), Vec::new());
+            info.addresses.iter_mut().for_each(|address| address.bcc.clear());
+        }
+    }
+
+    /// The caller's username, or `console`, for the log.
+    pub(crate) fn name(self, directory: &Directory) -> String {
+        let account = self.own().and_then(|id| directory.account(id));
+        account.map_or_else(|| "console".to_owned(), |account| account.username.to_string())
+    }
+
+    /// Chooses the error for a name that is unknown or invisible to the caller.
+    fn absent(self, directory: &Directory, unknown: Refusal) -> Refusal {
+        if self.is_operator(directory) { unknown } else { Refusal::NotAllowed }
+    }
+
+    /// Finds a plan by name.
+    pub(crate) fn plan(self, directory: &Directory, name: &str) -> Result<Plan, Refusal> {
+        self.require_administrator(directory)?;
+        directory.plan_named(name).cloned().ok_or(Refusal::UnknownPlan)
+    }
+
+    fn find_domain(
+        self,
+        directory: &Directory,
+        name: &str,
+        is_visible: impl Fn(DomainId) -> bool,
+    ) -> Result<Arc<HostedDomain>, Refusal> {
+        let found = Domain::parse(name).ok().and_then(|name| directory.domain_named(&name));
+        let visible = found.filter(|domain| is_visible(domain.id));
+        visible.cloned().ok_or_else(|| self.absent(directory, Refusal::UnknownDomain))
+    }
+
+    /// Finds a domain that the caller administers, by its name or a domain alias.
+    pub(crate) fn domain(self, directory: &Directory, name: &str) -> Result<Arc<HostedDomain>, Refusal> {
+        self.find_domain(directory, name, |domain| self.administers(directory, domain))
+    }
+
+    /// Finds a domain in which the caller has a right.
+    pub(crate) fn domain_for(
+        self,
+        directory: &Directory,
+        name: &str,
+        right: Right,
+    ) -> Result<Arc<HostedDomain>, Refusal> {
+        self.find_domain(directory, name, |domain| self.has_right(directory, domain, right))
+    }
+
+    /// Finds a domain in which the caller has any right.
+    pub(crate) fn domain_any(self, directory: &Directory, name: &str) -> Result<Arc<HostedDomain>, Refusal> {
+        self.find_domain(directory, name, |domain| {
+            Right::ALL.iter().any(|right| self.has_right(directory, domain, *right))
+        })
+    }
+
+    /// Finds the caller's own account, or one that is open to the caller's right [`Right::Accounts`].
+    pub(crate) fn account(self, directory: &Directory, name: &str) -> Result<Arc<Account>, Refusal> {
+        self.account_for(directory, name, Right::Accounts)
+    }
+
+    /// Finds an account by its username or an address: the caller's own, or one that is not closed to
+    /// the caller and in whose domain the caller has this right or [`Right::Accounts`], which opens
+    /// all parts of an account.
+    pub(crate) fn account_for(
+        self,
+        directory: &Directory,
+        name: &str,
+        right: Right,
+    ) -> Result<Arc<Account>, Refusal> {
+        let found = if name.contains('@') {
+            Address::parse(name).ok().and_then(|address| directory.account_at(&address))
+        } else {
+            Username::parse(name).ok().and_then(|username| directory.account_named(&username))
+        };
+        let account = found.ok_or_else(|| self.absent(directory, Refusal::UnknownAccount))?;
+        match self.require_open(directory, account, right) {
+            Err(Refusal::NotAllowed) => self.require_open(directory, account, Right::Accounts)?,
+            result => result?,
+        }
+        Ok(Arc::clone(account))
+    }
+
+    /// Finds an alias by its address, in a domain in which the caller has [`Right::Aliases`].
+    pub(crate) fn alias(self, directory: &Directory, name: &str) -> Result<Arc<Alias>, Refusal> {
+        let found = Address::parse(name).ok().and_then(|address| directory.alias_at(&address));
+        let visible = found.filter(|alias| self.has_right(directory, alias.domain, Right::Aliases));
+        visible.cloned().ok_or_else(|| self.absent(directory, Refusal::UnknownAlias))
+    }
+}

@@ -1,0 +1,38 @@
+//! Mounts CardDAV and CalDAV: authenticates their requests as those of the API, and passes them on.
+
+use crate::http::authentication::VerifiedLogin;
+use crate::http::caller::Caller;
+use crate::{Api, ApiError};
+use axum::Router;
+use axum::extract::Request;
+use axum::middleware;
+use axum::response::{Redirect, Response};
+use axum::routing::any;
+use estafette_dav_server::{Dav, ROOT, User};
+use std::sync::Arc;
+
+/// Whether a path is one of DAV's.
+pub(crate) fn owns(path: &str) -> bool {
+    path.starts_with(ROOT) || path == ROOT.trim_end_matches('/')
+}
+
+pub(crate) fn routes(api: &Api, dav: &Arc<Dav>) -> Router<Api> {
+    let dav = Arc::clone(dav);
+    let handler = any(move |caller: Caller, request: Request| serve(Arc::clone(&dav), caller, request));
+    // RFC 6764 §5. With 307, clients repeat the method and the body.
+    let redirect = any(async || Redirect::temporary(ROOT));
+    Router::new()
+        .route(ROOT.trim_end_matches('/'), handler.clone())
+        .route(ROOT, handler.clone())
+        .route(&format!("{ROOT}{{*rest}}"), handler)
+        .route_layer(middleware::from_fn_with_state(api.clone(), crate::read_barrier))
+        .route("/.well-known/caldav", redirect.clone())
+        .route("/.well-known/carddav", redirect)
+}
+
+async fn serve(dav: Arc<Dav>, caller: Caller, request: Request) -> Result<Response, ApiError> {
+    let verified = request.extensions().get::<VerifiedLogin>().cloned();
+    let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
+    let user = User { account, client: caller.client(), is_read_only: verified.is_read_only() };
+    Ok(dav.serve(user, Box::new(move || verified.confirm().is_ok()), request).await)
+}

@@ -1,0 +1,145 @@
+//! Serves the API over HTTP/1.1 on the control socket, on a TCP listener, and on streams from other
+//! nodes.
+//!
+//! Each listener bounds its connections and closes those that are slow to send a header. Aborting a
+//! listener's task also closes its connections.
+
+use super::drain::Drain;
+use super::socket;
+use crate::http::caller::Caller;
+use crate::{Access, router};
+use crate::{Services, WebProtocols};
+use axum::Router;
+use axum::extract::ConnectInfo;
+use axum::response::Response;
+use hyper::Request;
+use hyper::body::Incoming;
+use hyper::header::EXPECT;
+use hyper::server::conn::http1::Builder;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use std::convert::Infallible;
+use std::future::Future;
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tower_service::Service;
+
+/// The maximum number of concurrent connections on one listener.
+pub(crate) const CONNECTIONS_MAX: usize = 256;
+/// The timeout for receiving the header of the next request.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum size of a request header.
+const HEADER_MAX_BYTES: usize = 64 * 1024;
+/// The backoff after `accept` fails, for example for lack of file descriptors.
+pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// Serves the control socket in the data directory, and expires disposable aliases.
+///
+/// # Errors
+/// If the socket cannot be created.
+pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()>) -> io::Result<()> {
+    let listener = socket::listen(data)?;
+    tasks.spawn(crate::accounts::own_account::expire_disposables(Arc::clone(&services.peers)));
+    let router = router(Arc::clone(services), Access::LocalSocket, None);
+    tasks.spawn(async move {
+        serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;
+    });
+    Ok(())
+}
+
+/// Serves a TCP listener, on which requests must authenticate.
+pub fn serve_network(
+    services: &Arc<Services>,
+    protocols: &WebProtocols,
+    listener: TcpListener,
+    tasks: &mut JoinSet<()>,
+) {
+    let router = router(Arc::clone(services), Access::Network, Some(protocols));
+    tasks.spawn(async move {
+        let accept = || async {
+            let (stream, address) = listener.accept().await?;
+            stream.set_nodelay(true)?;
+            Ok((stream, Peer::Client(address)))
+        };
+        serve(accept, router).await;
+    });
+}
+
+/// Serves a request that another node proxies on behalf of `caller`.
+pub(crate) async fn serve_node<S>(stream: S, caller: Option<Caller>, router: Router)
+where
+    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
+{
+    connection(stream, Peer::Node(caller), router).await;
+}
+
+/// The other end of a connection.
+#[derive(Clone, Copy)]
+pub(crate) enum Peer {
+    Local,
+    Client(SocketAddr),
+    Node(Option<Caller>),
+}
+
+pub(crate) async fn serve<S, F, A>(accept: F, router: Router)
+where
+    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
+    A: Future<Output = io::Result<(S, Peer)>>,
+    F: Fn() -> A,
+{
+    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let mut connections = JoinSet::new();
+    while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
+        while connections.try_join_next().is_some() {}
+        match accept().await {
+            Ok((stream, peer)) => {
+                let router = router.clone();
+                connections.spawn(async move {
+                    connection(stream, peer, router).await;
+                    drop(permit);
+                });
+            }
+            Err(error) => {
+                tracing::warn!(%error, "cannot accept an API connection");
+                tokio::time::sleep(ACCEPT_BACKOFF).await;
+            }
+        }
+    }
+}
+
+async fn connection<S>(stream: S, peer: Peer, router: Router)
+where
+    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
+{
+    let service = service_fn(move |request| handle(request, peer, router.clone()));
+    let mut builder = Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
+    if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
+        tracing::debug!(%error, "API connection failed");
+    }
+}
+
+pub(crate) async fn handle(
+    request: Request<Incoming>,
+    peer: Peer,
+    mut router: Router,
+) -> Result<Response, Infallible> {
+    let expects_continue = request.headers().contains_key(EXPECT);
+    let drain = Drain::default();
+    let mut request = request.map(|body| drain.wrap(body));
+    match peer {
+        Peer::Client(address) => drop(request.extensions_mut().insert(ConnectInfo(address))),
+        Peer::Node(Some(caller)) => drop(request.extensions_mut().insert(caller)),
+        Peer::Node(None) | Peer::Local => {}
+    }
+    let response = router.call(request).await?;
+    drain.discard(expects_continue).await;
+    Ok(response)
+}

@@ -1,0 +1,20 @@
+//! Answers the requests that no route has matched.
+
+use crate::{Access, Api, ApiError};
+use axum::extract::State;
+use axum::http::{HeaderMap, Method, Uri};
+use axum::response::Response;
+
+/// Serves the web application on the `http` and `https` listeners.
+pub(crate) async fn serve(
+    State(api): State<Api>,
+    method: Method,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    match api.access {
+        Access::Network | Access::Internet => estafette_web::page(&method, &uri, &headers),
+        Access::LocalSocket | Access::OtherNode => None,
+    }
+    .ok_or(ApiError::NoSuchPath)
+}

@@ -1,0 +1,201 @@
+//! The listeners that face the internet: `https`, and `http_public` without TLS.
+//!
+//! Every stage of a connection has a timeout. A connection counts as a session, and also against a
+//! lower limit of its own, so that web clients cannot use up the sessions or the file descriptors of
+//! mail. Without TLS, no path accepts credentials.
+
+use crate::http::listen::{ACCEPT_BACKOFF, Peer, handle};
+use crate::{Access, Services, WebProtocols, router};
+use axum::Router;
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use estafette_api_types::BASE_PATH;
+use estafette_proxy::{Parsed, parse};
+use estafette_reactor::tls::{ACME_PROTOCOL, Certificates};
+use estafette_reactor::{ConnectionLimiter, ConnectionLimits, ConnectionPermit, Sessions};
+use estafette_types::Networks;
+use hyper::Request;
+use hyper::body::Incoming;
+use hyper::server::conn::http1::Builder;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use rustix::process::{Resource, getrlimit};
+use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
+
+/// The maximum number of connections on these listeners together.
+const CONNECTIONS_MAX: usize = 4096;
+/// The listeners may use one in this many of the process's file descriptors.
+const DESCRIPTOR_SHARE: u64 = 8;
+/// One client address, or IPv6 /64 network, may use one in this many of the connections.
+const ADDRESS_SHARE: usize = 16;
+/// The timeout for the header of the next request, which also ends idle connections.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(20);
+const HEADER_MAX_BYTES: usize = 16 * 1024;
+/// The timeout for the body and the handling of a request that needs no login.
+const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The same timeout for the API, JMAP and DAV, whose handlers read a body only after the login.
+const API_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Serves connections from the internet.
+#[derive(Clone)]
+pub struct PublicServer {
+    secure: Router,
+    plain: Router,
+    acceptor: TlsAcceptor,
+    sessions: ConnectionLimiter,
+    connections: ConnectionLimiter,
+    handshake_timeout: Duration,
+    proxy_from: Arc<Networks>,
+}
+
+impl PublicServer {
+    /// Prepares the routers and limits that all these listeners share. Connections from
+    /// `proxy_from` must begin with a PROXY protocol header.
+    pub fn new(
+        services: &Arc<Services>,
+        protocols: &WebProtocols,
+        certificates: &Certificates,
+        sessions: &Sessions,
+        proxy_from: Arc<Networks>,
+    ) -> PublicServer {
+        let share = getrlimit(Resource::Nofile).current.map(|files| files / DESCRIPTOR_SHARE);
+        let total = share.and_then(|share| usize::try_from(share).ok()).unwrap_or(usize::MAX);
+        let total = total.min(CONNECTIONS_MAX);
+        let limits =
+            ConnectionLimits { sessions: total, sessions_per_address: total.div_ceil(ADDRESS_SHARE) };
+        PublicServer {
+            secure: router(Arc::clone(services), Access::Internet, Some(protocols)),
+            plain: estafette_domain_setup::autoconfig::plain_router(&services.public)
+                .merge(services.certificates.challenge_router()),
+            acceptor: certificates.https_acceptor(),
+            sessions: sessions.limiter.clone(),
+            connections: ConnectionLimiter::new(limits),
+            handshake_timeout: sessions.limits.handshake_timeout,
+            proxy_from,
+        }
+    }
+
+    /// Serves a listener until `tasks` is aborted: HTTPS if `tls` is true, and otherwise only ACME
+    /// challenges, autoconfig and a redirect.
+    pub fn serve(&self, listener: TcpListener, tls: bool, tasks: &mut JoinSet<()>) {
+        let server = Arc::new(self.clone());
+        tasks.spawn(async move {
+            let mut connections = JoinSet::new();
+            loop {
+                let accepted = listener.accept().await;
+                while connections.try_join_next().is_some() {}
+                match accepted {
+                    Ok((stream, peer)) => {
+                        let proxied = server.proxy_from.contain(peer.ip().to_canonical());
+                        if let Some(permits) = server.admit((!proxied).then_some(peer)) {
+                            connections
+                                .spawn(Arc::clone(&server).connection(stream, peer, proxied, tls, permits));
+                        }
+                    }
+                    Err(error) => {
+                        tracing::warn!(%error, "cannot accept an HTTP connection");
+                        tokio::time::sleep(ACCEPT_BACKOFF).await;
+                    }
+                }
+            }
+        });
+    }
+
+    /// Counts a connection, against the limits per address too if its client is known.
+    fn admit(&self, client: Option<SocketAddr>) -> Option<[ConnectionPermit; 2]> {
+        let acquire = |limiter: &ConnectionLimiter| match client {
+            Some(client) => limiter.acquire(client.ip().to_canonical()).ok(),
+            None => limiter.acquire_injected().ok(),
+        };
+        let permits = acquire(&self.connections).and_then(|own| Some([own, acquire(&self.sessions)?]));
+        if permits.is_none() {
+            metrics::counter!("estafette_http_connections_refused_total").increment(1);
+        }
+        permits
+    }
+
+    async fn connection(
+        self: Arc<Self>,
+        mut stream: TcpStream,
+        mut client: SocketAddr,
+        proxied: bool,
+        tls: bool,
+        permits: [ConnectionPermit; 2],
+    ) {
+        let _permits = if proxied {
+            let header = timeout(self.handshake_timeout, read_proxy_header(&mut stream)).await;
+            let Ok(Ok(source)) = header else { return };
+            client = source.unwrap_or(client);
+            drop(permits);
+            let Some(permits) = self.admit(Some(client)) else { return };
+            permits
+        } else {
+            permits
+        };
+        if !tls {
+            return exchange(stream, client, self.plain.clone()).await;
+        }
+        match timeout(self.handshake_timeout, Box::pin(self.acceptor.accept(stream))).await {
+            // The handshake itself has answered the challenge (RFC 8737 §4).
+            Ok(Ok(mut stream)) if stream.get_ref().1.alpn_protocol() == Some(ACME_PROTOCOL) => {
+                let _ = timeout(self.handshake_timeout, stream.shutdown()).await;
+            }
+            Ok(Ok(stream)) => exchange(Box::new(stream), client, self.secure.clone()).await,
+            Ok(Err(error)) => tracing::debug!(%client, %error, "HTTPS handshake failed"),
+            Err(_) => tracing::debug!(%client, "HTTPS handshake timed out"),
+        }
+    }
+}
+
+/// Reads exactly the PROXY protocol header, and returns the client's address if it has one.
+async fn read_proxy_header(stream: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
+    let mut header = Vec::new();
+    loop {
+        match parse(&header).map_err(io::Error::other)? {
+            Parsed::Header { addresses, .. } => return Ok(addresses.map(|addresses| addresses.source)),
+            Parsed::Partial { wanted_bytes } => {
+                let mut rest = vec![0; wanted_bytes.saturating_sub(header.len()).max(1)];
+                stream.read_exact(&mut rest).await?;
+                header.append(&mut rest);
+            }
+        }
+    }
+}
+
+async fn exchange<S>(stream: S, client: SocketAddr, router: Router)
+where
+    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
+{
+    let service = service_fn(move |request| respond(request, client, router.clone()));
+    let mut builder = Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
+    if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
+        tracing::debug!(%client, %error, "HTTP connection failed");
+    }
+}
+
+async fn respond(
+    request: Request<Incoming>,
+    client: SocketAddr,
+    router: Router,
+) -> Result<Response, Infallible> {
+    let path = request.uri().path();
+    let needs_login =
+        path.starts_with(BASE_PATH) || crate::http::jmap::owns(path) || crate::http::dav::owns(path);
+    let limit = if needs_login { API_TIMEOUT } else { PAGE_TIMEOUT };
+    let mut response = match timeout(limit, handle(request, Peer::Client(client), router)).await {
+        Ok(response) => response?,
+        Err(_) => (StatusCode::REQUEST_TIMEOUT, [(header::CONNECTION, "close")]).into_response(),
+    };
+    response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    Ok(response)
+}

@@ -1,0 +1,113 @@
+//! Shares the node's list index among requests, and refreshes the activity in it.
+//!
+//! A request sees every change of the directory that preceded it. The activity is read from the
+//! shards in batches at a bounded rate, so it is as old as one pass over all accounts.
+
+use crate::Services;
+use estafette_directory::View;
+use estafette_directory_index::{AccountSort, Activity, Domains, Index, Query};
+use estafette_mailbox::AccountRef;
+use estafette_types::{AccountId, DomainId};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{RwLock, RwLockReadGuard};
+use tokio::task::{JoinSet, spawn_blocking};
+
+/// The number of accounts that the background refresh reads at once.
+const BATCH: usize = 1_000;
+/// The pause between batches in the first pass, before which the index knows no activity.
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+/// The pause between batches in later passes.
+const PAUSE: Duration = Duration::from_secs(3);
+/// The pause between passes.
+const REST: Duration = Duration::from_secs(30);
+/// The most accounts that a request refreshes before it sorts or sums their activity.
+const FEW: usize = 200;
+
+/// The node's index of domains, accounts and aliases.
+pub struct Lists {
+    directory: View,
+    index: Arc<RwLock<Index>>,
+}
+
+impl Lists {
+    /// Creates an index, which is built at its first use.
+    pub fn new(directory: View) -> Lists {
+        Lists { directory, index: Arc::default() }
+    }
+
+    /// Locks the index, after it has caught up with the directory. Drop the guard before an await.
+    pub(crate) async fn read(&self) -> RwLockReadGuard<'_, Index> {
+        {
+            let index = self.index.read().await;
+            if index.is_current(&self.directory.read()) {
+                return index;
+            }
+        }
+        let directory = self.directory.clone();
+        self.change(move |index| index.catch_up(|| directory.read())).await;
+        self.index.read().await
+    }
+
+    /// Changes the index on a blocking thread, which finishes even if the request is cancelled.
+    async fn change(&self, change: impl FnOnce(&mut Index) + Send + 'static) {
+        let mut index = Arc::clone(&self.index).write_owned().await;
+        // The task fails only by a panic, which has been logged.
+        let _ = spawn_blocking(move || change(&mut index)).await;
+    }
+
+    /// The total size of the messages in these domains, in bytes.
+    pub async fn used_bytes(&self, domains: &[DomainId]) -> u64 {
+        let index = self.read().await;
+        domains.iter().map(|domain| index.usage(*domain).used_bytes).sum()
+    }
+}
+
+/// Reads the activity of these accounts into the index. Those on an unreachable shard keep theirs.
+async fn refresh(services: &Services, ids: Vec<u64>) {
+    let at: Vec<AccountRef> =
+        ids.into_iter().filter_map(|id| services.mail.account_ref(AccountId(id))).collect();
+    let read = services.mail.activity(&at).await;
+    let known = at.into_iter().zip(read).filter_map(|(at, read)| {
+        let read = read?;
+        let activity = Activity {
+            used_bytes: read.bytes,
+            last_sign_in_ms: read.last_sign_in_ms.unwrap_or(0),
+            last_received_ms: read.last_received_ms.unwrap_or(0),
+        };
+        Some((at.account, activity))
+    });
+    let known: Vec<_> = known.collect();
+    services.lists.change(move |index| index.set_activity(&known)).await;
+}
+
+/// Refreshes the activity in these domains now, unless they have more than [`FEW`] accounts.
+pub(super) async fn refresh_if_few(services: &Services, domains: Domains<'_>) {
+    let query = Query::first(AccountSort::Created, FEW);
+    let found = services.lists.read().await.accounts(&query, domains, None, None);
+    if found.next.is_none() {
+        refresh(services, found.ids).await;
+    }
+}
+
+/// Refreshes the activity of all accounts, again and again, until `tasks` is aborted. Without
+/// `preload`, this begins only after a request has built the index.
+pub fn refresh_lists(services: &Arc<Services>, preload: bool, tasks: &mut JoinSet<()>) {
+    let services = Arc::clone(services);
+    tasks.spawn(async move {
+        let (mut query, mut pause) = (Query::first(AccountSort::Created, BATCH), FIRST_PAUSE);
+        loop {
+            tokio::time::sleep(pause).await;
+            if !preload && !services.lists.index.read().await.is_built() {
+                continue;
+            }
+            let found = services.lists.read().await.accounts(&query, None, None, None);
+            refresh(&services, found.ids).await;
+            query.after = found.next;
+            if query.after.is_none() {
+                pause = PAUSE;
+                tokio::time::sleep(REST).await;
+            }
+        }
+    });
+}

@@ -1,0 +1,261 @@
+//! Handlers for the lists of domains, accounts and aliases, and for `/search`.
+//!
+//! The index selects the IDs of a page, within the domains that the caller may see. The entries are
+//! then read from the directory, and the activity of accounts from their shards.
+
+mod index;
+
+pub use index::{Lists, refresh_lists};
+
+use crate::http::caller::Caller;
+use crate::http::extract::{PathParams, QueryParams, page_limit};
+use crate::http::paging::{decode_cursor, encode_cursor, sort_key};
+use crate::{Api, ApiError, accounts, convert};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{AccountInfo, AliasId, Directory, DomainSummary, Refusal, Right};
+use estafette_directory_index::{
+    AccountSort, AccountState, AliasSort, Cursor, DomainSort, Found, Index, Query,
+};
+use estafette_types::{AccountId, DomainId};
+use index::refresh_if_few;
+use std::collections::BTreeSet;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The number of entries of each kind that a search returns by default.
+const SEARCH_LIMIT: usize = 10;
+
+const ACCOUNT_SORTS: &[(&str, AccountSort)] = &[
+    ("created", AccountSort::Created),
+    ("address", AccountSort::Address),
+    ("username", AccountSort::Username),
+    ("name", AccountSort::Name),
+    ("quota", AccountSort::Quota),
+    ("state", AccountSort::State),
+    ("used", AccountSort::Used),
+    ("usage", AccountSort::Usage),
+    ("last_sign_in", AccountSort::LastSignIn),
+    ("last_received", AccountSort::LastReceived),
+];
+const ALIAS_SORTS: &[(&str, AliasSort)] = &[("created", AliasSort::Created), ("address", AliasSort::Address)];
+const DOMAIN_SORTS: &[(&str, DomainSort)] = &[
+    ("created", DomainSort::Created),
+    ("name", DomainSort::Name),
+    ("plan", DomainSort::Plan),
+    ("accounts", DomainSort::Accounts),
+    ("used", DomainSort::Used),
+];
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(list_accounts))
+        .routes(routes!(list_aliases))
+        .routes(routes!(list_domains))
+        .routes(routes!(usage))
+        .routes(routes!(search))
+}
+
+/// Translates a request for the index. A cursor without a sort key is written as the plain ID.
+fn query<S: Copy>(sorts: &[(&str, S)], list: wire::ListQuery) -> Result<Query<S>, ApiError> {
+    let cursor =
+        |text: &String| text.parse().map(|id| (0, String::new(), id)).or_else(|_| decode_cursor(text));
+    Ok(Query {
+        sort: sort_key(sorts, &list)?,
+        descending: list.order == Some(wire::Order::Desc),
+        after: list.after.as_ref().map(cursor).transpose()?,
+        limit: page_limit(&list),
+        search: list.search,
+    })
+}
+
+/// Reads the entries of a page, leaving out those that have been deleted meanwhile.
+fn page<T>(found: Found, read: impl FnMut(u64) -> Option<T>) -> wire::Page<T> {
+    let cursor = |cursor: Cursor| match &cursor {
+        (0, text, id) if text.is_empty() => id.to_string(),
+        _ => encode_cursor(&cursor),
+    };
+    let page =
+        wire::Page::with_next(found.ids.into_iter().filter_map(read).collect(), found.next.map(cursor));
+    wire::Page { total: found.total.map(|total| total as u64), ..page }
+}
+
+/// The named domain, or else all domains in which the caller has `right`.
+fn scope(
+    directory: &Directory,
+    caller: Caller,
+    name: Option<&str>,
+    right: Right,
+) -> Result<Option<BTreeSet<DomainId>>, Refusal> {
+    match name {
+        Some(name) => Ok(Some([caller.domain_for(directory, name, right)?.id].into())),
+        None => Ok(caller.domains_with(directory, Some(right))),
+    }
+}
+
+fn account_page(directory: &Directory, caller: Caller, found: Found) -> wire::Page<AccountInfo> {
+    page(found, |id| {
+        let mut info = directory.account_info(directory.account(AccountId(id))?);
+        caller.redact(directory, &mut info);
+        Some(info)
+    })
+}
+
+fn alias_page(directory: &Directory, found: Found) -> wire::Page<wire::Alias> {
+    page(found, |id| Some(convert::alias(directory.alias_info(directory.alias(AliasId(id))?))))
+}
+
+/// Lists the accounts that the caller may see.
+///
+/// The storage use and the times of an entry are current. Where more than 200 accounts are in
+/// question, sorting and selecting by them uses figures that can be some minutes old.
+#[utoipa::path(
+    get, path = "/accounts", operation_id = "list_accounts", tag = "accounts",
+    params(wire::AccountQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountDetails>)),
+)]
+pub(super) async fn list_accounts(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::AccountQuery>,
+) -> Result<Json<wire::Page<wire::AccountDetails>>, ApiError> {
+    use AccountSort::{LastReceived, LastSignIn, Usage, Used};
+    let wire::AccountQuery { domain, state, search, sort, order, after, limit } = params;
+    let domains = scope(&api.directory(), caller, domain.as_deref(), Right::Accounts)?;
+    let own = caller.own().filter(|_| domain.is_none());
+    let query = query(ACCOUNT_SORTS, wire::ListQuery { domain, search, sort, order, after, limit })?;
+    let state = state.map(|state| match state {
+        wire::AccountListState::Enabled => AccountState::Enabled,
+        wire::AccountListState::Disabled => AccountState::Disabled,
+        wire::AccountListState::Locked => AccountState::Locked,
+        wire::AccountListState::NearlyFull => AccountState::NearlyFull,
+    });
+    let by_activity = matches!(query.sort, Used | Usage | LastSignIn | LastReceived);
+    if query.after.is_none() && (by_activity || state == Some(AccountState::NearlyFull)) {
+        refresh_if_few(&api, domains.as_ref()).await;
+    }
+    let found = api.lists.read().await.accounts(&query, domains.as_ref(), own, state);
+    let wire::Page { items, more, next, total } = account_page(&api.directory(), caller, found);
+    Ok(Json(wire::Page { items: accounts::with_usage(&api, items).await, more, next, total }))
+}
+
+/// Lists the aliases that the caller may see, including the default addresses.
+///
+/// A search examines the address and the destinations. The sort keys are `created` (the default) and
+/// `address`.
+#[utoipa::path(
+    get, path = "/aliases", operation_id = "list_aliases", tag = "aliases",
+    params(wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Alias>)),
+)]
+pub(super) async fn list_aliases(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::Alias>>, ApiError> {
+    let domains = scope(&api.directory(), caller, params.domain.as_deref(), Right::Aliases)?;
+    if domains.as_ref().is_some_and(BTreeSet::is_empty) {
+        return Err(Refusal::NotAllowed.into());
+    }
+    let query = query(ALIAS_SORTS, params)?;
+    let found = api.lists.read().await.aliases(&query, domains.as_ref());
+    Ok(Json(alias_page(&api.directory(), found)))
+}
+
+fn domain_usage(directory: &Directory, index: &Index, domain: DomainId) -> wire::DomainUsage {
+    let own = index.usage(domain);
+    wire::DomainUsage {
+        used_bytes: own.used_bytes,
+        plan_used_bytes: directory.plan_family(domain).map(|domain| index.usage(domain).used_bytes).sum(),
+        nearly_full: own.nearly_full,
+    }
+}
+
+fn overview(summary: DomainSummary, usage: wire::DomainUsage) -> wire::DomainOverview {
+    let wire::DomainDetails { domain, accounts, mailboxes, storage_bytes, subdomains, plan_aliases, .. } =
+        convert::domain_details(summary, Vec::new());
+    wire::DomainOverview { domain, usage, accounts, mailboxes, storage_bytes, subdomains, plan_aliases }
+}
+
+/// Lists the domains that the caller administers or has a right in, with their use of the plan.
+#[utoipa::path(
+    get, path = "/domains", operation_id = "list_domains", tag = "domains",
+    params(wire::DomainQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DomainOverview>)),
+)]
+pub(super) async fn list_domains(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::DomainQuery>,
+) -> Result<Json<wire::Page<wire::DomainOverview>>, ApiError> {
+    let wire::DomainQuery { plan, search, sort, order, after, limit } = params;
+    let (domains, plan) = {
+        let directory = api.directory();
+        caller.require_staff(&directory)?;
+        let plan = plan.map(|name| caller.plan(&directory, &name)).transpose()?;
+        (caller.domains_with(&directory, None), plan.map(|plan| plan.id))
+    };
+    let query = query(DOMAIN_SORTS, wire::ListQuery { domain: None, search, sort, order, after, limit })?;
+    if query.after.is_none() {
+        refresh_if_few(&api, domains.as_ref()).await;
+    }
+    let index = api.lists.read().await;
+    let found = index.domains(&query, domains.as_ref(), plan);
+    let directory = api.directory();
+    Ok(Json(page(found, |id| {
+        Some(overview(
+            directory.domain_summary(DomainId(id))?,
+            domain_usage(&directory, &index, DomainId(id)),
+        ))
+    })))
+}
+
+/// Returns the storage that the mail of a domain occupies.
+#[utoipa::path(
+    get, path = "/domains/{domain}/usage", operation_id = "show_domain_usage", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainUsage)),
+)]
+pub(super) async fn usage(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainUsage>, ApiError> {
+    let domain = caller.domain_any(&api.directory(), &name)?.id;
+    let family = api.directory().plan_family(domain).collect();
+    refresh_if_few(&api, Some(&family)).await;
+    let index = api.lists.read().await;
+    Ok(Json(domain_usage(&api.directory(), &index, domain)))
+}
+
+/// Searches the domains, accounts and aliases that the caller may list.
+#[utoipa::path(
+    get, path = "/search", operation_id = "search", tag = "domains",
+    params(wire::SearchQuery),
+    responses((status = 200, description = "Success.", body = wire::SearchResults)),
+)]
+pub(super) async fn search(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::SearchQuery>,
+) -> Result<Json<wire::SearchResults>, ApiError> {
+    caller.require_staff(&api.directory())?;
+    let limit = params.limit.or(Some(SEARCH_LIMIT));
+    let list = wire::ListQuery { search: params.search, limit, ..wire::ListQuery::default() };
+    let index = api.lists.read().await;
+    let directory = api.directory();
+    let [with_any, with_accounts, with_aliases] = [None, Some(Right::Accounts), Some(Right::Aliases)]
+        .map(|right| caller.domains_with(&directory, right));
+    let domains = index.domains(&query(&[("", DomainSort::Name)], list.clone())?, with_any.as_ref(), None);
+    let by_address = query(&[("", AccountSort::Address)], list.clone())?;
+    let accounts = index.accounts(&by_address, with_accounts.as_ref(), caller.own(), None);
+    let aliases = index.aliases(&query(&[("", AliasSort::Address)], list)?, with_aliases.as_ref());
+    Ok(Json(wire::SearchResults {
+        domains: page(domains, |id| {
+            Some(convert::domain(directory.domain_info(directory.domain(DomainId(id))?)))
+        }),
+        accounts: account_page(&directory, caller, accounts).map(convert::account),
+        aliases: alias_page(&directory, aliases),
+    }))
+}

@@ -1,0 +1,335 @@
+//! Handlers for single-use links: forgotten passwords, recovery addresses and the first operator.
+//!
+//! A token stands in the fragment of its URL, which browsers do not send, and reaches the server
+//! only in the body of a POST. Opening a link therefore does not use it, and no log contains it.
+
+use super::{LISTENER, client, login_name, status, wrong_code};
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{self, JsonBody, PathParams};
+use crate::login::passwords::Names;
+use crate::{Api, ApiError, Services};
+use axum::extract::{ConnectInfo, State};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
+use estafette_api_types as wire;
+use estafette_auth::{Guarded, secrets};
+use estafette_directory::{
+    Account, Actor, Change, CredentialChange, CredentialEdit, CredentialRefusal, Directory, LinkPurpose,
+    Origin, RESET_LINKS_MAX, Refusal, Resolution, SingleUseLink,
+};
+use estafette_storage::now_ms;
+use estafette_types::{Address, Username};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The client's address, which is absent on the control socket.
+type Remote = Option<Extension<ConnectInfo<SocketAddr>>>;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(request_reset))
+        .routes(routes!(inspect))
+        .routes(routes!(set_password))
+        .routes(routes!(set_recovery_address))
+        .routes(routes!(confirm_recovery_address))
+        .routes(routes!(create_setup_link))
+        .routes(routes!(set_up))
+}
+
+fn origin(remote: Remote) -> Origin {
+    remote.map_or(Origin::LocalSocket, |Extension(ConnectInfo(address))| {
+        Origin::Client(address.ip().to_canonical())
+    })
+}
+
+fn invalid_link() -> Refusal {
+    CredentialRefusal::InvalidLink.into()
+}
+
+/// Finds a valid link and its account, which only the set-up link lacks.
+fn find(directory: &Directory, token: &str) -> Result<(Option<Arc<Account>>, SingleUseLink), ApiError> {
+    let (id, digest) = secrets::parse_token(token).ok_or_else(invalid_link)?;
+    let link = directory.single_use_link(id, &digest, now_ms())?.clone();
+    let account = id.map(|id| directory.account(id).cloned().ok_or_else(invalid_link)).transpose()?;
+    if account.as_ref().is_some_and(|account| directory.block(account).is_some()) {
+        return Err(ApiError::AccountDisabled);
+    }
+    Ok((account, link))
+}
+
+/// Sends a link for a new password to the recovery address of an account.
+///
+/// The response and its timing are the same whether or not the account exists and has a recovery
+/// address. The link is valid for an hour.
+#[utoipa::path(
+    post, path = "/password-reset", operation_id = "request_password_reset", tag = "credentials", security(()),
+    request_body = wire::PasswordResetRequest,
+    responses((status = 202, description = "Accepted.", body = wire::Empty)),
+)]
+async fn request_reset(
+    State(api): State<Api>,
+    remote: Remote,
+    JsonBody(input): JsonBody<wire::PasswordResetRequest>,
+) -> Result<(StatusCode, Json<wire::Empty>), ApiError> {
+    let origin = origin(remote);
+    if let Origin::Client(address) = origin {
+        api.throttles.reset(address)?;
+    }
+    // Even the lookup runs in the background, so nothing about the account can delay the response.
+    tokio::spawn(async move {
+        if let Err(error) = send_reset_link(&api, &input.login, origin).await {
+            tracing::warn!(%error, "cannot send a link for a forgotten password");
+        }
+    });
+    Ok((StatusCode::ACCEPTED, Json(wire::Empty {})))
+}
+
+/// Returns the account of a login name and its recovery address, if it may get a reset link now.
+fn recoverable(directory: &Directory, name: &str) -> Option<(Arc<Account>, Address)> {
+    let account = directory.login(name)?.account;
+    let all = directory.credentials(account.id)?;
+    let to = all.recovery_address.clone()?;
+    // An administrator who has removed the password, or forbidden to change it, has the last word.
+    let change = Change::SetPassword { account: account.id, password_hash: None };
+    let may = account.password_hash.is_some()
+        && directory.allowed(account.id, &change).is_ok()
+        && directory.may_recover_through(&account, &to)
+        && all.valid_links(LinkPurpose::Reset, now_ms()).count() < RESET_LINKS_MAX;
+    may.then_some((account, to))
+}
+
+async fn send_reset_link(api: &Api, name: &str, origin: Origin) -> Result<(), ApiError> {
+    let Some((account, to)) = recoverable(&api.directory(), name) else { return Ok(()) };
+    let token = secrets::token(Some(account.id))?;
+    let change = CredentialEdit::RequestReset(token.digest, to.clone()).of(account.id);
+    api.peers.change(Actor::System, origin, change).await?;
+    let link = api.link_url(&account, "/reset", &token.text);
+    api.notify(&account, to, "reset", vec![("link", link)]).await
+}
+
+/// Describes a single-use link without using it.
+#[utoipa::path(
+    post, path = "/single-use-links/inspect", operation_id = "inspect_single_use_link", tag = "credentials",
+    security(()),
+    request_body = wire::SingleUseToken,
+    responses((status = 200, description = "Success.", body = wire::SingleUseLink)),
+)]
+async fn inspect(
+    State(api): State<Api>,
+    JsonBody(input): JsonBody<wire::SingleUseToken>,
+) -> Result<Json<wire::SingleUseLink>, ApiError> {
+    let directory = api.directory();
+    let (account, link) = find(&directory, &input.token)?;
+    Ok(Json(wire::SingleUseLink {
+        purpose: match link.purpose {
+            LinkPurpose::Reset => wire::SingleUsePurpose::Reset,
+            LinkPurpose::Invitation => wire::SingleUsePurpose::Invitation,
+            LinkPurpose::RecoveryAddress => wire::SingleUsePurpose::RecoveryAddress,
+            LinkPurpose::Setup => wire::SingleUsePurpose::Setup,
+        },
+        login: account.as_ref().map(|account| login_name(&directory, account)),
+        sent_to: link.sent_to.as_ref().map(ToString::to_string),
+        second_factor: account.is_some_and(|account| directory.has_second_factor(account.id)),
+        expires_ms: link.expires_ms(),
+    }))
+}
+
+/// Sets a password with a reset link or an invitation.
+///
+/// All sessions, links and app passwords of the account end. Its second factor stays.
+#[utoipa::path(
+    post, path = "/single-use-links/password", operation_id = "set_password_by_link", tag = "credentials",
+    security(()),
+    request_body = wire::PasswordByLink,
+    responses((status = 200, description = "Success.", body = wire::Credentials)),
+)]
+async fn set_password(
+    State(api): State<Api>,
+    remote: Remote,
+    JsonBody(input): JsonBody<wire::PasswordByLink>,
+) -> Result<Json<wire::Credentials>, ApiError> {
+    let (origin, (account, link)) = (origin(remote), find(&api.directory(), &input.token)?);
+    let sets_password = matches!(link.purpose, LinkPurpose::Reset | LinkPurpose::Invitation);
+    let account = account.filter(|_| sets_password).ok_or_else(invalid_link)?;
+    // The password is checked first, so that a weak one does not use up the code.
+    let password = api.password_of(&account, Some(input.password)).await?;
+    let password_hash = password.hash.clone().ok_or(ApiError::Unexpected)?;
+    let needs_code = api.directory().has_second_factor(account.id);
+    if needs_code {
+        check_code(&api, &account, input.code.as_deref().unwrap_or_default(), origin).await?;
+    }
+    let edit = CredentialEdit::UsePasswordLink {
+        digest: link.digest,
+        password_hash,
+        keep_address: input.keep_address,
+    };
+    api.peers.change(Actor::Account(account.id), origin, edit.of(account.id)).await?;
+    api.store_scram_verifier(account.id, &password).await;
+    Ok(Json(wire::Credentials { username: account.username.to_string(), password: None }))
+}
+
+async fn check_code(api: &Api, account: &Arc<Account>, code: &str, origin: Origin) -> Result<(), ApiError> {
+    let mut failure = None;
+    let check = async {
+        let verified = api.auth.verify_second_factor(account.id, code, client(origin)).await;
+        verified.map_err(|error| failure = Some(error)).unwrap_or(false)
+    };
+    match api.auth.guard(LISTENER, account, client(origin), check).await {
+        Guarded::Right => Ok(()),
+        Guarded::Wrong => Err(failure.map_or_else(|| wrong_code().into(), ApiError::from)),
+        Guarded::RateLimited => Err(ApiError::TooManyFailures),
+    }
+}
+
+/// Sends a link to confirm a new recovery address, or removes the recovery address.
+///
+/// The old address stays in use until the new one is confirmed. An administrator can only remove it.
+#[utoipa::path(
+    put, path = "/accounts/{account}/recovery-address", operation_id = "set_recovery_address", tag = "credentials",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::RecoveryAddressUpdate,
+    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
+)]
+async fn set_recovery_address(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::RecoveryAddressUpdate>,
+) -> Result<Json<wire::CredentialStatus>, ApiError> {
+    let account = match input.address {
+        Some(_) => api.own_account(caller, &name)?,
+        None => caller.account(&api.directory(), &name)?,
+    };
+    api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
+    let Some(address) = input.address else {
+        api.edit_credentials(caller, account.id, CredentialEdit::RemoveRecoveryAddress).await?;
+        return status(&api, account.id);
+    };
+    let to = extract::address("address", address.trim())?;
+    check_recipient(&api.directory(), &account, "address", &to)?;
+    api.throttles.mail(&api.directory(), caller)?;
+    let token = secrets::token(Some(account.id))?;
+    api.edit_credentials(
+        caller,
+        account.id,
+        CredentialEdit::ProposeRecoveryAddress(token.digest, to.clone()),
+    )
+    .await?;
+    let link = api.link_url(&account, "/confirm", &token.text);
+    api.notify(&account, to, "recovery-address", vec![("link", link)]).await?;
+    status(&api, account.id)
+}
+
+/// Refuses an address at which a link for `account` would be useless or unsafe.
+pub(super) fn check_recipient(
+    directory: &Directory,
+    account: &Account,
+    field: &str,
+    to: &Address,
+) -> Result<(), Coded> {
+    if directory.account_at(to).is_some_and(|other| other.id == account.id) {
+        let message = "the account cannot read this address without its password; choose another one";
+        return Err(Coded::invalid(field, "own-address", message));
+    }
+    if matches!(directory.resolve(to), Resolution::Unknown | Resolution::Disabled | Resolution::Bounce) {
+        return Err(Coded::invalid(field, "undeliverable-address", format!("{to} does not accept mail")));
+    }
+    if !directory.may_recover_through(account, to) {
+        let message =
+            "someone who has no power over the account could read this address; choose one elsewhere";
+        return Err(Coded::invalid(field, "unsafe-address", message));
+    }
+    Ok(())
+}
+
+/// Confirms a recovery address with the link that was sent to it.
+#[utoipa::path(
+    post, path = "/single-use-links/recovery-address", operation_id = "confirm_recovery_address",
+    tag = "credentials", security(()),
+    request_body = wire::SingleUseToken,
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn confirm_recovery_address(
+    State(api): State<Api>,
+    remote: Remote,
+    JsonBody(input): JsonBody<wire::SingleUseToken>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let (account, link) = find(&api.directory(), &input.token)?;
+    let account = account.ok_or_else(invalid_link)?.id;
+    let change = CredentialEdit::ConfirmRecoveryAddress(link.digest).of(account);
+    api.peers.change(Actor::Account(account), origin(remote), change).await?;
+    Ok(Json(wire::Empty {}))
+}
+
+async fn setup_link(services: &Services, actor: Actor, origin: Origin) -> Result<String, ApiError> {
+    let token = secrets::token(None)?;
+    services
+        .peers
+        .change(actor, origin, Change::Credential(CredentialChange::CreateSetupLink(token.digest)))
+        .await?;
+    Ok(services.notifier.url(None, &format!("/setup#{}", token.text)))
+}
+
+/// Returns a new link with which the first operator can be created in a browser, if a standalone
+/// node has no operator. A member of a cluster may have no quorum yet, and does not try.
+pub async fn first_setup_link(services: &Services) -> Option<String> {
+    if services.peers.is_joined() || services.peers.directory().read().has_operator() {
+        return None;
+    }
+    let link = setup_link(services, Actor::System, Origin::Internal).await;
+    link.inspect_err(|error| tracing::warn!(%error, "no set-up link; run `estafette operator setup-link`"))
+        .ok()
+}
+
+/// Creates a link with which an operator can be created in a browser.
+///
+/// Only the control socket accepts this request. The link replaces an earlier one, and is valid for
+/// a day or until any operator is created.
+#[utoipa::path(
+    post, path = "/setup-link", operation_id = "create_setup_link", tag = "credentials",
+    responses((status = 201, description = "Created.", body = wire::CreatedSingleUseLink)),
+)]
+async fn create_setup_link(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<(StatusCode, Json<wire::CreatedSingleUseLink>), ApiError> {
+    if caller.actor != Actor::Console {
+        return Err(Refusal::NotAllowed.into());
+    }
+    let expires_ms = now_ms().saturating_add(LinkPurpose::Setup.lifetime_ms());
+    let url = setup_link(&api, caller.actor, caller.origin).await?;
+    Ok((StatusCode::CREATED, Json(wire::CreatedSingleUseLink { url: Some(url), expires_ms })))
+}
+
+/// Creates an operator with the set-up link.
+#[utoipa::path(
+    post, path = "/single-use-links/setup", operation_id = "create_operator_by_link", tag = "credentials",
+    security(()),
+    request_body = wire::OperatorByLink,
+    responses((status = 201, description = "Created.", body = wire::Credentials)),
+)]
+async fn set_up(
+    State(api): State<Api>,
+    remote: Remote,
+    JsonBody(input): JsonBody<wire::OperatorByLink>,
+) -> Result<(StatusCode, Json<wire::Credentials>), ApiError> {
+    let (None, link) = find(&api.directory(), &input.token)? else { return Err(invalid_link().into()) };
+    let username = Username::parse(input.username.trim())
+        .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
+    let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
+    let password_hash =
+        api.password(Some(Some(input.password)), names).await?.hash.ok_or(ApiError::Unexpected)?;
+    let login = wire::Credentials { username: username.to_string(), password: None };
+    let change = CredentialChange::UseSetupLink {
+        digest: link.digest,
+        username,
+        real_name: input.real_name,
+        password_hash,
+    };
+    // The link comes from the console, and carries its authority.
+    api.peers.change(Actor::Console, origin(remote), Change::Credential(change)).await?;
+    Ok((StatusCode::CREATED, Json(login)))
+}

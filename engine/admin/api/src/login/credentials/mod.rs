@@ -1,0 +1,154 @@
+//! Handlers for the credentials of accounts: passwords, second factors, app passwords, recovery
+//! addresses and single-use links, and for the mail that introduces an account.
+//!
+//! The directory decides who may make a change. These handlers add one rule: whoever changes their
+//! own credentials proves their password, so that a stolen session cannot take over the account.
+
+mod app_passwords;
+mod links;
+mod password;
+mod second_factor;
+mod throttle;
+mod welcome;
+
+pub use links::first_setup_link;
+pub(crate) use throttle::Throttles;
+pub(crate) use welcome::Onboarding;
+
+use crate::http::authentication::Credential;
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::PathParams;
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_auth::Guarded;
+use estafette_directory::{
+    Account, CredentialEdit, CredentialRefusal, Directory, LinkPurpose, Origin, Refusal,
+};
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The name under which wrong codes appear in metrics and in the log.
+const LISTENER: &str = "web";
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show))
+        .merge(app_passwords::routes())
+        .merge(links::routes())
+        .merge(password::routes())
+        .merge(second_factor::routes())
+        .merge(welcome::routes())
+}
+
+/// Returns the state of an account's credentials.
+#[utoipa::path(
+    get, path = "/accounts/{account}/credentials", operation_id = "show_credentials", tag = "credentials",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
+)]
+async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::CredentialStatus>, ApiError> {
+    let account = caller.managed_account(&api.directory(), &name)?;
+    status(&api, account)
+}
+
+fn status(api: &Api, id: AccountId) -> Result<Json<wire::CredentialStatus>, ApiError> {
+    let directory = api.directory();
+    let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
+    let all = directory.credentials(id).cloned().unwrap_or_default();
+    let pending = |purpose| {
+        let link = all.valid_links(purpose, now_ms()).next()?;
+        Some(wire::PendingLink {
+            sent_to: link.sent_to.as_ref().map(ToString::to_string),
+            expires_ms: link.expires_ms(),
+        })
+    };
+    Ok(Json(wire::CredentialStatus {
+        password_ms: account.password_hash.as_ref().map(|_| account.password_ms),
+        must_change_password: all.must_change_password,
+        second_factor_ms: all.second_factor.as_ref().map(|factor| factor.created_ms),
+        second_factor_required: directory.second_factor_required(id),
+        recovery_codes: all.second_factor.as_ref().map_or(0, |factor| factor.recovery_codes.len()),
+        app_passwords: all.app_passwords.len(),
+        recovery_address: all.recovery_address.as_ref().map(ToString::to_string),
+        pending_recovery_address: pending(LinkPurpose::RecoveryAddress),
+        invitation: pending(LinkPurpose::Invitation),
+    }))
+}
+
+/// The name by which people know an account: its primary address, or else its username.
+fn login_name(directory: &Directory, account: &Account) -> String {
+    directory
+        .primary_address(account)
+        .map_or_else(|| account.username.to_string(), |address| address.to_string())
+}
+
+/// The client's address; unspecified on the control socket.
+fn client(origin: Origin) -> IpAddr {
+    match origin {
+        Origin::Client(address) => address,
+        Origin::Internal | Origin::LocalSocket => Ipv4Addr::UNSPECIFIED.into(),
+    }
+}
+
+fn wrong_code() -> Coded {
+    Coded::invalid("code", "wrong-code", CredentialRefusal::WrongCode)
+}
+
+impl Api {
+    /// Finds the account to which the caller wants to add a credential: their own, or any for the
+    /// console.
+    fn own_account(&self, caller: Caller, name: &str) -> Result<Arc<Account>, ApiError> {
+        let account = caller.account(&self.directory(), name)?;
+        if caller.own().is_some_and(|own| own != account.id) {
+            return Err(Refusal::NotAllowed.into());
+        }
+        caller.require_direct()?;
+        Ok(account)
+    }
+
+    /// Requires the current password if the caller changes their own account.
+    pub(crate) async fn confirm_password(
+        &self,
+        caller: Caller,
+        account: &Arc<Account>,
+        current: Option<&str>,
+    ) -> Result<(), ApiError> {
+        if caller.own() != Some(account.id) || caller.credential == Credential::Password {
+            return Ok(());
+        }
+        caller.require_direct()?;
+        let Some(current) = current else {
+            let message = "a change of your own credentials needs your password in 'current_password'";
+            return Err(Coded::invalid("current_password", "current-password-required", message).into());
+        };
+        match self.auth.guard_password(account, current, client(caller.origin)).await {
+            Guarded::Right => Ok(()),
+            Guarded::Wrong => {
+                Err(Coded::invalid("current_password", "wrong-password", "the current password is wrong")
+                    .into())
+            }
+            Guarded::RateLimited => Err(ApiError::TooManyFailures),
+        }
+    }
+
+    async fn edit_credentials(
+        &self,
+        caller: Caller,
+        account: AccountId,
+        edit: CredentialEdit,
+    ) -> Result<(), ApiError> {
+        self.peers.change(caller.actor, caller.origin, edit.of(account)).await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,254 @@
+//! Invitations, and the welcome mail with the settings for mail clients.
+//!
+//! A mail never contains a password, nor any text that the caller wrote. A link is either mailed or
+//! returned, never both, so that using a mailed link proves control of the address.
+
+use super::links::check_recipient;
+use super::{login_name, status};
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{self, JsonBody, PathParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_auth::secrets;
+use estafette_delivery::notices::Notice;
+use estafette_directory::{Account, CredentialEdit, LinkPurpose, Refusal, Role};
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, Address, DomainId};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+type Values = Vec<(&'static str, String)>;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(invite, revoke_invitation)).routes(routes!(send_settings))
+}
+
+fn recipient(field: &'static str, text: Option<&str>) -> Result<Option<Address>, ApiError> {
+    text.map(|text| extract::address(field, text.trim())).transpose()
+}
+
+impl Api {
+    /// The domain whose own host name may appear in links for `account`. A customer controls that
+    /// name, so it must not receive the token of an account that has power elsewhere.
+    fn link_domain(&self, account: &Account) -> Option<DomainId> {
+        let directory = self.directory();
+        let elsewhere =
+            directory.domains_with(account.id, None).into_iter().any(|other| Some(other) != account.domain);
+        account.domain.filter(|_| account.role != Role::Operator && !elsewhere)
+    }
+
+    pub(super) fn link_url(&self, account: &Account, page: &str, token: &str) -> String {
+        self.notifier.url(self.link_domain(account), &format!("{page}#{token}"))
+    }
+
+    /// Queues a mail about `account`. Its template also gets the value `login`.
+    pub(super) async fn notify(
+        &self,
+        account: &Account,
+        to: Address,
+        template: &'static str,
+        mut values: Values,
+    ) -> Result<(), ApiError> {
+        values.push(("login", login_name(&self.directory(), account)));
+        let sent = self
+            .notifier
+            .send(Notice { to, about: Some(account.id), domain: account.domain, template, values })
+            .await;
+        Ok(sent.map_err(|error| match error {
+            estafette_delivery::notices::Error::Deferred => {
+                Coded::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", error)
+            }
+            estafette_delivery::notices::Error::Rejected(_) => {
+                Coded::new(StatusCode::UNPROCESSABLE_ENTITY, "undeliverable-address", error)
+            }
+        })?)
+    }
+
+    /// Queues the welcome mail, which is an invitation if it has a link.
+    async fn welcome(&self, account: &Account, to: Address, link: Option<String>) -> Result<(), ApiError> {
+        let (host, ports) = (self.public.hostname(), self.public.ports());
+        let services = [
+            ("IMAP", ports.imaps, "SSL/TLS"),
+            ("POP3", ports.pop3s, "SSL/TLS"),
+            ("SMTP", ports.submissions, "SSL/TLS"),
+            ("SMTP", ports.submission, "STARTTLS"),
+        ];
+        let line = |(name, port, security): (&str, Option<u16>, &str)| {
+            Some(format!("{name}  {host}  port {}  {security}", port?))
+        };
+        let servers: Vec<String> = services.into_iter().filter_map(line).collect();
+        let role = match account.domain {
+            None => "operator",
+            Some(_) if self.directory().is_administrator(account.id) => "administrator",
+            Some(_) => "owner",
+        };
+        let template = if link.is_some() { "invitation" } else { "welcome" };
+        let values = vec![
+            ("username", account.username.to_string()),
+            ("role", role.to_owned()),
+            ("servers", servers.join("\n")),
+            ("pages", self.notifier.url(self.link_domain(account), "/")),
+            ("link", link.unwrap_or_default()),
+        ];
+        self.notify(account, to, template, values).await
+    }
+
+    async fn create_invitation(
+        &self,
+        caller: Caller,
+        account: &Account,
+        field: &str,
+        to: Option<Address>,
+    ) -> Result<wire::CreatedSingleUseLink, ApiError> {
+        let token = secrets::token(Some(account.id))?;
+        let edit = CredentialEdit::Invite(token.digest, to.clone());
+        caller.require_permission(&self.directory(), &edit.clone().of(account.id))?;
+        if let Some(to) = &to {
+            check_recipient(&self.directory(), account, field, to)?;
+            self.throttles.mail(&self.directory(), caller)?;
+        }
+        let expires_ms = now_ms().saturating_add(LinkPurpose::Invitation.lifetime_ms());
+        self.edit_credentials(caller, account.id, edit).await?;
+        let url = self.link_url(account, "/reset", &token.text);
+        let Some(to) = to else { return Ok(wire::CreatedSingleUseLink { url: Some(url), expires_ms }) };
+        self.welcome(account, to, Some(url)).await?;
+        Ok(wire::CreatedSingleUseLink { url: None, expires_ms })
+    }
+
+    async fn send_settings(
+        &self,
+        caller: Caller,
+        account: &Account,
+        to: Option<Address>,
+    ) -> Result<Address, ApiError> {
+        let own = self.directory().primary_address(account).ok_or(Refusal::NoMailbox)?;
+        let to = to.unwrap_or(own);
+        self.throttles.mail(&self.directory(), caller)?;
+        self.welcome(account, to.clone(), None).await?;
+        Ok(to)
+    }
+}
+
+/// Creates a link with which the owner sets a password, and mails or returns it.
+///
+/// The link is valid for a week, and replaces an earlier invitation. A present password stays valid
+/// until the link is used.
+#[utoipa::path(
+    post, path = "/accounts/{account}/invitation", operation_id = "create_invitation", tag = "credentials",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::NoticeRecipient,
+    responses((status = 201, description = "Created.", body = wire::CreatedSingleUseLink)),
+)]
+async fn invite(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NoticeRecipient>,
+) -> Result<(StatusCode, Json<wire::CreatedSingleUseLink>), ApiError> {
+    let account = caller.account(&api.directory(), &name)?;
+    let link = api.create_invitation(caller, &account, "to", recipient("to", input.to.as_deref())?).await?;
+    Ok((StatusCode::CREATED, Json(link)))
+}
+
+/// Revokes the invitation of an account, if it has one.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/invitation", operation_id = "revoke_invitation", tag = "credentials",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
+)]
+async fn revoke_invitation(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::CredentialStatus>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    api.edit_credentials(caller, account, CredentialEdit::RevokeInvitation).await?;
+    status(&api, account)
+}
+
+/// Sends the welcome mail: the login, the servers and ports, and the address of the pages.
+#[utoipa::path(
+    post, path = "/accounts/{account}/welcome", operation_id = "send_welcome_mail", tag = "credentials",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::NoticeRecipient,
+    responses((status = 202, description = "Queued.", body = wire::NoticeRecipient)),
+)]
+async fn send_settings(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NoticeRecipient>,
+) -> Result<(StatusCode, Json<wire::NoticeRecipient>), ApiError> {
+    let account = caller.account(&api.directory(), &name)?;
+    let to = api.send_settings(caller, &account, recipient("to", input.to.as_deref())?).await?;
+    Ok((StatusCode::ACCEPTED, Json(wire::NoticeRecipient { to: Some(to.to_string()) })))
+}
+
+/// The validated invitation and welcome options of an account that is about to be created.
+pub(crate) struct Onboarding {
+    wanted: Option<wire::Onboarding>,
+    send_to: Option<Address>,
+}
+
+impl Onboarding {
+    /// Checks the member `onboarding` of a request, before anything is created.
+    pub(crate) fn parse(wanted: Option<wire::Onboarding>) -> Result<Onboarding, ApiError> {
+        let send_to =
+            recipient("onboarding.send_to", wanted.as_ref().and_then(|wanted| wanted.send_to.as_deref()))?;
+        Ok(Onboarding { wanted, send_to })
+    }
+
+    /// Adjusts the member `password`: an invitation takes the place of a generated password.
+    pub(crate) fn password(&self, input: Option<Option<String>>) -> Option<Option<String>> {
+        let invites = self.wanted.as_ref().is_some_and(|wanted| wanted.invite);
+        input.or(invites.then_some(None))
+    }
+
+    /// Applies the options to the new account. A failure is part of the result, because the
+    /// response must still name the account and its password.
+    pub(crate) async fn finish(
+        self,
+        api: &Api,
+        caller: Caller,
+        id: AccountId,
+    ) -> Option<wire::OnboardingResult> {
+        let (wanted, account) = (self.wanted?, api.directory().account(id).cloned()?);
+        let mut result = wire::OnboardingResult::default();
+        let mut errors = Vec::new();
+        if wanted.must_change_password {
+            errors.extend(
+                api.edit_credentials(caller, id, CredentialEdit::RequirePasswordChange(true)).await.err(),
+            );
+        }
+        let mut settings_to = self.send_to;
+        if wanted.invite {
+            let to = settings_to.take();
+            let mut link = api.create_invitation(caller, &account, "onboarding.send_to", to.clone()).await;
+            match link {
+                Ok(_) => result.sent_to.extend(to.map(|to| to.to_string())),
+                // The administrator can still hand the link over.
+                Err(error) => {
+                    errors.push(error);
+                    link = api.create_invitation(caller, &account, "", None).await;
+                }
+            }
+            (result.invitation_url, result.expires_ms) =
+                link.map(|link| (link.url, Some(link.expires_ms))).unwrap_or_default();
+        }
+        for to in settings_to.map(Some).into_iter().chain(wanted.welcome.then_some(None)) {
+            match api.send_settings(caller, &account, to).await {
+                Ok(to) => result.sent_to.push(to.to_string()),
+                Err(error) => errors.push(error),
+            }
+        }
+        if let Some(error) = errors.first() {
+            tracing::warn!(account = id.0, %error, "cannot invite or welcome a new account");
+            result.error = Some(error.code().to_owned());
+        }
+        Some(result)
+    }
+}

@@ -1,0 +1,9 @@
+//! Handlers for signing in, credentials, sessions and permissions.
+
+pub(crate) mod blocks;
+pub(crate) mod credentials;
+pub(crate) mod operators;
+pub(crate) mod passwords;
+pub(crate) mod permissions;
+pub(crate) mod sessions;
+pub(crate) mod sign_in;

@@ -1,0 +1,401 @@
+//! Handlers for administrators, delegates and permissions, and for `/me/access`.
+
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::paging::ShortList;
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{
+    AccessChange, Account, Change, Delegation, Directory, Permission, PermissionScope, Permissions, Refusal,
+    Right, Role,
+};
+use estafette_types::{AccountId, DomainId};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(own_access))
+        .routes(routes!(account_access))
+        .routes(routes!(account_permissions, change_account_permissions))
+        .routes(routes!(domain_permissions, change_domain_permissions))
+        .routes(routes!(list_delegates))
+        .routes(routes!(set_delegate, remove_delegate))
+        .routes(routes!(list_administrators))
+        .routes(routes!(assign_administrator, remove_administrator))
+}
+
+const RIGHTS: [(Right, wire::Right); 6] = [
+    (Right::Accounts, wire::Right::Accounts),
+    (Right::Aliases, wire::Right::Aliases),
+    (Right::Filter, wire::Right::Filter),
+    (Right::Quarantine, wire::Right::Quarantine),
+    (Right::Log, wire::Right::Log),
+    (Right::Tickets, wire::Right::Tickets),
+];
+
+const DELEGATES: ShortList<wire::Delegate> = ShortList {
+    id: |one| format!("{} {:?}", one.username, one.inherited_from).as_str().into(),
+    text: |one| format!("{} {} {}", one.username, one.address, one.real_name),
+    sorts: &[("address", |one| one.address.as_str().into()), ("name", |one| one.real_name.as_str().into())],
+    order: wire::Order::Asc,
+};
+
+const ADMINISTRATORS: ShortList<wire::DomainAdministrator> = ShortList {
+    id: |one| one.username.as_str().into(),
+    text: |one| format!("{} {} {}", one.username, one.address, one.real_name),
+    sorts: &[("address", |one| one.address.as_str().into()), ("name", |one| one.real_name.as_str().into())],
+    order: wire::Order::Asc,
+};
+
+fn rights(has: impl Fn(Right) -> bool) -> Vec<wire::Right> {
+    RIGHTS.into_iter().filter(|(right, _)| has(*right)).map(|(_, right)| right).collect()
+}
+
+fn permissions(permissions: Permissions) -> wire::Permissions {
+    let Permissions { manager, change_password, forward_outside, switch_services, change_filter, aliases } =
+        permissions;
+    wire::Permissions { manager, change_password, forward_outside, switch_services, change_filter, aliases }
+}
+
+fn address(directory: &Directory, account: &Account) -> Option<String> {
+    directory.primary_address(account).map(|address| address.to_string())
+}
+
+fn access(directory: &Directory, account: &Account) -> wire::Access {
+    let id = account.id;
+    let domains = directory.domains_with(id, None).into_iter().filter_map(|domain| directory.domain(domain));
+    let mut domains: Vec<wire::DomainAccess> = domains
+        .map(|domain| wire::DomainAccess {
+            name: domain.name.to_string(),
+            administrator: directory.administers(id, domain.id),
+            rights: rights(|right| directory.has_right(id, domain.id, right)),
+        })
+        .collect();
+    domains.sort_by(|a, b| a.name.cmp(&b.name));
+    wire::Access {
+        username: account.username.to_string(),
+        address: address(directory, account),
+        role: match account.role {
+            Role::Operator => wire::Role::Operator,
+            _ if directory.is_administrator(id) => wire::Role::DomainAdministrator,
+            _ => wire::Role::Owner,
+        },
+        domains,
+        permissions: permissions(directory.permissions(id)),
+    }
+}
+
+/// Returns what the caller may do.
+#[utoipa::path(
+    get, path = "/me/access", operation_id = "show_own_access", tag = "access",
+    responses((status = 200, description = "Success.", body = wire::Access)),
+)]
+async fn own_access(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Access>, ApiError> {
+    let directory = api.directory();
+    let account = caller.own().and_then(|id| directory.account(id)).ok_or(Refusal::UnknownAccount)?;
+    Ok(Json(access(&directory, account)))
+}
+
+/// Returns what an account may do.
+#[utoipa::path(
+    get, path = "/accounts/{account}/access", operation_id = "show_account_access", tag = "access",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Access)),
+)]
+async fn account_access(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Access>, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, &name)?;
+    Ok(Json(access(&directory, &account)))
+}
+
+fn settings(api: &Api, caller: Caller, scope: PermissionScope) -> Json<wire::PermissionSettings> {
+    let directory = api.directory();
+    let own = directory.permission_choices(scope).cloned().unwrap_or_default();
+    let switch = |permission| own.switches.get(&permission).copied();
+    let (effective, unrestricted) = match scope {
+        PermissionScope::Domain(domain) => (directory.default_permissions(domain), false),
+        PermissionScope::Account(id) => (
+            directory.permissions(id),
+            directory.account(id).is_some_and(|one| directory.is_unrestricted(one)),
+        ),
+    };
+    let change =
+        Change::Access(AccessChange::ChangePermissions { scope, switches: Vec::new(), aliases: None });
+    Json(wire::PermissionSettings {
+        own: wire::PermissionChoices {
+            manager: switch(Permission::Manager),
+            change_password: switch(Permission::ChangePassword),
+            forward_outside: switch(Permission::ForwardOutside),
+            switch_services: switch(Permission::SwitchServices),
+            change_filter: switch(Permission::ChangeFilter),
+            aliases: own.aliases,
+        },
+        inherited: permissions(directory.inherited_permissions(scope)),
+        effective: permissions(effective),
+        unrestricted,
+        editable: caller.require_permission(&directory, &change).is_ok(),
+    })
+}
+
+async fn apply(api: &Api, caller: Caller, change: AccessChange) -> Result<Json<wire::Empty>, ApiError> {
+    api.peers.change(caller.actor, caller.origin, Change::Access(change)).await?;
+    Ok(Json(wire::Empty {}))
+}
+
+async fn change_permissions(
+    api: &Api,
+    caller: Caller,
+    scope: PermissionScope,
+    input: wire::PermissionsUpdate,
+) -> Result<Json<wire::PermissionSettings>, ApiError> {
+    let switches = [
+        (Permission::Manager, input.manager),
+        (Permission::ChangePassword, input.change_password),
+        (Permission::ForwardOutside, input.forward_outside),
+        (Permission::SwitchServices, input.switch_services),
+        (Permission::ChangeFilter, input.change_filter),
+    ];
+    let switches =
+        switches.into_iter().filter_map(|(permission, value)| Some((permission, value?))).collect();
+    let change = AccessChange::ChangePermissions { scope, switches, aliases: input.aliases };
+    apply(api, caller, change).await.map(|_| settings(api, caller, scope))
+}
+
+/// Returns the permissions of an account's owner.
+#[utoipa::path(
+    get, path = "/accounts/{account}/permissions", operation_id = "show_account_permissions", tag = "access",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
+)]
+async fn account_permissions(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::PermissionSettings>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    Ok(settings(&api, caller, PermissionScope::Account(account)))
+}
+
+/// Changes the permissions of an account's owner. Delegates may not.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/permissions", operation_id = "change_account_permissions", tag = "access",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::PermissionsUpdate,
+    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
+)]
+async fn change_account_permissions(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::PermissionsUpdate>,
+) -> Result<Json<wire::PermissionSettings>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    change_permissions(&api, caller, PermissionScope::Account(account), input).await
+}
+
+/// Returns the default permissions of the accounts of a domain.
+#[utoipa::path(
+    get, path = "/domains/{domain}/permissions", operation_id = "show_domain_permissions", tag = "access",
+    params(("domain" = String, Path, description = "The name of the domain.")),
+    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
+)]
+async fn domain_permissions(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::PermissionSettings>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?.id;
+    Ok(settings(&api, caller, PermissionScope::Domain(domain)))
+}
+
+/// Changes the default permissions of the existing and future accounts of a domain and its subdomains.
+#[utoipa::path(
+    patch, path = "/domains/{domain}/permissions", operation_id = "change_domain_permissions", tag = "access",
+    params(("domain" = String, Path, description = "The name of the domain.")),
+    request_body = wire::PermissionsUpdate,
+    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
+)]
+async fn change_domain_permissions(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::PermissionsUpdate>,
+) -> Result<Json<wire::PermissionSettings>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?.id;
+    change_permissions(&api, caller, PermissionScope::Domain(domain), input).await
+}
+
+/// Lists the delegates of a domain, including those of its parent. Sort keys: `address`, `name`.
+#[utoipa::path(
+    get, path = "/domains/{domain}/delegates", operation_id = "list_delegates", tag = "access",
+    params(("domain" = String, Path, description = "The name of the domain."), wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Delegate>)),
+)]
+async fn list_delegates(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::Delegate>>, ApiError> {
+    let directory = api.directory();
+    let domain = caller.domain(&directory, &name)?.id;
+    let delegates = directory.delegates_of(domain).filter_map(|(id, by, delegation)| {
+        let account = directory.account(id)?;
+        Some(wire::Delegate {
+            username: account.username.to_string(),
+            address: address(&directory, account)?,
+            real_name: account.real_name.to_string(),
+            inherited_from: directory.domain(by).filter(|_| by != domain).map(|by| by.name.to_string()),
+            rights: rights(|right| delegation.rights.contains(&right)),
+            locked_closed: delegation.locked_closed,
+        })
+    });
+    DELEGATES.page(delegates, &query).map(Json)
+}
+
+/// Finds a domain of the caller, and an account that is its delegate or lives in a domain of the caller.
+fn appointee(api: &Api, caller: Caller, domain: &str, name: &str) -> Result<(DomainId, AccountId), ApiError> {
+    let directory = api.directory();
+    let domain = caller.domain(&directory, domain)?.id;
+    let is_visible = |account: &Account| {
+        account.domain.is_some_and(|home| caller.administers(&directory, home))
+            || directory.delegates_of(domain).any(|(id, ..)| id == account.id)
+    };
+    let account = directory.login(name).map(|login| login.account).filter(|account| is_visible(account));
+    let unknown = || {
+        let message = format!("'{name}' is not an account of a domain that you administer");
+        Coded::new(axum::http::StatusCode::NOT_FOUND, "unknown-account", message).field("account")
+    };
+    Ok((domain, account.ok_or_else(unknown)?.id))
+}
+
+/// Appoints a delegate, or replaces its rights. The account must be in a domain of the caller.
+#[utoipa::path(
+    put, path = "/domains/{domain}/delegates/{account}", operation_id = "set_delegate", tag = "access",
+    params(
+        ("domain" = String, Path, description = "The name of the domain."),
+        ("account" = String, Path, description = "The username or an address of the delegate."),
+    ),
+    request_body = wire::NewDelegate,
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn set_delegate(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+    JsonBody(input): JsonBody<wire::NewDelegate>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let (domain, account) = appointee(&api, caller, &domain, &name)?;
+    if input.rights.is_empty() {
+        return Err(Coded::invalid("rights", "no-rights", "rights: a delegate needs at least one").into());
+    }
+    let rights = RIGHTS.into_iter().filter(|(_, right)| input.rights.contains(right)).map(|(right, _)| right);
+    let delegation =
+        Delegation { rights: rights.collect(), locked_closed: input.locked_closed.unwrap_or(true) };
+    apply(&api, caller, AccessChange::SetDelegate { domain, account, delegation: Some(delegation) }).await
+}
+
+/// Removes a delegate. The account stays.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/delegates/{account}", operation_id = "remove_delegate", tag = "access",
+    params(
+        ("domain" = String, Path, description = "The name of the domain."),
+        ("account" = String, Path, description = "The username or an address of the delegate."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn remove_delegate(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let (domain, account) = appointee(&api, caller, &domain, &name)?;
+    if !api.directory().delegates_of(domain).any(|(id, by, _)| (id, by) == (account, domain)) {
+        return Err(not_appointed(&name));
+    }
+    apply(&api, caller, AccessChange::SetDelegate { domain, account, delegation: None }).await
+}
+
+/// Success would suggest that the account has lost a power that it holds in another way.
+fn not_appointed(name: &str) -> ApiError {
+    let message = format!("'{name}' was not appointed in this domain; check its role and the parent domain");
+    Coded::new(axum::http::StatusCode::NOT_FOUND, "not-appointed", message).into()
+}
+
+/// Lists the administrators of a domain. Sort keys: `address`, `name`.
+#[utoipa::path(
+    get, path = "/domains/{domain}/administrators", operation_id = "list_administrators", tag = "access",
+    params(("domain" = String, Path, description = "The name of the domain."), wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DomainAdministrator>)),
+)]
+async fn list_administrators(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::DomainAdministrator>>, ApiError> {
+    let directory = api.directory();
+    let domain = caller.domain(&directory, &name)?.id;
+    let administrators = directory.administrators_of(domain).into_iter().filter_map(|id| {
+        let account = directory.account(id)?;
+        Some(wire::DomainAdministrator {
+            username: account.username.to_string(),
+            address: address(&directory, account)?,
+            real_name: account.real_name.to_string(),
+            assigned: directory.is_assigned(id, domain),
+        })
+    });
+    ADMINISTRATORS.page(administrators, &query).map(Json)
+}
+
+fn assignee(api: &Api, caller: Caller, domain: &str, name: &str) -> Result<(DomainId, AccountId), ApiError> {
+    caller.require_operator(&api.directory())?;
+    appointee(api, caller, domain, name)
+}
+
+/// Makes an account of any domain an administrator of this domain too. Only operators may.
+#[utoipa::path(
+    put, path = "/domains/{domain}/administrators/{account}", operation_id = "assign_administrator", tag = "access",
+    params(
+        ("domain" = String, Path, description = "The name of the domain."),
+        ("account" = String, Path, description = "The username or an address of the administrator."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn assign_administrator(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let (domain, account) = assignee(&api, caller, &domain, &name)?;
+    apply(&api, caller, AccessChange::AssignAdministrator { domain, account, assigned: true }).await
+}
+
+/// Ends the assignment of an administrator. Only operators may.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/administrators/{account}", operation_id = "remove_administrator", tag = "access",
+    params(
+        ("domain" = String, Path, description = "The name of the domain."),
+        ("account" = String, Path, description = "The username or an address of the administrator."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn remove_administrator(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let (domain, account) = assignee(&api, caller, &domain, &name)?;
+    if !api.directory().is_assigned(account, domain) {
+        return Err(not_appointed(&name));
+    }
+    apply(&api, caller, AccessChange::AssignAdministrator { domain, account, assigned: false }).await
+}

@@ -1,0 +1,421 @@
+//! Handlers for `/sessions`, the web sessions and the authenticated mail sessions of all nodes.
+//!
+//! Mail sessions are not replicated, so each request is sent to every node. A node applies the caller's
+//! permissions before any other condition. The response names the nodes that did not respond.
+//!
+//! Wire format between nodes: a version byte, then a [`NodeRequest`] or a [`NodeResponse`] in
+//! postcard.
+
+use crate::http::caller::Caller;
+use crate::http::extract::{PathParams, QueryParams};
+use crate::http::paging::{Key, decode_cursor, encode_cursor, sort_key};
+use crate::{Api, ApiError, Services};
+use axum::Json;
+use axum::extract::State;
+use bytes::Bytes;
+use estafette_api_types as wire;
+use estafette_auth::{SessionInfo, Stage, WEB_LISTENER, WebSession};
+use estafette_directory::{Directory, PAGE_MAX, Right};
+use estafette_mesh::BoxFuture;
+use estafette_node::{RequestHandler, Service};
+use estafette_raft::{Channel, NodeId};
+use estafette_types::{AccountId, DomainId, Network};
+use futures_util::future::join_all;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::{JoinSet, spawn_blocking};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+const VERSION: u8 = 3;
+/// Stands for the node in the [`Id`] of a web session. No node has this number.
+const WEB: u64 = 0;
+/// How long a request waits for another node.
+const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, end)).routes(routes!(end_one))
+}
+
+/// A node, and the number of a session on it.
+type Id = (u64, u64);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct NodeRequest {
+    caller: Caller,
+    conditions: Conditions,
+    action: Action,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+struct Conditions {
+    account: Option<AccountId>,
+    domain: Option<DomainId>,
+    client: Option<Network>,
+    id: Option<Id>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Action {
+    List(Selection),
+    /// `others` spares the caller's web session.
+    End {
+        others: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+enum Sort {
+    Id,
+    Username,
+    Address,
+    Listener,
+    Client,
+    Login,
+    Active,
+}
+
+const SORTS: [(&str, Sort); 7] = [
+    ("id", Sort::Id),
+    ("username", Sort::Username),
+    ("address", Sort::Address),
+    ("listener", Sort::Listener),
+    ("client", Sort::Client),
+    ("login", Sort::Login),
+    ("active", Sort::Active),
+];
+
+/// The sort key of a session, and its ID.
+type Position = (Key, Id);
+
+/// A page of the list. Each node selects it from its sessions, and the asking node from theirs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Selection {
+    /// In lower case.
+    search: String,
+    sort: Sort,
+    descending: bool,
+    after: Option<Position>,
+    limit: usize,
+}
+
+impl Selection {
+    fn position(&self, session: &wire::Session) -> Position {
+        let key: Key = match self.sort {
+            Sort::Id => Key::Number(0),
+            Sort::Username => session.username.as_str().into(),
+            Sort::Address => session.address.as_ref().unwrap_or(&session.username).as_str().into(),
+            Sort::Listener => session.listener.as_str().into(),
+            Sort::Client => session.client.as_str().into(),
+            Sort::Login => session.login_ms.into(),
+            Sort::Active => session.active_ms.into(),
+        };
+        (key, parse_id("id", &session.id).unwrap_or_default())
+    }
+
+    /// Returns the page in order, and one more session if another page follows.
+    fn take(&self, sessions: impl Iterator<Item = wire::Session>) -> Vec<wire::Session> {
+        let compare = |a: &Position, b: &Position| if self.descending { b.cmp(a) } else { a.cmp(b) };
+        let mut found: Vec<(Position, wire::Session)> = sessions
+            .filter(|session| is_found(session, &self.search))
+            .map(|session| (self.position(&session), session))
+            .filter(|(position, _)| self.after.as_ref().is_none_or(|after| compare(position, after).is_gt()))
+            .collect();
+        found.sort_unstable_by(|(a, _), (b, _)| compare(a, b));
+        found.into_iter().take(self.limit.saturating_add(1)).map(|(_, session)| session).collect()
+    }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct NodeResponse {
+    sessions: Vec<wire::Session>,
+    ended: u64,
+}
+
+fn encode(value: &impl Serialize) -> Bytes {
+    // Encoding into memory cannot fail, and the receiver would reject an empty message.
+    postcard::to_extend(value, vec![VERSION]).unwrap_or_default().into()
+}
+
+fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    postcard::from_bytes(bytes.strip_prefix(&[VERSION])?).ok()
+}
+
+fn parse_id(field: &'static str, text: &str) -> Result<Id, ApiError> {
+    let parts = match text.strip_prefix("web.") {
+        Some(number) => Some((WEB, number)),
+        None => text.split_once(".s").and_then(|(node, number)| Some((node.parse().ok()?, number))),
+    };
+    let parsed = parts.and_then(|(node, number)| Some((node, u64::from_str_radix(number, 16).ok()?)));
+    parsed.ok_or_else(|| {
+        ApiError::invalid(field, "invalid-session-id", format!("'{text}' is not a session ID such as 1.s2f"))
+    })
+}
+
+fn conditions(api: &Api, caller: Caller, query: &wire::EndSessionsQuery) -> Result<Conditions, ApiError> {
+    let directory = api.directory();
+    let account =
+        query.account.as_deref().map(|name| caller.managed_account(&directory, name)).transpose()?;
+    let domain = query
+        .domain
+        .as_deref()
+        .map(|name| caller.domain_for(&directory, name, Right::Accounts))
+        .transpose()?;
+    let client = query.client.as_deref().map(Network::parse).transpose();
+    Ok(Conditions {
+        account,
+        domain: domain.map(|domain| domain.id),
+        client: client.map_err(|error| ApiError::invalid("client", "invalid-ip-address", error))?,
+        id: None,
+    })
+}
+
+fn to_wire(directory: &Directory, node: u64, session: &SessionInfo) -> wire::Session {
+    let address =
+        directory.account(session.account.id).and_then(|account| directory.primary_address(account));
+    wire::Session {
+        id: format!("{node}.{}", session.id),
+        node: Some(node),
+        username: session.account.username.to_string(),
+        address: address.map(|address| address.to_string()),
+        listener: session.listener.to_owned(),
+        client: session.client.ip().to_canonical().to_string(),
+        client_port: Some(session.client.port()),
+        login_ms: session.login_ms,
+        active_ms: session.active_ms,
+        user_agent: None,
+        via: None,
+        current: false,
+    }
+}
+
+fn web_to_wire(directory: &Directory, caller: Caller, session: &WebSession) -> Option<wire::Session> {
+    let account = directory.account(session.account)?;
+    let home = directory.account(session.home).filter(|home| home.id != account.id);
+    Some(wire::Session {
+        id: format!("web.{:x}", session.id),
+        node: None,
+        username: account.username.to_string(),
+        address: directory.primary_address(account).map(|address| address.to_string()),
+        listener: WEB_LISTENER.to_owned(),
+        client: session.client.to_string(),
+        client_port: None,
+        login_ms: session.created_ms,
+        active_ms: session.used_ms,
+        user_agent: Some(session.user_agent.clone()),
+        via: home.map(|home| home.username.to_string()),
+        current: caller.session() == Some(session.id),
+    })
+}
+
+fn is_found(session: &wire::Session, search: &str) -> bool {
+    let texts = [&session.username, &session.client, &session.listener].into_iter().chain(&session.address);
+    search.is_empty() || texts.map(|text| text.to_lowercase()).any(|text| text.contains(search))
+}
+
+/// Executes a request on the web sessions. A session that has switched to a linked account belongs
+/// to both accounts, so that switching does not hide it.
+async fn execute_web(api: &Api, request: &NodeRequest) -> Result<NodeResponse, ApiError> {
+    let NodeRequest { caller, conditions, action } = request;
+    let is_wanted = |session: &Arc<WebSession>| {
+        let directory = api.directory();
+        let is_visible = |id| {
+            let domain = directory.account(id).and_then(|account| account.domain);
+            caller.manages(&directory, id) && conditions.domain.is_none_or(|wanted| domain == Some(wanted))
+        };
+        conditions.id.is_none_or(|id| id == (WEB, session.id))
+            && conditions.client.is_none_or(|network| network.contains(session.client))
+            && (is_visible(session.account) || is_visible(session.home))
+            && session.is_valid(&directory)
+    };
+    // Without a quorum the list shows the local replica, and ending a session fails below.
+    drop(api.sign_ins.barrier().await);
+    let mut found = api.sign_ins.list(conditions.account);
+    found.retain(is_wanted);
+    match action {
+        Action::List(selection) => {
+            found.retain(|session| session.stage == Stage::SignedIn);
+            let directory = api.directory();
+            let sessions = found.iter().filter_map(|session| web_to_wire(&directory, *caller, session));
+            Ok(NodeResponse { sessions: selection.take(sessions), ended: 0 })
+        }
+        Action::End { others } => {
+            let ids = found.iter().map(|session| session.id);
+            let ids: Vec<u64> = ids.filter(|id| !(*others && caller.session() == Some(*id))).collect();
+            api.sign_ins.end(&ids).await?;
+            Ok(NodeResponse { sessions: Vec::new(), ended: ids.len() as u64 })
+        }
+    }
+}
+
+/// Executes a request on the sessions of this node. It may examine all of them, so it blocks.
+fn execute(services: &Services, NodeRequest { caller, conditions, action }: NodeRequest) -> NodeResponse {
+    let (node, registry) = (services.peers.id().0, services.auth.sessions());
+    let directory = services.peers.directory().read();
+    let wanted = |session: &SessionInfo| {
+        caller.manages(&directory, session.account.id)
+            && conditions.domain.is_none_or(|domain| session.account.domain == Some(domain))
+            && conditions.client.is_none_or(|network| network.contains(session.client.ip()))
+            && conditions.id.is_none_or(|id| id == (node, session.id.0))
+    };
+    let Action::List(selection) = action else {
+        return NodeResponse { sessions: Vec::new(), ended: registry.end(conditions.account, wanted) as u64 };
+    };
+    let found = registry.list(conditions.account, wanted);
+    // There can be many sessions, so changes of the directory may pass between them.
+    drop(directory);
+    let sessions = found.iter().map(|session| to_wire(&services.peers.directory().read(), node, session));
+    let sessions = selection.take(sessions);
+    NodeResponse { sessions, ended: 0 }
+}
+
+async fn call(services: Arc<Services>, node: NodeId, request: NodeRequest) -> Option<NodeResponse> {
+    if node == services.peers.id() {
+        return spawn_blocking(move || execute(&services, request)).await.ok();
+    }
+    let call =
+        services.peers.network().call(node, Service::Sessions, Channel::Entries, vec![encode(&request)]);
+    decode(&tokio::time::timeout(NODE_TIMEOUT, call).await.ok()?.ok()?)
+}
+
+/// Returns the combined responses in the order of the nodes, and the nodes that did not respond.
+async fn broadcast(api: &Api, request: NodeRequest) -> Result<(NodeResponse, Vec<u64>), ApiError> {
+    let mut nodes: BTreeSet<NodeId> = api.directory().nodes().map(|node| node.id).collect();
+    nodes.insert(api.peers.id());
+    nodes.retain(|node| request.conditions.id.is_none_or(|(only, _)| only == node.0));
+    let responses =
+        join_all(nodes.iter().map(|node| call(Arc::clone(&api.services), *node, request.clone()))).await;
+    let (mut all, mut unreachable) = (execute_web(api, &request).await?, Vec::new());
+    for (node, response) in nodes.into_iter().zip(responses) {
+        match response {
+            Some(NodeResponse { sessions, ended }) => {
+                all.sessions.extend(sessions);
+                all.ended += ended;
+            }
+            None => unreachable.push(node.0),
+        }
+    }
+    Ok((all, unreachable))
+}
+
+/// Lists the sessions of all nodes. Domain administrators see those of their domains, and owners
+/// their own.
+#[utoipa::path(
+    get, path = "/sessions", operation_id = "list_sessions", tag = "sessions",
+    params(wire::SessionQuery),
+    responses((status = 200, description = "Success.", body = wire::SessionPage)),
+)]
+pub(crate) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::SessionQuery>,
+) -> Result<Json<wire::SessionPage>, ApiError> {
+    let wire::SessionQuery { account, domain, client, search, sort, order, after, limit } = params;
+    let conditions =
+        conditions(&api, caller, &wire::EndSessionsQuery { account, domain, client, others: false })?;
+    let sort = sort_key(&SORTS, &wire::ListQuery { sort, ..wire::ListQuery::default() })?;
+    // In the default order, the cursor is the ID of a session.
+    let after: Option<Position> = match after {
+        Some(id) if sort == Sort::Id => Some((Key::Number(0), parse_id("after", &id)?)),
+        Some(cursor) => Some(decode_cursor(&cursor)?),
+        None => None,
+    };
+    let limit = limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+    let search = search.unwrap_or_default().trim().to_lowercase();
+    let selection = Selection { search, sort, descending: order == Some(wire::Order::Desc), after, limit };
+    let action = Action::List(selection.clone());
+    let (response, unreachable_nodes) = broadcast(&api, NodeRequest { caller, conditions, action }).await?;
+    let mut items = selection.take(response.sessions.into_iter());
+    let more = items.len() > limit;
+    items.truncate(limit);
+    let cursor = |last: &wire::Session| match sort {
+        Sort::Id => last.id.clone(),
+        _ => encode_cursor(&selection.position(last)),
+    };
+    let next = items.last().filter(|_| more).map(cursor);
+    Ok(Json(wire::SessionPage { items, more, next, unreachable_nodes }))
+}
+
+async fn end_matching(
+    api: &Api,
+    caller: Caller,
+    conditions: Conditions,
+    others: bool,
+) -> Result<wire::EndedSessions, ApiError> {
+    let (NodeResponse { ended, .. }, unreachable_nodes) =
+        broadcast(api, NodeRequest { caller, conditions, action: Action::End { others } }).await?;
+    tracing::info!(
+        by = caller.name(&api.directory()),
+        ended,
+        ?unreachable_nodes,
+        "sessions ended on request"
+    );
+    Ok(wire::EndedSessions { ended, unreachable_nodes })
+}
+
+/// Ends the matching sessions on all nodes. Their clients can log in again.
+#[utoipa::path(
+    delete, path = "/sessions", operation_id = "end_sessions", tag = "sessions",
+    params(wire::EndSessionsQuery),
+    responses((status = 200, description = "Success.", body = wire::EndedSessions)),
+)]
+pub(crate) async fn end(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::EndSessionsQuery>,
+) -> Result<Json<wire::EndedSessions>, ApiError> {
+    let conditions = conditions(&api, caller, &params)?;
+    if conditions == Conditions::default() {
+        return Err(ApiError::invalid(
+            "account",
+            "selection-required",
+            "at least one of 'account', 'domain' and 'client' is required",
+        ));
+    }
+    end_matching(&api, caller, conditions, params.others).await.map(Json)
+}
+
+/// Ends one session.
+#[utoipa::path(
+    delete, path = "/sessions/{id}", operation_id = "end_session", tag = "sessions",
+    params(("id" = String, Path, description = "The ID of the session.")),
+    responses((status = 200, description = "Success.", body = wire::EndedSessions)),
+)]
+pub(crate) async fn end_one(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(id): PathParams<String>,
+) -> Result<Json<wire::EndedSessions>, ApiError> {
+    let conditions = Conditions { id: Some(parse_id("id", &id)?), ..Conditions::default() };
+    let result = end_matching(&api, caller, conditions, false).await?;
+    if result.ended == 0 && result.unreachable_nodes.is_empty() {
+        return Err(ApiError::UnknownSession);
+    }
+    Ok(Json(result))
+}
+
+/// Serves the requests of other nodes, which have authenticated the caller.
+struct Handler(Arc<Services>);
+
+impl RequestHandler for Handler {
+    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        Box::pin(async move {
+            let Some(request) = decode(&request) else { return Bytes::new() };
+            spawn_blocking(move || encode(&execute(&self.0, request))).await.unwrap_or_default()
+        })
+    }
+}
+
+/// Lets other nodes list and end the sessions of this node, until `tasks` is aborted.
+pub(crate) fn serve(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+    let handler = Arc::new(Handler(Arc::clone(services)));
+    services.peers.network().handlers().register(Service::Sessions, &handler);
+    // The registry holds its handlers weakly.
+    tasks.spawn(async move {
+        let _handler = handler;
+        std::future::pending().await
+    });
+}

@@ -1,0 +1,195 @@
+//! Handlers for the linked accounts of an account, and for its shared sign-in.
+
+use super::{SHARED_SUFFIX, address, check_code, check_password};
+use crate::http::authentication::{duty, incomplete};
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams};
+use crate::login::passwords::Names;
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{Account, AccountLink, Change, Directory, Refusal, SignInChange};
+use estafette_types::AccountId;
+use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+type Links = Result<Json<wire::LinkedAccounts>, ApiError>;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(list, add))
+        .routes(routes!(remove))
+        .routes(routes!(set_shared, remove_shared))
+}
+
+fn links(directory: &Directory, account: AccountId) -> wire::LinkedAccounts {
+    let to_wire = |other: AccountId, link: &AccountLink| {
+        directory.account(other).map(|other| wire::LinkedAccount {
+            username: other.username.to_string(),
+            address: address(directory, other),
+            real_name: other.real_name.to_string(),
+            created_ms: link.created_ms,
+            usable: directory.is_usable(link),
+        })
+    };
+    let own = directory.sign_in(account);
+    let from = directory.links_to(account).filter_map(|(holder, link)| to_wire(holder, link));
+    let holder = directory.account(account).filter(|_| own.is_some_and(|own| own.shared_password.is_some()));
+    wire::LinkedAccounts {
+        links: own.into_iter().flat_map(|own| &own.links).filter_map(|link| to_wire(link.to, link)).collect(),
+        linked_from: from.collect(),
+        shared_sign_in: holder.map(|holder| format!("{}{SHARED_SUFFIX}", holder.username)),
+    }
+}
+
+async fn change(api: &Api, caller: Caller, account: AccountId, change: SignInChange) -> Links {
+    api.peers.change(caller.actor, caller.origin, Change::SignIn { account, change }).await?;
+    Ok(Json(links(&api.directory(), account)))
+}
+
+/// Finds an account to which the caller may add a credential: its own, or any on the control socket.
+fn own_account(api: &Api, caller: Caller, name: &str) -> Result<Arc<Account>, ApiError> {
+    let account = caller.account(&api.directory(), name)?;
+    if caller.own().is_some_and(|own| own != account.id) {
+        return Err(Refusal::NotAllowed.into());
+    }
+    caller.require_direct().map(|()| account)
+}
+
+/// Lists the links from and to an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/links", operation_id = "list_linked_accounts", tag = "sign-in",
+    params(("account" = String, Path, description = "A username or an address.")),
+    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
+)]
+async fn list(State(api): State<Api>, caller: Caller, PathParams(name): PathParams<String>) -> Links {
+    let directory = api.directory();
+    Ok(Json(links(&directory, caller.managed_account(&directory, &name)?)))
+}
+
+/// Lets the caller's account switch to another one, whose password and second factor it proves.
+#[utoipa::path(
+    post, path = "/accounts/{account}/links", operation_id = "link_account", tag = "sign-in",
+    params(("account" = String, Path, description = "A username or an address.")),
+    request_body = wire::NewLink,
+    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
+)]
+async fn add(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewLink>,
+) -> Links {
+    let account = own_account(&api, caller, &name)?.id;
+    let other = match check_password(&api, &input.username, &input.password, caller.client()).await {
+        Err(ApiError::AuthenticationFailed) => {
+            return Err(Coded::invalid(
+                "password",
+                "link-refused",
+                "the other account's name or password is wrong",
+            )
+            .into());
+        }
+        other => other?,
+    };
+    if other.id == account {
+        return Err(
+            Coded::invalid("username", "link-to-self", "an account cannot be linked to itself").into()
+        );
+    }
+    let (state, has_second_factor) = {
+        let directory = api.directory();
+        (duty(&directory, other.id), directory.has_second_factor(other.id))
+    };
+    if state != wire::SignInState::Active {
+        return Err(incomplete(state, StatusCode::CONFLICT));
+    }
+    if has_second_factor {
+        check_code(&api, &other, input.code.as_deref(), caller.client()).await?;
+    }
+    let verified = other.password_hash.clone().ok_or(Refusal::NotAllowed)?;
+    change(&api, caller, account, SignInChange::Link { to: other.id, verified }).await
+}
+
+/// Removes the links between two accounts, in both directions. Sessions that used them end.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/links/{other}", operation_id = "unlink_account", tag = "sign-in",
+    params(("account" = String, Path, description = "A username or an address."),
+        ("other" = String, Path, description = "The username or an address of the other account.")),
+    responses((status = 200, description = "The remaining links.", body = wire::LinkedAccounts)),
+)]
+async fn remove(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((name, other)): PathParams<(String, String)>,
+) -> Links {
+    let (account, other) = {
+        let directory = api.directory();
+        let account = caller.managed_account(&directory, &name)?;
+        let leads =
+            |from, to| directory.sign_in(from).is_some_and(|own| own.links.iter().any(|link| link.to == to));
+        let other = directory.login(&other).map(|login| login.account.id);
+        // The answer for an account that is not linked must not reveal whether it exists.
+        (
+            account,
+            other
+                .filter(|other| leads(account, *other) || leads(*other, account))
+                .ok_or(Refusal::UnknownAccount)?,
+        )
+    };
+    change(&api, caller, account, SignInChange::Unlink { other }).await
+}
+
+/// Sets the password of the shared sign-in, which leads to a choice among the account and those it
+/// links to. The second factor of the chosen account is still required.
+#[utoipa::path(
+    put, path = "/accounts/{account}/shared-sign-in", operation_id = "set_shared_sign_in", tag = "sign-in",
+    params(("account" = String, Path, description = "A username or an address.")),
+    request_body = wire::NewSharedSignIn,
+    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
+)]
+async fn set_shared(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewSharedSignIn>,
+) -> Links {
+    let account = own_account(&api, caller, &name)?;
+    if caller.own().is_some() {
+        let current = input.current_password.unwrap_or_default();
+        match check_password(&api, account.username.as_str(), &current, caller.client()).await {
+            Err(ApiError::AuthenticationFailed) => {
+                return Err(Coded::invalid(
+                    "current_password",
+                    "wrong-password",
+                    "the current password is wrong",
+                )
+                .into());
+            }
+            other => drop(other?),
+        }
+    }
+    let addresses = address(&api.directory(), &account).into_iter().collect();
+    let names = Names { username: Some(&account.username), prefix: None, addresses };
+    let hash = api.password(Some(Some(input.password)), names).await?.hash;
+    change(&api, caller, account.id, SignInChange::SetSharedPassword(hash)).await
+}
+
+/// Removes the shared sign-in, and ends the sessions that it opened.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/shared-sign-in", operation_id = "remove_shared_sign_in",
+    tag = "sign-in", params(("account" = String, Path, description = "A username or an address.")),
+    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
+)]
+async fn remove_shared(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Links {
+    let account = caller.managed_account(&api.directory(), &name)?;
+    change(&api, caller, account, SignInChange::SetSharedPassword(None)).await
+}

@@ -1,0 +1,90 @@
+//! Handlers for signing in on the web, and for API tokens, linked accounts and sign-in histories.
+
+mod history;
+mod links;
+mod session;
+mod tokens;
+
+use crate::http::error::Coded;
+use crate::{Api, ApiError};
+use axum::http::StatusCode;
+use estafette_auth::{Guarded, Outcome, WEB_LISTENER};
+use estafette_directory::{Account, Directory, LoginBlock};
+use std::net::IpAddr;
+use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+
+/// The name of a shared sign-in is its holder's username and this suffix. No username contains it.
+const SHARED_SUFFIX: &str = "+all";
+
+/// The routes that follow a read barrier on the directory.
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    history::routes().merge(links::routes()).merge(tokens::routes())
+}
+
+/// The routes of `/session`. They work as far as they can without a quorum.
+pub(crate) fn session_routes() -> OpenApiRouter<Api> {
+    session::routes()
+}
+
+fn address(directory: &Directory, account: &Account) -> Option<String> {
+    directory.primary_address(account).map(|address| address.to_string())
+}
+
+/// Checks an account's own password, and tells a disabled account from a suspended domain.
+async fn check_password(
+    api: &Api,
+    name: &str,
+    password: &str,
+    client: IpAddr,
+) -> Result<Arc<Account>, ApiError> {
+    let outcome = api.auth.login_web(name, password, client).await;
+    let block = api.directory().login(name).and_then(|login| login.block);
+    match (outcome, block) {
+        (Outcome::Disabled, Some(block)) => Err(blocked(block)),
+        (outcome, _) => crate::http::authentication::accepted(outcome),
+    }
+}
+
+fn blocked(block: LoginBlock) -> ApiError {
+    match block {
+        LoginBlock::Disabled => ApiError::AccountDisabled,
+        LoginBlock::Suspended => {
+            ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "domain-suspended", "the domain is suspended"))
+        }
+    }
+}
+
+/// Checks and uses up a code of an account's second factor, under the limits on failed logins.
+async fn check_code(
+    api: &Api,
+    account: &Account,
+    code: Option<&str>,
+    client: IpAddr,
+) -> Result<(), ApiError> {
+    let code = code.filter(|code| !code.trim().is_empty());
+    let code = code.ok_or_else(|| {
+        ApiError::from(Coded::invalid(
+            "code",
+            "code-required",
+            "the account has a second factor; give a code",
+        ))
+    })?;
+    let mut failure = None;
+    let check = async {
+        // A temporary failure is not the user's fault, so it is not counted.
+        api.auth.verify_second_factor(account.id, code, client).await.unwrap_or_else(|error| {
+            failure = Some(error);
+            true
+        })
+    };
+    let guarded = api.auth.guard(WEB_LISTENER, account, client, check).await;
+    match (failure, guarded) {
+        (Some(error), _) => Err(error.into()),
+        (None, Guarded::Right) => Ok(()),
+        (None, Guarded::Wrong) => {
+            Err(Coded::invalid("code", "wrong-code", "the code is wrong, or was used already").into())
+        }
+        (None, Guarded::RateLimited) => Err(ApiError::TooManyFailures),
+    }
+}

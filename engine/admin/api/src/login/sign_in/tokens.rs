@@ -1,0 +1,186 @@
+//! Handlers for `/api-tokens`.
+
+use crate::http::authentication::token;
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_auth::request::{format_token_id, parse_token_id};
+use estafette_directory::{ApiToken, Change, Directory, Refusal, SignInChange, TokenArea, TokenScope};
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+/// The maximum number of tokens in a response.
+const LISTED_MAX: usize = 10_000;
+/// The maximum length of a token's name, in characters.
+const NAME_MAX_CHARS: usize = 100;
+
+const AREAS: [(TokenArea, wire::TokenArea); 12] = [
+    (TokenArea::Accounts, wire::TokenArea::Accounts),
+    (TokenArea::Aliases, wire::TokenArea::Aliases),
+    (TokenArea::Domains, wire::TokenArea::Domains),
+    (TokenArea::Filter, wire::TokenArea::Filter),
+    (TokenArea::Logs, wire::TokenArea::Logs),
+    (TokenArea::Mail, wire::TokenArea::Mail),
+    (TokenArea::Queue, wire::TokenArea::Queue),
+    (TokenArea::Cluster, wire::TokenArea::Cluster),
+    (TokenArea::Tickets, wire::TokenArea::Tickets),
+    (TokenArea::Metrics, wire::TokenArea::Metrics),
+    (TokenArea::Jmap, wire::TokenArea::Jmap),
+    (TokenArea::Dav, wire::TokenArea::Dav),
+];
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(revoke))
+}
+
+fn to_wire(directory: &Directory, account: AccountId, token: &ApiToken) -> wire::ApiToken {
+    let TokenScope { read_only, areas, domain } = &token.scope;
+    wire::ApiToken {
+        id: format_token_id(account, token.id),
+        name: token.name.clone(),
+        account: directory.account(account).map(|account| account.username.to_string()).unwrap_or_default(),
+        read_only: *read_only,
+        areas: areas
+            .as_ref()
+            .map(|areas| AREAS.iter().filter(|a| areas.contains(&a.0)).map(|a| a.1).collect()),
+        domain: domain
+            .map(|id| directory.domain(id).map(|domain| domain.name.to_string()).unwrap_or_default()),
+        created_ms: token.created_ms,
+        expires_ms: token.expires_ms,
+    }
+}
+
+fn find(directory: &Directory, account: AccountId, number: u32) -> Result<&ApiToken, ApiError> {
+    let found =
+        directory.sign_in(account).and_then(|record| record.tokens.iter().find(|token| token.id == number));
+    found.ok_or_else(unknown)
+}
+
+fn unknown() -> ApiError {
+    let message = "the API token does not exist, or has been revoked";
+    ApiError::Coded(Coded::new(StatusCode::NOT_FOUND, "unknown-api-token", message))
+}
+
+/// Lists up to 10,000 tokens of the accounts that the caller manages, including expired ones.
+#[utoipa::path(
+    get, path = "/api-tokens", operation_id = "list_api_tokens", tag = "sign-in",
+    params(wire::ApiTokenQuery),
+    responses((status = 200, description = "The tokens.", body = wire::Page<wire::ApiToken>)),
+)]
+async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(query): QueryParams<wire::ApiTokenQuery>,
+) -> Result<Json<wire::Page<wire::ApiToken>>, ApiError> {
+    let directory = api.directory();
+    let only = query.account.map(|name| caller.managed_account(&directory, &name)).transpose()?;
+    let records = directory
+        .token_holders()
+        .filter(|(id, _)| only.is_none_or(|only| only == *id) && caller.manages(&directory, *id));
+    let mut tokens = records.flat_map(|(id, record)| record.tokens.iter().map(move |token| (id, token)));
+    let items = tokens.by_ref().take(LISTED_MAX).map(|(id, token)| to_wire(&directory, id, token)).collect();
+    Ok(Json(wire::Page::partial(items, tokens.next().is_some())))
+}
+
+fn scope(directory: &Directory, caller: Caller, input: &wire::NewApiToken) -> Result<TokenScope, ApiError> {
+    if !(1..=NAME_MAX_CHARS).contains(&input.name.trim().chars().count()) {
+        return Err(
+            Coded::invalid("name", "invalid-token-name", "the name must have 1 to 100 characters").into()
+        );
+    }
+    if input.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms()) {
+        return Err(Coded::invalid("expires_ms", "expiry-in-past", "the expiry must be in the future").into());
+    }
+    if input.areas.as_ref().is_some_and(Vec::is_empty) {
+        return Err(Coded::invalid(
+            "areas",
+            "no-areas",
+            "name at least one area, or omit the field to allow all",
+        )
+        .into());
+    }
+    let unknown = |_| {
+        ApiError::from(Coded::invalid(
+            "domain",
+            "unknown-token-domain",
+            "you administer no domain of this name",
+        ))
+    };
+    Ok(TokenScope {
+        read_only: input.read_only,
+        areas: input
+            .areas
+            .as_ref()
+            .map(|areas| AREAS.iter().filter(|a| areas.contains(&a.1)).map(|a| a.0).collect()),
+        domain: input
+            .domain
+            .as_ref()
+            .map(|name| caller.domain(directory, name).map_err(unknown))
+            .transpose()?
+            .map(|d| d.id),
+    })
+}
+
+/// Creates a token that acts as the caller. Unless its only area is `jmap`, the caller must be an
+/// operator, an administrator or a delegate.
+#[utoipa::path(
+    post, path = "/api-tokens", operation_id = "create_api_token", tag = "sign-in",
+    request_body = wire::NewApiToken,
+    responses((status = 201, description = "The token, which is shown only here.", body = wire::CreatedApiToken)),
+)]
+async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewApiToken>,
+) -> Result<(StatusCode, Json<wire::CreatedApiToken>), ApiError> {
+    caller.require_direct()?;
+    let account = match &input.account {
+        Some(name) => caller.managed_account(&api.directory(), name)?,
+        None => caller.own().ok_or_else(|| {
+            ApiError::invalid("account", "value-required", "name the account as which the token acts")
+        })?,
+    };
+    let scope = scope(&api.directory(), caller, &input)?;
+    let holder = api.directory().account(account).cloned().ok_or(Refusal::UnknownAccount)?;
+    api.confirm_password(caller, &holder, input.current_password.as_deref()).await?;
+    let (id, secret) = token::generate(account)?;
+    let (hash, name) = (*blake3::hash(secret.as_bytes()).as_bytes(), input.name.trim().to_owned());
+    let change = SignInChange::CreateToken(ApiToken {
+        id,
+        hash,
+        name,
+        scope,
+        created_ms: 0,
+        expires_ms: input.expires_ms,
+    });
+    api.peers.change(caller.actor, caller.origin, Change::SignIn { account, change }).await?;
+    let directory = api.directory();
+    let token = to_wire(&directory, account, find(&directory, account, id)?);
+    Ok((StatusCode::CREATED, Json(wire::CreatedApiToken { token, secret })))
+}
+
+/// Revokes a token, on all nodes at once.
+#[utoipa::path(
+    delete, path = "/api-tokens/{id}", operation_id = "revoke_api_token", tag = "sign-in",
+    params(("id" = String, Path, description = "The ID of the token.")),
+    responses((status = 200, description = "The token is revoked.", body = wire::Empty)),
+)]
+async fn revoke(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(id): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let found = parse_token_id(&id).filter(|(account, _)| caller.manages(&api.directory(), *account));
+    let (account, id) = found.ok_or_else(unknown)?;
+    find(&api.directory(), account, id)?;
+    let change = SignInChange::RevokeToken { id };
+    api.peers.change(caller.actor, caller.origin, Change::SignIn { account, change }).await?;
+    Ok(Json(wire::Empty {}))
+}

@@ -1,0 +1,285 @@
+//! Handlers for the filter policies of the cluster, domains and accounts, for resetting the Bayes
+//! classifier, and for `/filter/explain`.
+
+mod inheritance;
+
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams, RawBody};
+use crate::{Api, ApiError, convert};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Change, FILE_ENTRY, FilterChange, FilterOptionsChange, FilterScope, Permission, Right,
+    SUBJECT_TAG_MAX_BYTES, WARNING_TEXT_MAX_BYTES,
+};
+use estafette_spam_checks::stages;
+use estafette_spam_checks::state::{Event, Scope};
+use estafette_spam_checks::verdict::{DENYLIST, decide};
+use estafette_spam_filter::ScanInput;
+use estafette_types::Network;
+use inheritance::policy;
+use std::net::{IpAddr, Ipv4Addr};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show, change))
+        .routes(routes!(reset_cluster_training))
+        .routes(routes!(explain))
+        .routes(routes!(show_domain, change_domain))
+        .routes(routes!(show_account, change_account))
+        .routes(routes!(reset_account_training))
+}
+
+/// Converts a number to the fixed-point form in which the directory stores it.
+fn scaled(field: &'static str, number: f64, factor: f64) -> Result<u16, ApiError> {
+    let scaled = (number * factor).round();
+    if !(0.0..=60_000.0).contains(&scaled) {
+        return Err(ApiError::invalid(field, "out-of-range", "out of range")
+            .with("min", 0)
+            .with("max", 60_000.0 / factor));
+    }
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "within the range")]
+    Ok(scaled as u16)
+}
+
+fn policy_change(input: wire::FilterPolicyUpdate) -> Result<FilterChange, ApiError> {
+    if let Some(unknown) = input.stages.keys().find(|stage| !stages::is_stage(stage)) {
+        return Err(ApiError::invalid(
+            "stages",
+            "unknown-stage",
+            format!("unknown filter stage '{unknown}'"),
+        ));
+    }
+    if input.stages.get(DENYLIST) == Some(&Some(false)) {
+        return Err(ApiError::invalid("stages", "stage-required", "the denylist cannot be disabled"));
+    }
+    let threshold =
+        input.threshold.map(|score| score.map(|score| scaled("threshold", score, 10.0)).transpose());
+    let level = input
+        .bayes_sensitivity
+        .map(|level| level.map(|level| scaled("bayes_sensitivity", level, 1.0)).transpose());
+    Ok(FilterChange {
+        mode: input.mode.map(|mode| mode.map(convert::spam_mode)),
+        threshold_tenths: threshold.transpose()?,
+        level: level.transpose()?.map(|level| level.map(|level| u8::try_from(level).unwrap_or(u8::MAX))),
+        stages: input.stages.into_iter().collect(),
+        allow: input.allow,
+        deny: input.deny,
+        unlist: input.unlist,
+    })
+}
+
+/// Checks the length of a text that is written into messages.
+fn limited(field: &str, text: Option<&Option<String>>, max: usize) -> Result<Option<Option<String>>, Coded> {
+    let text = text.map(|text| text.as_ref().map(|text| text.trim().replace("\r\n", "\n")));
+    if text.iter().flatten().any(|text| text.len() > max) {
+        let message = format!("{field}: at most {max} bytes are allowed");
+        return Err(Coded::invalid(field, "filter-text-too-long", message).value("max", max));
+    }
+    Ok(text)
+}
+
+/// A number that does not fit is beyond its limit too, which the directory reports.
+fn options_change(input: &wire::FilterPolicyUpdate) -> Result<FilterOptionsChange, Coded> {
+    let (days, percent) = (input.junk_days, input.quota_warning_percent);
+    Ok(FilterOptionsChange {
+        subject_tag: limited("subject_tag", input.subject_tag.as_ref(), SUBJECT_TAG_MAX_BYTES)?,
+        warning_text: limited("warning_text", input.warning_text.as_ref(), WARNING_TEXT_MAX_BYTES)?,
+        junk_days: days.map(|days| days.map(|days| u16::try_from(days).unwrap_or(u16::MAX))),
+        quota_warning_percent: percent.map(|share| share.map(|share| u8::try_from(share).unwrap_or(u8::MAX))),
+        allowlist_on_release: input.allowlist_on_release,
+        ignore_inherited_allowlists: input.ignore_inherited_allowlists,
+    })
+}
+
+/// Rejects the list entries that could never match, such as a mistyped network or a pasted name.
+fn check_entries(field: &str, entries: &[String]) -> Result<(), Coded> {
+    let is_useless = |entry: &&String| {
+        let entry = entry.trim().to_lowercase();
+        let is_network = !entry.contains('@') && entry.contains(['/', ':']) && !entry.starts_with(FILE_ENTRY);
+        entry.contains(['<', '>', ',', ';']) || (is_network && Network::parse(&entry).is_err())
+    };
+    let Some(entry) = entries.iter().find(is_useless) else { return Ok(()) };
+    let message = format!("{field}: '{entry}' is not an address, a domain, a pattern or a network");
+    Err(Coded::invalid(field, "invalid-list-entry", message).value("entry", entry))
+}
+
+async fn set(
+    api: &Api,
+    caller: Caller,
+    scope: FilterScope,
+    input: wire::FilterPolicyUpdate,
+) -> Result<Json<wire::FilterPolicy>, ApiError> {
+    check_entries("allow", &input.allow)?;
+    check_entries("deny", &input.deny)?;
+    let options = Box::new(options_change(&input)?);
+    let change = Change::ChangeFilterOptions { scope, change: policy_change(input)?, options };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(policy(api, scope)))
+}
+
+/// Returns the filter policy of the cluster.
+#[utoipa::path(
+    get, path = "/filter", operation_id = "show_filter", tag = "filter",
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
+pub(crate) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::FilterPolicy>, ApiError> {
+    caller.require_right(&api.directory(), Right::Filter)?;
+    Ok(Json(policy(&api, FilterScope::Cluster)))
+}
+
+/// Changes the filter policy of the cluster.
+#[utoipa::path(
+    patch, path = "/filter", operation_id = "change_filter", tag = "filter",
+    request_body = wire::FilterPolicyUpdate,
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
+pub(crate) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
+) -> Result<Json<wire::FilterPolicy>, ApiError> {
+    set(&api, caller, FilterScope::Cluster, input).await
+}
+
+/// Returns the filter policy of a domain.
+#[utoipa::path(
+    get, path = "/domains/{domain}/filter", operation_id = "show_domain_filter", tag = "filter",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
+pub(crate) async fn show_domain(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::FilterPolicy>, ApiError> {
+    let domain = caller.domain_for(&api.directory(), &name, Right::Filter)?.id;
+    Ok(Json(policy(&api, FilterScope::Domain(domain))))
+}
+
+/// Changes the filter policy of a domain.
+#[utoipa::path(
+    patch, path = "/domains/{domain}/filter", operation_id = "change_domain_filter", tag = "filter",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::FilterPolicyUpdate,
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
+pub(crate) async fn change_domain(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
+) -> Result<Json<wire::FilterPolicy>, ApiError> {
+    let domain = caller.domain_for(&api.directory(), &name, Right::Filter)?.id;
+    set(&api, caller, FilterScope::Domain(domain), input).await
+}
+
+/// Returns the filter policy of an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/filter", operation_id = "show_account_filter", tag = "filter",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
+pub(crate) async fn show_account(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::FilterPolicy>, ApiError> {
+    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
+    Ok(Json(policy(&api, FilterScope::Account(account))))
+}
+
+/// Changes the filter policy of an account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/filter", operation_id = "change_account_filter", tag = "filter",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::FilterPolicyUpdate,
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
+pub(crate) async fn change_account(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
+) -> Result<Json<wire::FilterPolicy>, ApiError> {
+    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
+    set(&api, caller, FilterScope::Account(account), input).await
+}
+
+/// Deletes the Bayes training data of an account.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/filter/training",
+    operation_id = "reset_account_training", tag = "filter",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+pub(crate) async fn reset_account_training(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
+    caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
+    api.antispam.publish(Event::Reset(Scope::Account(account.0)));
+    Ok(Json(wire::Empty {}))
+}
+
+/// Deletes the training data of the shared Bayes classifier.
+#[utoipa::path(
+    delete, path = "/filter/training", operation_id = "reset_cluster_training", tag = "filter",
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+pub(crate) async fn reset_cluster_training(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    api.antispam.publish(Event::Reset(Scope::Cluster));
+    Ok(Json(wire::Empty {}))
+}
+
+/// Scans the message in the body, and returns the verdict with the result of each stage.
+#[utoipa::path(
+    post, path = "/filter/explain", operation_id = "explain_message", tag = "filter",
+    params(wire::ExplainQuery),
+    request_body(content = String, content_type = "message/rfc822"),
+    responses((status = 200, description = "Success.", body = wire::Explanation)),
+)]
+pub(crate) async fn explain(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::ExplainQuery>,
+    RawBody(body): RawBody<{ crate::JSON_MAX_BYTES }>,
+) -> Result<Json<wire::Explanation>, ApiError> {
+    let domain = {
+        let directory = api.directory();
+        caller.require_right(&directory, Right::Filter)?;
+        let domain = params
+            .domain
+            .as_deref()
+            .map(|name| caller.domain_for(&directory, name, Right::Filter))
+            .transpose()?;
+        domain.map(|domain| domain.id)
+    };
+    let arrival = ScanInput {
+        client: IpAddr::V4(Ipv4Addr::LOCALHOST),
+        hello: "[unknown]".to_owned(),
+        sender: String::new(),
+        recipients: Vec::new(),
+        accounts: Vec::new(),
+        pieces: vec![body],
+        is_whole: true,
+    };
+    let mut scanned = api.antispam.scan_message(arrival).await;
+    scanned.forget_session();
+    let terms = api.antispam.policy_for_file(&scanned, domain, &params.without);
+    let verdict = decide(&scanned.results, &terms);
+    Ok(Json(convert::explanation(verdict, &scanned.results, &terms)))
+}

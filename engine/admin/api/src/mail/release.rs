@@ -1,0 +1,257 @@
+//! The public page `/release/{challenge}`, on which a sender solves a CAPTCHA to release a
+//! quarantined message.
+//!
+//! The solution is derived from the challenge's secret and the current time period, so every node
+//! can verify it without storing anything. Attempts are rate-limited. A release here does not train
+//! the classifier, because a spammer could otherwise poison it.
+
+mod page;
+
+use super::quarantine;
+use crate::accounts::mailboxes;
+use crate::http::proxy::{forward, remote_location};
+use crate::{Api, ApiError};
+use axum::Form;
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, Request, Uri, header};
+use axum::response::{IntoResponse, Response};
+use captcha::Captcha;
+use captcha::filters::{Dots, Noise, Wave};
+use estafette_api_types as wire;
+use estafette_directory::{Actor, Change, FilterChange, FilterScope, Origin};
+use estafette_mailbox::AccountRef;
+use estafette_spam_checks::state::{Challenge, Event};
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use page::{Outcome, Texts};
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show, release))
+        .routes(routes!(captcha_image))
+        .routes(routes!(captcha_audio))
+}
+
+/// Letters that are hard to confuse, both in print and when spoken. Sixteen divide a byte evenly.
+const ALPHABET: [char; 16] = ['a', 'b', 'd', 'e', 'f', 'g', 'h', 'k', 'm', 'n', 'p', 'r', 't', 'w', 'x', 'y'];
+const LETTERS: usize = 5;
+/// The lifetime of a CAPTCHA. Its solution is also accepted during the following period.
+const PERIOD_MS: u64 = 10 * 60 * 1000;
+/// The maximum number of attempts per challenge and period on one node.
+const ATTEMPTS_MAX: u32 = 10;
+
+/// The number of attempts for each challenge in the current period.
+#[derive(Default)]
+pub(crate) struct Attempts(Mutex<(u64, HashMap<[u8; 16], u32>)>);
+
+impl Attempts {
+    fn may_try(&self, id: &[u8; 16], period: u64) -> bool {
+        let mut attempts = self.0.lock();
+        if attempts.0 != period {
+            *attempts = (period, HashMap::new());
+        }
+        let count = attempts.1.entry(*id).or_insert(0);
+        *count += 1;
+        *count <= ATTEMPTS_MAX
+    }
+}
+
+fn solution(challenge: &Challenge, period: u64) -> String {
+    let hash = blake3::keyed_hash(&challenge.secret, &period.to_le_bytes());
+    let letter = |byte: &u8| ALPHABET.get(usize::from(byte % 16)).copied();
+    hash.as_bytes().iter().filter_map(letter).take(LETTERS).collect()
+}
+
+/// Returns the arrival time of the message and the challenge that a link names.
+fn find(api: &Api, name: &str) -> Option<(u64, Challenge)> {
+    let id = hex::FromHex::from_hex(name).ok()?;
+    let memory = api.antispam.state();
+    let memory = memory.read();
+    memory.challenges().find(&id).map(|(arrival_ms, challenge)| (arrival_ms, challenge.clone()))
+}
+
+/// Returns the HTML page on which a sender releases a quarantined message.
+#[utoipa::path(
+    get, path = "/release/{challenge}", operation_id = "show_release_page", tag = "quarantine",
+    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
+    responses(
+        (status = 200, description = "The page.", body = String, content_type = "text/html"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
+    ),
+    security(()),
+)]
+pub(crate) async fn show(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
+    let texts = Texts::for_request(&uri, &headers);
+    find(&api, &name)
+        .map_or_else(|| texts.outcome(Outcome::Gone), |(_, challenge)| texts.challenge(&challenge, false))
+}
+
+/// Verifies the solution of the CAPTCHA and releases the message. The response is an HTML page.
+#[utoipa::path(
+    post, path = "/release/{challenge}", operation_id = "release_by_sender", tag = "quarantine",
+    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
+    request_body(content = wire::ReleaseForm, content_type = "application/x-www-form-urlencoded"),
+    responses(
+        (status = 200, description = "The page.", body = String, content_type = "text/html"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
+    ),
+    security(()),
+)]
+pub(crate) async fn release(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    uri: Uri,
+    headers: HeaderMap,
+    Form(answer): Form<wire::ReleaseForm>,
+) -> Response {
+    let texts = Texts::for_request(&uri, &headers);
+    let Some((arrival_ms, challenge)) = find(&api, &name) else { return texts.outcome(Outcome::Gone) };
+    let period = now_ms() / PERIOD_MS;
+    if !api.attempts.may_try(&challenge.id, period) {
+        return texts.outcome(Outcome::TooManyAttempts);
+    }
+    let given: String = answer.captcha.to_lowercase().split_whitespace().collect();
+    if ![period, period.saturating_sub(1)].iter().any(|period| solution(&challenge, *period) == given) {
+        return texts.challenge(&challenge, true);
+    }
+    let delivered = match remote_location(&api, AccountId(challenge.account)) {
+        // The backend node verifies the solution again and renders the page.
+        Some(at) => match release_remotely(&api, at, &name, &given, texts.language).await {
+            Ok(page) => return page,
+            Err(failure) => Err(failure),
+        },
+        None => deliver(&api, arrival_ms, &challenge).await,
+    };
+    match delivered {
+        Ok(()) => texts.outcome(Outcome::Delivered),
+        Err(ApiError::UnknownMessage) => texts.outcome(Outcome::Gone),
+        Err(failure) => {
+            tracing::warn!(queue_id = challenge.trace, %failure, "cannot release a quarantined message for its sender");
+            texts.outcome(Outcome::Unavailable)
+        }
+    }
+}
+
+/// Forwards the correct solution to a node that hosts the recipient's shard.
+async fn release_remotely(
+    api: &Api,
+    at: AccountRef,
+    name: &str,
+    solution: &str,
+    language: &str,
+) -> Result<Response, ApiError> {
+    let request = Request::post(format!("/release/{name}?lang={language}"))
+        .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
+        .body(Body::from(format!("captcha={solution}")));
+    forward(api, None, at, request.map_err(|_| ApiError::Unexpected)?).await
+}
+
+async fn deliver(api: &Api, arrival_ms: u64, challenge: &Challenge) -> Result<(), ApiError> {
+    let account = AccountId(challenge.account);
+    let at = mailboxes::locate(api, account).await?;
+    let uid = quarantine::find_by_queue_id(api, at, &challenge.trace, arrival_ms).await?;
+    quarantine::release_one(api, at, uid).await?;
+    api.antispam.publish(Event::Released(challenge.id));
+    metrics::counter!("estafette_filter_challenges_total", "event" => "released").increment(1);
+    tracing::info!(
+        queue_id = challenge.trace,
+        sender = challenge.sender,
+        "quarantined message released by its sender"
+    );
+    // In an allowlist, `*` is a wildcard that would match other senders.
+    if api.antispam.allowlists_on_release(account) && !challenge.sender.contains('*') {
+        let change = FilterChange { allow: vec![challenge.sender.clone()], ..FilterChange::default() };
+        let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
+        // The message is delivered already, so this failure is only logged.
+        if let Err(error) = api.peers.change(Actor::System, Origin::Internal, change).await {
+            tracing::warn!(%error, "the sender of a released message could not be allowlisted");
+        }
+    }
+    Ok(())
+}
+
+/// Renders an image or a sound on a blocking thread. Only one runs at a time, which bounds the CPU
+/// that unauthenticated clients can use.
+async fn render_media(
+    api: &Api,
+    name: &str,
+    kind: &'static str,
+    make: impl FnOnce(String) -> Option<Vec<u8>> + Send + 'static,
+) -> Response {
+    let gone = || Texts::ENGLISH.outcome(Outcome::Gone);
+    let Some((_, challenge)) = find(api, name) else { return gone() };
+    let Ok(_turn) = api.captcha_rendering.acquire().await else { return gone() };
+    let solution = solution(&challenge, now_ms() / PERIOD_MS);
+    match tokio::task::spawn_blocking(move || make(solution)).await {
+        Ok(Some(bytes)) => {
+            ([(header::CONTENT_TYPE, kind), (header::CACHE_CONTROL, "no-store")], bytes).into_response()
+        }
+        _ => gone(),
+    }
+}
+
+fn drawn(solution: &str) -> Captcha {
+    let mut captcha = Captcha::new();
+    for letter in solution.chars() {
+        captcha.set_chars(&[letter]).add_char();
+    }
+    captcha
+}
+
+/// Returns the CAPTCHA as a PNG image.
+#[utoipa::path(
+    get, path = "/release/{challenge}/captcha", operation_id = "show_captcha_image", tag = "quarantine",
+    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
+    responses(
+        (status = 200, description = "The image.", body = String, content_type = "image/png"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
+    ),
+    security(()),
+)]
+pub(crate) async fn captcha_image(State(api): State<Api>, Path(name): Path<String>) -> Response {
+    let draw = |solution: String| {
+        drawn(&solution)
+            .apply_filter(Noise::new(0.1))
+            .apply_filter(Wave::new(2.0, 12.0).horizontal())
+            .apply_filter(Wave::new(2.0, 12.0).vertical())
+            .view(220, 120)
+            .apply_filter(Dots::new(6).max_radius(7).min_radius(3))
+            .as_png()
+    };
+    render_media(&api, &name, "image/png", draw).await
+}
+
+/// Returns one letter of the CAPTCHA, from 1 to 5, as WAV audio.
+#[utoipa::path(
+    get, path = "/release/{challenge}/captcha/audio/{position}",
+    operation_id = "play_captcha_audio", tag = "quarantine",
+    params(
+        ("challenge" = String, Path, description = "The token from the link in the notice."),
+        ("position" = usize, Path, description = "The position of the letter, from 1."),
+    ),
+    responses(
+        (status = 200, description = "The audio.", body = String, content_type = "audio/wav"),
+        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
+    ),
+    security(()),
+)]
+pub(crate) async fn captcha_audio(
+    State(api): State<Api>,
+    Path((name, position)): Path<(String, usize)>,
+) -> Response {
+    let speak = move |solution: String| {
+        let letter = solution.chars().nth(position.checked_sub(1)?)?;
+        drawn(&letter.to_string()).as_wav().pop().flatten()
+    };
+    render_media(&api, &name, "audio/wav", speak).await
+}

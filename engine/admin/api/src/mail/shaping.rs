@@ -1,0 +1,78 @@
+//! Handlers for `/queue/destinations`, the state of traffic shaping.
+
+use crate::http::caller::Caller;
+use crate::http::extract::PathParams;
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_outbound::SiteReport;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(resume))
+}
+
+fn to_wire(site: SiteReport, now_ms: u64) -> wire::QueueDestination {
+    let unreachable = site.unreachable.into_iter().map(|one| wire::QueueSuspension {
+        destination: one.destination,
+        reply: one.reply,
+        next_ms: now_ms.saturating_add(one.retry_in_ms),
+    });
+    wire::QueueDestination {
+        name: site.name,
+        pool: Some(site.pool).filter(|pool| !pool.is_empty()),
+        connections: site.connections,
+        max_connections: site.max_connections,
+        messages_per_connection: Some(site.messages_per_connection).filter(|limit| *limit > 0),
+        messages_per_minute: Some(site.messages_per_minute).filter(|limit| *limit > 0),
+        waiting_domains: site.waiting,
+        slow_down: site.slow_down.map(|slow| wire::QueueSlowDown {
+            until_ms: now_ms.saturating_add(slow.left_ms),
+            reply: slow.reply,
+        }),
+        unreachable: unreachable.collect(),
+    }
+}
+
+/// Lists the destinations that are in use, slowed down or unreachable.
+#[utoipa::path(
+    get, path = "/queue/destinations", operation_id = "list_queue_destinations", tag = "queue",
+    responses((status = 200, description = "Success.", body = wire::QueueDestinations)),
+)]
+pub(crate) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::QueueDestinations>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let (sites, missing) = api.shaper.destinations().await;
+    let now_ms = estafette_storage::now_ms();
+    Ok(Json(wire::QueueDestinations {
+        items: sites.into_iter().map(|site| to_wire(site, now_ms)).collect(),
+        missing_nodes: missing.into_iter().map(|node| node.0).collect(),
+    }))
+}
+
+/// Ends the slow-down of a destination, in all pools and on all nodes.
+#[utoipa::path(
+    post, path = "/queue/destinations/{name}/resume",
+    operation_id = "resume_queue_destination", tag = "queue",
+    params(("name" = String, Path, description = "The name of the destination.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+pub(crate) async fn resume(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    match api.shaper.resume(&name).await {
+        true => Ok(Json(wire::Empty {})),
+        false => Err(ApiError::invalid(
+            "name",
+            "not-slowed-down",
+            "no destination with this name is slowed down; see `estafette queue destinations`",
+        )),
+    }
+}

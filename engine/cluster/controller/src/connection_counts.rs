@@ -1,0 +1,193 @@
+//! The cluster-wide connection limit: each node reports its busiest client addresses to the others.
+//!
+//! The counts are approximate. They are not stored, and no session waits for them. They omit what
+//! has not been reported yet, addresses below a small share of the limit ([`SHARE`]), and all but
+//! [`ADDRESSES_MAX`] addresses per node. The counts of an unreachable or silent node are dropped,
+//! because its clients reconnect to the others.
+//!
+//! Wire format: a version byte, then a postcard list of addresses with their session counts.
+
+use bytes::Bytes;
+use estafette_mesh::BoxFuture;
+use estafette_node::{Peers, RequestHandler, Service};
+use estafette_raft::{Channel, NodeId};
+use estafette_reactor::ConnectionLimiter;
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, HashMap};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior};
+
+const VERSION: u8 = 1;
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a report is counted.
+const REPORT_LIFETIME: Duration = Duration::from_secs(5);
+const SEND_TIMEOUT: Duration = REPORT_INTERVAL;
+/// The most addresses in one report.
+const ADDRESSES_MAX: usize = 4096;
+/// The unreported sessions of all nodes add up to less than the limit divided by this.
+const SHARE: usize = 16;
+
+/// Client addresses and their session counts on one node.
+type Counts = Vec<(IpAddr, u32)>;
+
+/// The last report of each node, and when it arrived.
+type LastReports = BTreeMap<NodeId, (Instant, Counts)>;
+
+#[derive(Default)]
+struct Reports(Mutex<LastReports>);
+
+impl Reports {
+    /// Drops the reports of all other nodes.
+    fn keep(&self, nodes: &[NodeId]) {
+        self.0.lock().retain(|node, _| nodes.contains(node));
+    }
+
+    fn insert(&self, from: NodeId, counts: Counts, now: Instant) {
+        self.0.lock().insert(from, (now, counts));
+    }
+
+    /// Passes the current sums to the limiter. The lock is held meanwhile, so that the latest sums
+    /// win.
+    fn update(&self, limiter: &ConnectionLimiter, now: Instant) {
+        let mut received = self.0.lock();
+        limiter.set_remote_counts(sum(&mut received, now));
+    }
+}
+
+/// Sums the sessions per address over the current reports, and drops expired reports.
+fn sum(received: &mut LastReports, now: Instant) -> HashMap<IpAddr, usize> {
+    received.retain(|_, (since, _)| now.saturating_duration_since(*since) < REPORT_LIFETIME);
+    let mut all: HashMap<IpAddr, usize> = HashMap::new();
+    for (address, sessions) in received.values().flat_map(|(_, counts)| counts) {
+        let of_address = all.entry(*address).or_default();
+        *of_address = of_address.saturating_add(usize::try_from(*sessions).unwrap_or(usize::MAX));
+    }
+    all
+}
+
+/// The smallest session count that is reported.
+fn report_threshold(limit: usize, nodes: usize) -> usize {
+    (limit / SHARE / nodes.max(1)).max(1)
+}
+
+/// Shares the session counts of busy client addresses with the other nodes.
+pub struct ConnectionCounts {
+    peers: Arc<Peers>,
+    limiter: ConnectionLimiter,
+    reports: Reports,
+}
+
+impl ConnectionCounts {
+    /// Starts sending the counts of `limiter`, and adds those of the other nodes to it.
+    pub fn start(peers: Arc<Peers>, limiter: ConnectionLimiter, tasks: &mut JoinSet<()>) {
+        let counts = Arc::new(ConnectionCounts { peers, limiter, reports: Reports::default() });
+        counts.peers.network().handlers().register(Service::ConnectionCounts, &counts);
+        tasks.spawn(broadcast(counts));
+    }
+}
+
+async fn broadcast(counts: Arc<ConnectionCounts>) {
+    let ConnectionCounts { peers, limiter, reports } = &*counts;
+    let (mut was_empty, mut turns) = (true, tokio::time::interval(REPORT_INTERVAL));
+    turns.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        turns.tick().await;
+        let others = peers.connected();
+        reports.keep(&others);
+        reports.update(limiter, Instant::now());
+        let from = report_threshold(limiter.limits().sessions_per_address, others.len() + 1);
+        let busiest = if others.is_empty() { Vec::new() } else { limiter.busiest(from, ADDRESSES_MAX) };
+        // An empty report is sent only once. A node that misses it lets the previous one expire.
+        if busiest.is_empty() && was_empty {
+            continue;
+        }
+        was_empty = busiest.is_empty();
+        let counts = encode(busiest);
+        let send = |node| {
+            peers.network().call(node, Service::ConnectionCounts, Channel::Entries, vec![counts.clone()])
+        };
+        let received = others.iter().map(|node| tokio::time::timeout(SEND_TIMEOUT, send(*node)));
+        // A lost report is replaced by the next one.
+        join_all(received).await;
+    }
+}
+
+impl RequestHandler for ConnectionCounts {
+    fn handle(self: Arc<Self>, from: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        match decode(&request) {
+            Some(counts) => {
+                let now = Instant::now();
+                self.reports.insert(from, counts, now);
+                self.reports.update(&self.limiter, now);
+            }
+            None => tracing::debug!(%from, "invalid connection count report"),
+        }
+        Box::pin(async { Bytes::new() })
+    }
+}
+
+fn encode(busiest: Vec<(IpAddr, usize)>) -> Bytes {
+    let sessions = |count| u32::try_from(count).unwrap_or(u32::MAX);
+    let counts: Counts = busiest.into_iter().map(|(address, count)| (address, sessions(count))).collect();
+    // Encoding into memory cannot fail, and the receiver would ignore an empty report.
+    postcard::to_extend(&counts, vec![VERSION]).unwrap_or_default().into()
+}
+
+fn decode(report: &[u8]) -> Option<Counts> {
+    let (version, rest) = report.split_first()?;
+    let counts: Counts = postcard::from_bytes(rest).ok()?;
+    (*version == VERSION && counts.len() <= ADDRESSES_MAX).then_some(counts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ONE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(192, 0, 2, 1));
+    const OTHER: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(192, 0, 2, 2));
+
+    fn at(reports: &Reports, now: Instant) -> HashMap<IpAddr, usize> {
+        sum(&mut reports.0.lock(), now)
+    }
+
+    #[test]
+    fn the_last_report_of_each_node_counts_until_it_expires() {
+        let (reports, now) = (Reports::default(), Instant::now());
+        reports.insert(NodeId(2), vec![(ONE, 900)], now);
+        reports.insert(NodeId(2), vec![(ONE, 10), (OTHER, 1)], now);
+        reports.insert(NodeId(3), vec![(ONE, 5)], now + Duration::from_secs(3));
+        assert_eq!(at(&reports, now + Duration::from_secs(3)), HashMap::from([(ONE, 15), (OTHER, 1)]));
+        assert_eq!(at(&reports, now + REPORT_LIFETIME), HashMap::from([(ONE, 5)]));
+        assert!(at(&reports, now + REPORT_LIFETIME * 2).is_empty());
+        reports.insert(NodeId(2), vec![(ONE, 7)], now);
+        reports.insert(NodeId(3), vec![(ONE, 5)], now);
+        reports.keep(&[NodeId(3)]);
+        assert_eq!(at(&reports, now), HashMap::from([(ONE, 5)]), "an unreachable node has no sessions");
+    }
+
+    #[test]
+    fn unreported_sessions_are_a_small_share_of_the_limit() {
+        for (limit, nodes) in [(10_000, 3), (100, 5), (1_000_000, 40), (16, 1)] {
+            let from = report_threshold(limit, nodes);
+            assert!((from - 1) * nodes <= limit / SHARE, "{limit} {nodes} {from}");
+        }
+        assert_eq!(
+            (report_threshold(10_000, 3), report_threshold(20, 3), report_threshold(0, 0)),
+            (208, 1, 1)
+        );
+    }
+
+    #[test]
+    fn reports_round_trip() {
+        let report = encode(vec![(ONE, 300), ("2001:db8::".parse().unwrap(), 1)]);
+        assert_eq!(&report[..9], [1, 2, 0, 192, 0, 2, 1, 0xac, 2]);
+        assert_eq!(decode(&report).unwrap(), [(ONE, 300), ("2001:db8::".parse().unwrap(), 1)]);
+        assert_eq!(decode(&encode(Vec::new())).unwrap(), []);
+        assert!(decode(&[]).is_none() && decode(&[2, 0]).is_none() && decode(&report[..8]).is_none());
+        assert!(decode(&encode(vec![(ONE, 1); ADDRESSES_MAX + 1])).is_none());
+    }
+}

@@ -1,0 +1,42 @@
+//! Errors of membership changes and of the controllers.
+
+use std::path::PathBuf;
+
+/// A failure of a cluster operation.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The directory, the node's identity or the transport failed.
+    #[error(transparent)]
+    Peers(#[from] estafette_node::Error),
+    /// A Raft group is unavailable or has failed.
+    #[error(transparent)]
+    Raft(#[from] estafette_raft::Error),
+    /// A key or certificate could not be made.
+    #[error(transparent)]
+    Mesh(#[from] estafette_mesh::Error),
+    /// The node is a member already.
+    #[error(
+        "this node is already a member of a cluster; it can join another only with an empty data directory"
+    )]
+    Joined,
+    /// A node can join only with an empty data directory.
+    #[error("{} is not empty; a node can join only with an empty data directory", .0.display())]
+    NotEmpty(PathBuf),
+    /// The text is not a join token, or is one of a newer version.
+    #[error("invalid join token, or a token of a newer version")]
+    Token,
+    /// The advertised address is a wildcard.
+    #[error(
+        "other nodes cannot connect to {0}: set `cluster.advertise` to the host and port at which they reach this node"
+    )]
+    Advertised(String),
+    /// No member accepted the join request.
+    #[error("the cluster rejected the join request: {0}")]
+    NotAdmitted(String),
+    /// The operating system's random number generator failed.
+    #[error("the system's random number generator failed")]
+    Random,
+    /// `cluster recover` is not possible, or has failed.
+    #[error("cannot recover: {0}")]
+    Recovery(String),
+}

@@ -1,0 +1,239 @@
+//! Both sides of the join protocol: the request of a new node, and the response of a member.
+//!
+//! The new node generates its key and sends only the public part. The cluster stores only the hash
+//! of a token's secret. Joining is idempotent: a retry from the same data directory presents the same
+//! key and gets the same node id.
+
+use crate::init::{authority_of, key_hash};
+use crate::{Error, JoinToken, Membership};
+use bytes::Bytes;
+use estafette_directory::{Actor, Change, FORMAT_FIRST, FORMAT_NEWEST, Origin, Reply};
+use estafette_mesh::{BoxFuture, ClusterId, NodeKey, NodeName, PublicKey, request_join};
+use estafette_node::{CERTIFICATE_LIFE, JoinHandler, NodeIdentity, Peers, Settings, may_start};
+use estafette_raft::NodeId;
+use serde::{Deserialize, Serialize};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+const VERSION: u8 = 1;
+/// How long one member may take to respond.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// Holds the key until the join is complete.
+const KEY_FILE: &str = "joining.key";
+
+#[derive(Serialize, Deserialize)]
+struct JoinRequest {
+    version: u8,
+    secret: [u8; 32],
+    public_key: [u8; 32],
+    address: String,
+    label: String,
+}
+
+#[derive(Serialize, Deserialize)]
+struct JoinResponse {
+    version: u8,
+    node: u64,
+    certificate: Vec<u8>,
+    authority: Vec<u8>,
+    peers: Vec<(u64, String)>,
+}
+
+impl JoinHandler for Membership {
+    fn join(self: Arc<Self>, from: SocketAddr, request: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
+        Box::pin(async move { admit(&self.peers, from, request).await })
+    }
+}
+
+/// Admits a node, or returns the reason for rejecting it.
+async fn admit(peers: &Peers, from: SocketAddr, request: Bytes) -> Result<Bytes, String> {
+    let (join_request, rest) = postcard::take_from_bytes::<JoinRequest>(&request)
+        .ok()
+        .filter(|(join_request, _)| join_request.version == VERSION)
+        .ok_or("the join request is from an incompatible version")?;
+    // The highest format of the new node follows the request, where older members ignore it.
+    let (supported, active) =
+        (postcard::from_bytes(rest).unwrap_or(FORMAT_FIRST), peers.directory().read().format());
+    if supported < active {
+        return Err(format!(
+            "the cluster uses format {active}, which this program does not support; upgrade it"
+        ));
+    }
+    let admitted = match admit_known(peers, from, join_request).await {
+        Ok(admitted) => admitted,
+        Err(Error::Peers(estafette_node::Error::Refused(refusal))) => return Err(refusal.to_string()),
+        Err(error) => {
+            tracing::warn!(%from, %error, "cannot admit a node");
+            return Err(format!("the cluster cannot admit a node now: {error}"));
+        }
+    };
+    postcard::to_allocvec(&admitted).map(Bytes::from).map_err(|error| error.to_string())
+}
+
+async fn admit_known(
+    peers: &Peers,
+    from: SocketAddr,
+    join_request: JoinRequest,
+) -> Result<JoinResponse, Error> {
+    let (_, authority) = authority_of(peers.directory())?;
+    let change = Change::AdmitNode {
+        secret_hash: JoinToken::secret_hash(&join_request.secret),
+        key_hash: key_hash(&join_request.public_key),
+        address: join_request.address,
+        zone: join_request.label,
+    };
+    let reply = peers.change(Actor::System, Origin::Client(from.ip()), change).await?;
+    let Reply::Node(node) = reply else {
+        return Err(Error::NotAdmitted("unexpected reply from the directory".to_owned()));
+    };
+    let certificate =
+        authority.certify(NodeName(node.0), PublicKey(join_request.public_key), CERTIFICATE_LIFE)?;
+    let nodes = peers.directory().read().nodes().map(|node| (node.id.0, node.address.clone())).collect();
+    peers.sync_nodes();
+    tracing::info!(%node, %from, "node admitted");
+    Ok(JoinResponse {
+        version: VERSION,
+        node: node.0,
+        certificate,
+        authority: authority.certificate().to_vec(),
+        peers: nodes,
+    })
+}
+
+/// The result of [`join`].
+#[derive(Debug, PartialEq, Eq)]
+pub struct Joined {
+    /// The id that the cluster assigned.
+    pub node: NodeId,
+    /// Whether the node had joined before and its server has not been started since.
+    pub already: bool,
+}
+
+/// Joins a cluster with an empty data directory. The node's server is started afterwards.
+///
+/// # Errors
+/// [`Error::NotEmpty`], [`Error::Joined`], [`Error::Advertised`]; [`Error::NotAdmitted`] with the
+/// cluster's reason.
+pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result<Joined, Error> {
+    let (cluster, has_store) = (ClusterId(token.cluster), data.join("store").exists());
+    may_start(data)?;
+    match NodeIdentity::read(data)? {
+        Some(identity) if identity.cluster() == Some(cluster) && !has_store => {
+            let _ = std::fs::remove_file(data.join(KEY_FILE));
+            return Ok(Joined { node: identity.node, already: true });
+        }
+        Some(_) => return Err(Error::Joined),
+        None if has_store => return Err(Error::NotEmpty(data.to_owned())),
+        None => {}
+    }
+    let address = settings.advertised().map_err(Error::Advertised)?;
+    let key = key(data)?;
+    let public = key.public_key()?;
+    let join_request = JoinRequest {
+        version: VERSION,
+        secret: token.secret,
+        public_key: public.0,
+        address,
+        label: settings.zone.clone(),
+    };
+    let request =
+        Bytes::from(postcard::to_allocvec(&(join_request, FORMAT_NEWEST)).map_err(|_| Error::Token)?);
+    let admitted = request_admission(token, request).await?;
+    let node = NodeId(admitted.node);
+    let peers = admitted.peers.into_iter().map(|(node, address)| (NodeId(node), address)).collect();
+    let identity = NodeIdentity::new(cluster, node, &key, admitted.certificate, admitted.authority, peers);
+    identity.write(data)?;
+    let _ = std::fs::remove_file(data.join(KEY_FILE));
+    Ok(Joined { node, already: false })
+}
+
+/// Tries the token's members in order until one admits the node. A rejection is reported in
+/// preference to a connection failure.
+async fn request_admission(token: &JoinToken, request: Bytes) -> Result<JoinResponse, Error> {
+    let (mut refused, mut unreachable) = (None, None);
+    for address in &token.addresses {
+        let join_request = request_join(
+            address,
+            ClusterId(token.cluster),
+            token.fingerprint,
+            request.clone(),
+            REQUEST_TIMEOUT,
+        );
+        let error = match join_request.await {
+            Ok(answer) => return postcard::from_bytes(&answer).map_err(|_| Error::Token),
+            Err(error) => error,
+        };
+        let is_rejection = matches!(error, estafette_mesh::Error::Refused { .. });
+        let slot = if is_rejection { &mut refused } else { &mut unreachable };
+        *slot = Some(format!("{address}: {error}"));
+    }
+    let problem = refused.or(unreachable).unwrap_or_else(|| "the token contains no address".to_owned());
+    Err(Error::NotAdmitted(problem))
+}
+
+/// Loads the key of an interrupted join, or generates and stores a new one.
+fn key(data: &Path) -> Result<NodeKey, Error> {
+    use std::io::Write;
+    use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+    let path = data.join(KEY_FILE);
+    let failed = |source| estafette_node::Error::File { path: path.clone(), source };
+    if let Ok(bytes) = std::fs::read(&path)
+        && let Ok(key) = NodeKey::from_pkcs8(&bytes)
+    {
+        return Ok(key);
+    }
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(data).map_err(failed)?;
+    let key = NodeKey::create()?;
+    let mut options = std::fs::OpenOptions::new();
+    let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&path).map_err(failed)?;
+    file.write_all(key.pkcs8()).and_then(|()| file.sync_all()).map_err(failed)?;
+    Ok(key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use estafette_mesh::Authority;
+    use estafette_node::mark_removed;
+
+    #[tokio::test]
+    async fn joining_is_idempotent_until_the_first_start() {
+        let (folder, id) = (tempfile::tempdir().unwrap(), ClusterId([7; 16]));
+        let (authority, key) = (Authority::create(id).unwrap(), NodeKey::create().unwrap());
+        let certificate =
+            authority.certify(NodeName(3), key.public_key().unwrap(), CERTIFICATE_LIFE).unwrap();
+        let authority = authority.certificate().to_vec();
+        NodeIdentity::new(id, NodeId(3), &key, certificate, authority, Vec::new())
+            .write(folder.path())
+            .unwrap();
+        let join = async |cluster| {
+            let token = JoinToken { cluster, fingerprint: [0; 32], secret: [0; 32], addresses: Vec::new() };
+            super::join(folder.path(), &Settings::default(), &token).await
+        };
+        assert_eq!(join(id.0).await.unwrap(), Joined { node: NodeId(3), already: true });
+        assert!(matches!(join([8; 16]).await, Err(Error::Joined)));
+        mark_removed(folder.path()).unwrap();
+        assert!(matches!(join(id.0).await, Err(Error::Peers(estafette_node::Error::Removed(_)))));
+        std::fs::remove_file(folder.path().join("cluster/removed")).unwrap();
+        std::fs::create_dir(folder.path().join("store")).unwrap();
+        assert!(matches!(join(id.0).await, Err(Error::Joined)));
+    }
+
+    /// No address responds, so the error names the last one.
+    #[tokio::test]
+    async fn a_joining_node_tries_all_members() {
+        let authority = Authority::create(ClusterId([7; 16])).unwrap();
+        let nobody = || std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+        let addresses = vec![nobody(), nobody()];
+        let token = JoinToken {
+            cluster: [7; 16],
+            fingerprint: authority.fingerprint(),
+            secret: [0; 32],
+            addresses: addresses.clone(),
+        };
+        let error = request_admission(&token, Bytes::new()).await.err().unwrap().to_string();
+        assert!(error.contains(&addresses[1]), "{error}");
+    }
+}

@@ -1,0 +1,136 @@
+//! The controllers that keep a cluster in its desired state.
+//!
+//! [`ClusterController`] runs on every node. It opens the groups that the directory places there
+//! (`groups`), repairs blobs (`repair`) and finishes interrupted deletions (`orphans`). On the leader
+//! of the control group it also reconciles group membership (`reconciler`) and migrates accounts
+//! (`migration`). It reaches other nodes only through [`estafette_node::Network`], so the simulator
+//! runs the same code.
+//!
+//! [`Membership`] initializes a cluster, admits nodes and renews this node's certificate.
+//! [`Shutdown`] coordinates a cluster-wide stop, and [`ConnectionCounts`] shares session counts.
+//! [`recovery`] lets one node continue after the quorum is lost for good.
+//!
+//! Invariant: every step follows from the directory and the groups' state, so a controller that
+//! stops at any point can be continued by another node.
+//!
+//! ```no_run
+//! use estafette_controller::{ClusterController, Settings};
+//!
+//! # fn example(mail: std::sync::Arc<estafette_mailstore::MailStore>) {
+//! let settings =
+//!     Settings { shards_per_node: 2, repair_bytes_per_second: 32 << 20, scrub_bytes_per_second: 0 };
+//! let mut tasks = tokio::task::JoinSet::new();
+//! ClusterController::new(settings, mail).start(&mut tasks);
+//! # }
+//! ```
+#![forbid(unsafe_code)]
+
+mod connection_counts;
+mod error;
+mod failure;
+mod groups;
+mod init;
+mod join;
+mod members;
+mod migration;
+mod orphans;
+mod purges;
+mod reconciler;
+pub mod recovery;
+mod repair;
+mod replicas;
+mod report;
+mod shutdown;
+mod throttle;
+mod token;
+mod upgrade;
+
+pub use connection_counts::ConnectionCounts;
+pub use error::Error;
+pub use failure::{StoreFailure, is_dispensable};
+pub use init::{Membership, TOKEN_VALID_MS};
+pub use join::{Joined, join};
+pub use migration::rebalance::{Planned, plan as plan_rebalance};
+pub use shutdown::Shutdown;
+pub use token::JoinToken;
+pub use upgrade::activate_format;
+
+use estafette_mailstore::MailStore;
+use estafette_node::Peers;
+use estafette_types::{AccountId, ShardId};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::task::JoinSet;
+
+/// The settings that the controllers use.
+#[derive(Clone, Copy, Debug)]
+pub struct Settings {
+    /// Shards to add for each node that joins.
+    pub shards_per_node: u32,
+    /// The rate limit for fetching missing blobs, in bytes per second.
+    pub repair_bytes_per_second: u64,
+    /// The rate at which stored blobs are verified, in bytes per second; 0 disables the scrub.
+    pub scrub_bytes_per_second: u64,
+}
+
+/// The controllers of one node.
+pub struct ClusterController {
+    settings: Settings,
+    peers: Arc<Peers>,
+    mail: Arc<MailStore>,
+    /// Set when all other nodes have reported for a while that this node was removed.
+    removed: AtomicBool,
+    /// The last error of each failing migration. Filled only on the leader of the control group.
+    migration_errors: Mutex<BTreeMap<AccountId, String>>,
+    /// The source and target shards of migrations, of which the leader needs local replicas.
+    migration_shards: Mutex<BTreeSet<ShardId>>,
+}
+
+impl ClusterController {
+    /// Creates the controllers without starting them.
+    pub fn new(settings: Settings, mail: Arc<MailStore>) -> Arc<ClusterController> {
+        Arc::new(ClusterController {
+            settings,
+            peers: Arc::clone(mail.peers()),
+            mail,
+            removed: AtomicBool::new(false),
+            migration_errors: Mutex::default(),
+            migration_shards: Mutex::default(),
+        })
+    }
+
+    /// Starts all controllers. They run until `tasks` is aborted.
+    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        tasks.spawn(groups::follow(Arc::clone(self)));
+        tasks.spawn(reconciler::run(Arc::clone(self)));
+        self.start_migrations(tasks);
+        tasks.spawn(migration::automatic::run(Arc::clone(&self.peers)));
+        tasks.spawn(orphans::run(Arc::clone(&self.mail)));
+        tasks.spawn(purges::run(Arc::clone(&self.mail)));
+        tasks.spawn(repair::fetch_missing(Arc::clone(&self.mail), self.settings.repair_bytes_per_second));
+        tasks.spawn(repair::replace_damaged(Arc::clone(&self.mail)));
+        tasks.spawn(repair::scrub(self.mail.store().clone(), self.settings.scrub_bytes_per_second));
+        tasks.spawn(failure::yield_leadership_when_full(Arc::clone(&self.mail)));
+    }
+
+    /// Starts only the migration scheduler.
+    pub fn start_migrations(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        tasks.spawn(migration::scheduler::run(Arc::clone(self)));
+    }
+
+    /// Whether this node has been removed from the cluster.
+    pub fn is_removed(&self) -> bool {
+        self.removed.load(Ordering::Relaxed)
+    }
+
+    /// Why the migration of an account fails. Known only on the leader of the control group.
+    pub fn migration_error(&self, account: AccountId) -> Option<String> {
+        self.migration_errors.lock().get(&account).cloned()
+    }
+
+    fn migration_shards(&self) -> BTreeSet<ShardId> {
+        self.migration_shards.lock().clone()
+    }
+}

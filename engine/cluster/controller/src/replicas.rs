@@ -1,0 +1,10 @@
+//! Checks that a replica is complete, before it becomes a voter and before an account migrates to
+//! it.
+
+use estafette_node::Peers;
+use estafette_raft::{NodeId, Status};
+
+/// Whether `node` has nearly all entries according to the leader's `status`, and lacks no blob.
+pub(crate) async fn is_complete_replica(peers: &Peers, status: &Status, node: NodeId) -> bool {
+    status.is_caught_up(node) && peers.raft().has_all_blobs(node).await
+}

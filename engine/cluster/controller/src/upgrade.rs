@@ -1,0 +1,45 @@
+//! Activates a cluster format once every node offers it (decision 074).
+//!
+//! Invariant: a node that is down or does not respond prevents the activation, whatever its state. It
+//! may come back with an older program.
+
+use crate::Error;
+use estafette_directory::{Change, FORMAT_NEWEST};
+use estafette_node::Peers;
+use futures_util::future::join_all;
+use std::sync::Arc;
+use std::time::Duration;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Raises the cluster format to the highest that all nodes offer.
+///
+/// # Errors
+/// [`Error::Peers`] if the change cannot be committed.
+pub async fn activate_format(peers: &Peers) -> Result<(), Error> {
+    let members =
+        || peers.directory().read().nodes().map(|node| node.id).chain([peers.id()]).collect::<Vec<_>>();
+    let (active, nodes) = (peers.directory().read().format(), members());
+    if active >= FORMAT_NEWEST {
+        return Ok(());
+    }
+    // `None` is the lowest.
+    let offered = join_all(nodes.iter().map(|node| peers.format_of(*node))).await.into_iter().min().flatten();
+    if let Some(format) = offered.filter(|format| *format > active && nodes == members()) {
+        peers.system_change(Change::ActivateFormat { format }).await?;
+        tracing::info!(format, "cluster format activated; older programs can no longer run on this data");
+    }
+    Ok(())
+}
+
+/// Activates formats whenever this node leads the control group.
+pub(crate) async fn run(peers: Arc<Peers>) {
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if peers.control().group().is_leader()
+            && let Err(error) = activate_format(&peers).await
+        {
+            tracing::warn!(%error, "cannot activate the cluster format; will retry");
+        }
+    }
+}

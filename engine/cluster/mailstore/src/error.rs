@@ -1,0 +1,129 @@
+//! Errors of mailbox and queue operations.
+
+use estafette_mailbox::Refusal;
+use estafette_storage::BlobHash;
+use estafette_types::{AccountId, ShardId};
+
+/// A failure of the mail store. Protocol adapters turn it into their own replies.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The command is invalid or exceeds a limit. Nothing was changed.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// The selected mailbox was deleted.
+    #[error("the mailbox was deleted")]
+    MailboxGone,
+    /// The account moved to another shard during a read. See [`crate::AccountSession::recover`].
+    #[error("the account has migrated to another shard")]
+    Relocated,
+    /// Only other nodes hold the account's shard now.
+    #[error("the account is no longer served by this node")]
+    Remote,
+    /// The disk is full or has failed, so no new mail is accepted.
+    #[error("the disk is nearly full, so new mail is deferred; free some space")]
+    DiskFull,
+    /// The shard's group did not commit the proposal, or its outcome is unknown.
+    #[error(transparent)]
+    Raft(#[from] estafette_raft::Error),
+    /// The store failed.
+    #[error(transparent)]
+    Storage(#[from] estafette_storage::Error),
+    /// Mailbox rows cannot be read.
+    #[error(transparent)]
+    Mailbox(#[from] estafette_mailbox::Error),
+    /// Queue rows or responses cannot be read.
+    #[error(transparent)]
+    Queue(#[from] estafette_queue::Error),
+    /// Rows of the message log cannot be read.
+    #[error(transparent)]
+    MessageLog(#[from] estafette_message_log::Error),
+    /// Rows of support tickets cannot be read.
+    #[error(transparent)]
+    Tickets(#[from] estafette_tickets::Error),
+    /// No replica of the shard is known or reachable.
+    #[error("no replica of shard {0} is reachable")]
+    NoShard(ShardId),
+    /// The cutover of the account's migration took longer than the timeout.
+    #[error("account {} is migrating to another shard; try again later", .0.0)]
+    Migrating(AccountId),
+    /// The transfer of a blob that this replica lacks has failed or timed out.
+    #[error("cannot fetch messages from another node; try again later")]
+    FetchFailed,
+    /// No shard is available for a queue entry.
+    #[error("no shard is available for the mail queue")]
+    NoQueue,
+    /// The operating system's random number generator failed.
+    #[error("the operating system's random number generator failed")]
+    Random,
+    /// A bug: a response does not fit its command, or a worker thread panicked.
+    #[error("internal error: unexpected response")]
+    Unexpected,
+}
+
+impl From<estafette_search_index::Error> for Error {
+    fn from(error: estafette_search_index::Error) -> Error {
+        match error {
+            estafette_search_index::Error::Storage(error) => Error::Storage(error),
+            estafette_search_index::Error::Mailbox(error) => Error::Mailbox(error),
+            estafette_search_index::Error::TooManyTerms => Refusal::TooMuch.into(),
+        }
+    }
+}
+
+impl Error {
+    /// Whether a retry cannot help and an operator is needed.
+    pub fn is_fatal(&self) -> bool {
+        match self {
+            Error::Raft(error) => error.is_fatal(),
+            Error::Storage(error) | Error::Mailbox(estafette_mailbox::Error::Storage(error)) => {
+                error.is_fatal()
+            }
+            Error::Queue(error) => error.is_fatal(),
+            Error::Mailbox(_) | Error::MessageLog(_) | Error::Tickets(_) | Error::Unexpected => true,
+            Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
+            Error::DiskFull | Error::NoShard(_) | Error::Migrating(_) | Error::NoQueue => false,
+            Error::FetchFailed | Error::Random => false,
+        }
+    }
+
+    /// Whether the same request may succeed later without anybody's help. A missing blob does not
+    /// count: on a standalone node it is lost.
+    pub fn is_transient(&self) -> bool {
+        !self.is_fatal()
+            && self.missing_blob().is_none()
+            && !matches!(self, Error::Refused(_) | Error::MailboxGone)
+    }
+
+    /// Whether the node, as opposed to the account, is out of space.
+    pub fn is_disk_full(&self) -> bool {
+        use estafette_storage::Error::{Busy, Full};
+        matches!(
+            self,
+            Error::DiskFull
+                | Error::Raft(estafette_raft::Error::Full)
+                | Error::Storage(Full { .. } | Busy { .. })
+        )
+    }
+
+    /// Whether only this shard is unavailable, so that the queue of another shard may take the message.
+    pub fn is_shard_unavailable(&self) -> bool {
+        let transient =
+            matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient);
+        (transient || matches!(self, Error::NoShard(_) | Error::Migrating(_))) && !self.is_disk_full()
+    }
+
+    /// Whether the command may have taken effect although no response came.
+    pub fn is_uncertain(&self) -> bool {
+        matches!(self, Error::Raft(estafette_raft::Error::Interrupted { .. }))
+    }
+
+    /// The blob that a row refers to and this node does not have, if that is the cause.
+    pub fn missing_blob(&self) -> Option<BlobHash> {
+        use estafette_storage::Error::Missing;
+        match self {
+            Error::Storage(Missing { hash })
+            | Error::Mailbox(estafette_mailbox::Error::Storage(Missing { hash })) => Some(*hash),
+            _ => None,
+        }
+    }
+}

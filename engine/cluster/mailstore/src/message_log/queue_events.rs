@@ -1,0 +1,74 @@
+//! Derives the records of the message log from the changes of queue entries. Every replica does so
+//! while it applies the queue's command, so these records cost no proposal and are never lost.
+
+use estafette_message_log::{Body, Destination, Event, QueueId, Record, Reply, Status};
+use estafette_queue::{Cause, Change, DsnKind, LocalAction, Recipient, State};
+
+/// Returns the record of a change at the log's time `time_ms`, if it concerns any recipient.
+pub(crate) fn record_of(change: &Change, time_ms: u64) -> Option<Record> {
+    let entry = &change.after;
+    // A DSN's ID is derived as the sender does it.
+    let dsn = match change.cause {
+        Cause::DsnSent(DsnKind::Delay) => Some(change.id.derived(DsnKind::Delay.word(), &[])),
+        Cause::DsnSent(kind) => Some(change.id.derived(kind.word(), &change.recipients)),
+        _ => None,
+    };
+    let update = |index: &u32| {
+        let recipient = entry.recipients.get(usize::try_from(*index).ok()?)?;
+        // An auto-reply or a notification is logged as a message of its own.
+        let action = entry.local_actions.get(index);
+        if matches!(
+            action,
+            Some(LocalAction::AutoReply(_) | LocalAction::TransferredReply(..) | LocalAction::Notify(_))
+        ) {
+            return None;
+        }
+        let event =
+            Event { dsn: dsn.map(|id| QueueId(id.0)), ..event_of(change, *index, recipient, time_ms)? };
+        let remote = || Destination::Remote(recipient.address.to_string());
+        Some((recipient.local.map_or_else(remote, Destination::Mailbox), event))
+    };
+    let updates: Vec<_> = change.recipients.iter().filter_map(update).collect();
+    let body = (!updates.is_empty()).then_some(Body::Updates(updates))?;
+    Some(Record { id: QueueId(entry.message), arrival_ms: entry.created_ms, body })
+}
+
+fn event_of(change: &Change, index: u32, recipient: &Recipient, time_ms: u64) -> Option<Event> {
+    let (entry, event) = (&change.after, |status, text: String| Event::new(time_ms, status, text));
+    let reply = || {
+        let last = recipient.last.clone()?;
+        Some(Reply { host: last.server, code: last.code, status: last.status, text: last.text })
+    };
+    let hold = entry.control.hold.as_ref();
+    Some(match change.cause {
+        Cause::Enqueued | Cause::Held => event(Status::Held, format!("held: {}", hold?.reason)),
+        Cause::Unheld => event(Status::Queued, "released from the hold".to_owned()),
+        Cause::Rerouted => {
+            let status = if hold.is_some() { Status::Held } else { Status::Queued };
+            event(status, format!("rerouted to {}", entry.route(index).unwrap_or("its normal route")))
+        }
+        Cause::DsnSent(kind) => event(Status::Notified, format!("{} DSN sent", kind.word())),
+        Cause::Cancelled { bounce: true } if recipient.state == State::Failed => {
+            Event { reply: reply(), ..event(Status::Bounced, "bounced by an administrator".to_owned()) }
+        }
+        Cause::Cancelled { .. } if change.before.as_ref()?.pending().any(|(pending, _)| pending == index) => {
+            event(Status::Cancelled, "removed from the queue by an administrator".to_owned())
+        }
+        Cause::Attempted => {
+            let (status, text) = match recipient.state {
+                State::Pending if hold.is_some() => (Status::Held, "deferred, and held"),
+                State::Pending => (Status::Deferred, "deferred"),
+                State::Delivered => (Status::Delivered, "delivered"),
+                State::Relayed | State::Passed => (Status::Sent, "sent"),
+                State::Failed => (Status::Bounced, "bounced"),
+                State::Expired => (Status::Bounced, "bounced at the end of the queue lifetime"),
+            };
+            let (retry, earlier) = (entry.retry(index), change.before.as_ref()?.retry(index));
+            let attempt =
+                if recipient.is_pending() { retry.attempts } else { earlier.attempts.saturating_add(1) };
+            let next_ms = (status == Status::Deferred).then_some(retry.next_ms.max(time_ms));
+            Event { reply: reply(), attempt, next_ms, ..event(status, text.to_owned()) }
+        }
+        Cause::Cancelled { .. } | Cause::Retried | Cause::Other => return None,
+    })
+}

@@ -1,0 +1,111 @@
+//! Answers questions about the message log for the whole cluster.
+//!
+//! Every question goes to all shards, because the records of an account lie wherever its mail was
+//! handled: in the shards of its recipients, in any queue, and in the shard that it migrated from.
+
+use crate::MailStore;
+use estafette_mailbox::AccountRef;
+use estafette_message_log::{
+    Answer, Counters, CountersQuery, Hits, Position, Query, QueueId, Record, Search, Total, Trace, Viewer,
+};
+use estafette_types::{AccountId, ShardId};
+use futures_util::future::join_all;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The combined answer of all shards.
+#[derive(Clone, Debug)]
+pub struct Gathered<T> {
+    /// The answer.
+    pub value: T,
+    /// The shards that did not respond, or that have no quorum and may be out of date.
+    pub unreachable: BTreeSet<ShardId>,
+}
+
+/// One page of a search.
+#[derive(Clone, Debug, Default)]
+pub struct TracePage {
+    /// The matches, in order.
+    pub traces: Vec<Trace>,
+    /// Where the next page begins, if there may be one.
+    pub next: Option<Position>,
+}
+
+impl MailStore {
+    /// Searches the log.
+    pub async fn search_log(&self, search: Search) -> Gathered<TracePage> {
+        let mut unreachable = BTreeSet::new();
+        let answers = self.ask_all(Query::Search(Box::new(search.clone())), &mut unreachable).await;
+        let hits = answers.into_iter().filter_map(|answer| match answer {
+            Answer::Hits(hits) => Some(hits),
+            _ => None,
+        });
+        let Hits { positions, next } = Hits::merge(hits.collect(), search.limit, search.after.is_some());
+        let mut records = BTreeMap::<QueueId, Vec<Record>>::new();
+        if !positions.is_empty() {
+            for record in self.records(Query::Records(positions.clone()), &mut unreachable).await {
+                records.entry(record.id).or_default().push(record);
+            }
+        }
+        let traces =
+            positions.iter().filter_map(|at| Trace::assemble(records.remove(&at.id)?, &search.viewer));
+        // Another shard may know of a later status.
+        let traces = traces.filter(|trace| search.filter.matches(trace)).collect();
+        Gathered { value: TracePage { traces, next }, unreachable }
+    }
+
+    /// Returns the history of one message, as far as the viewer may see it.
+    pub async fn trace(&self, id: QueueId, viewer: &Viewer) -> Gathered<Option<Trace>> {
+        let mut unreachable = BTreeSet::new();
+        let records = self.records(Query::Message(id), &mut unreachable).await;
+        Gathered { value: Trace::assemble(records, viewer), unreachable }
+    }
+
+    /// Sums daily counters.
+    pub async fn log_counters(&self, query: CountersQuery) -> Gathered<BTreeMap<Total, Counters>> {
+        let (mut value, mut unreachable) = (BTreeMap::<Total, Counters>::new(), BTreeSet::new());
+        for answer in self.ask_all(Query::Counters(query), &mut unreachable).await {
+            if let Answer::Counters(sums) = answer {
+                sums.into_iter().for_each(|(total, counters)| value.entry(total).or_default().add(&counters));
+            }
+        }
+        Gathered { value, unreachable }
+    }
+
+    /// Whether the local rows of the account's shard show that the filter passed exactly this blob
+    /// to it. Blocks.
+    pub fn has_local_receipt(&self, at: AccountRef, id: QueueId, blob: &[u8; 32]) -> bool {
+        let query = Query::Records(vec![Position { time_ms: id.time_ms(), id }]);
+        let Ok(Answer::Records(records)) = query.run(&self.store, at.shard) else { return false };
+        records.iter().any(|record| record.is_receipt(at.account, blob))
+    }
+
+    /// Like [`MailStore::has_local_receipt`], for all shards that respond.
+    pub async fn has_receipt(&self, account: AccountId, id: QueueId, blob: &[u8; 32]) -> bool {
+        let query = Query::Records(vec![Position { time_ms: id.time_ms(), id }]);
+        self.records(query, &mut BTreeSet::new()).await.iter().any(|record| record.is_receipt(account, blob))
+    }
+
+    async fn records(&self, query: Query, unreachable: &mut BTreeSet<ShardId>) -> Vec<Record> {
+        let of = |answer| match answer {
+            Answer::Records(records) => records,
+            _ => Vec::new(),
+        };
+        self.ask_all(query, unreachable).await.into_iter().flat_map(of).collect()
+    }
+
+    pub(super) async fn ask_all(&self, query: Query, unreachable: &mut BTreeSet<ShardId>) -> Vec<Answer> {
+        let shards = self.directory().read().shards().to_vec();
+        let responses = join_all(shards.iter().map(|shard| self.query_log(*shard, query.clone()))).await;
+        let mut answers = Vec::new();
+        for (shard, response) in shards.into_iter().zip(responses) {
+            if !matches!(response, Ok((_, true))) {
+                unreachable.insert(shard);
+            }
+            match response {
+                Ok((answer, _)) => answers.push(answer),
+                Err(error) => tracing::warn!(%shard, %error, "cannot read the message log"),
+            }
+        }
+        answers
+    }
+}

@@ -1,0 +1,513 @@
+//! Read-only queries on any shard: from the local rows if possible, otherwise by RPC to a replica.
+//!
+//! Each query concerns one shard. The wire format is a version byte followed by postcard. Writes go
+//! through the shard's Raft group instead, and sessions use the session proxy.
+
+use crate::{Error, MailStore, quarantine};
+use bytes::Bytes;
+use estafette_mailbox::read::{self as mailboxes, Listed};
+use estafette_mailbox::{AccountRef, Lookup, MailboxName, SignInHistory};
+use estafette_mesh::BoxFuture;
+use estafette_node::{RequestHandler, Service};
+use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
+use estafette_raft::{Channel, NodeId};
+use estafette_types::{AccountId, MailboxId, ShardId};
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+const VERSION: u8 = 1;
+/// The timeout for one node's response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The maximum number of accounts per query.
+const ACCOUNTS_MAX: usize = 4096;
+
+/// A mailbox as administrators see it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MailboxInfo {
+    /// The full name, with `/` between levels.
+    pub name: String,
+    /// Its special-use attribute, such as `\Junk` (RFC 6154).
+    pub special_use: Option<String>,
+    /// Whether the name is subscribed.
+    pub subscribed: bool,
+    /// False for a name that only has children.
+    pub selectable: bool,
+    /// The number of messages.
+    pub messages: u64,
+    /// The number of messages without `\Seen`.
+    pub unseen: u64,
+    /// The total size of the messages.
+    pub bytes: u64,
+    /// `None` if it is not selectable.
+    pub uid_validity: Option<u32>,
+    /// `None` if it is not selectable.
+    pub uid_next: Option<u32>,
+    /// `None` if it is not selectable.
+    pub highest_modseq: Option<u64>,
+}
+
+impl From<Listed> for MailboxInfo {
+    fn from(listed: Listed) -> MailboxInfo {
+        let row = listed.mailbox.map(|(_, row)| row);
+        MailboxInfo {
+            name: listed.name.as_str().to_owned(),
+            special_use: listed.special_use.map(|special_use| special_use.attribute().to_string()),
+            subscribed: listed.subscribed,
+            selectable: row.is_some(),
+            messages: row.as_ref().map_or(0, |row| row.exists.into()),
+            unseen: row.as_ref().map_or(0, |row| row.unseen.into()),
+            bytes: row.as_ref().map_or(0, |row| row.bytes),
+            uid_validity: row.as_ref().map(|row| row.uid_validity.0.get()),
+            uid_next: row.as_ref().map(|row| row.uid_next.value()),
+            highest_modseq: row.as_ref().map(|row| row.highest_modseq.0),
+        }
+    }
+}
+
+/// The total size in bytes and the number of an account's messages.
+pub type Usage = (u64, u64);
+
+/// The storage use and the latest use of an account. Times are in ms since 1970.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountActivity {
+    /// The total size of its messages, in bytes.
+    pub bytes: u64,
+    /// The number of its messages.
+    pub messages: u64,
+    /// The time of its last successful sign-in.
+    pub last_sign_in_ms: Option<u64>,
+    /// The time when it last received mail.
+    pub last_received_ms: Option<u64>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Query {
+    /// The usage of each account.
+    Usage(Vec<AccountId>),
+    /// The mailboxes of an account, after a read barrier.
+    Mailboxes(AccountId),
+    QueueCount,
+    QueuePage {
+        after: Option<EntryId>,
+        limit: u32,
+    },
+    QueueEntry(EntryId),
+    QueueSelect {
+        filter: Filter,
+        after: Option<EntryId>,
+        limit: usize,
+    },
+    QueueTranscripts(EntryId),
+    MessageLog(estafette_message_log::Query),
+    SignIns(AccountId),
+    Quarantine(quarantine::Query),
+    Activity(Vec<AccountId>),
+    Tickets(estafette_tickets::Query),
+    QueueList(estafette_queue::Listing),
+    /// The questions of a Sieve script, after a read barrier.
+    Lookups(AccountId, Vec<Lookup>),
+    /// The IDs and names of an account's mailboxes, after a read barrier.
+    Names(AccountId),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Request {
+    shard: ShardId,
+    query: Query,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Response {
+    Usage(Vec<Usage>),
+    Mailboxes(Vec<MailboxInfo>, Usage),
+    QueueCount(Counters),
+    QueuePage(Vec<EntryInfo>),
+    QueueEntry(Option<EntryInfo>),
+    /// The node lacks the shard or cannot read it now.
+    Unavailable,
+    QueueSelect(Selection),
+    QueueTranscripts(Vec<Transcript>),
+    /// The answer, and whether the rows were known to be current.
+    MessageLog(estafette_message_log::Answer, bool),
+    SignIns(SignInHistory),
+    Quarantine(quarantine::Answer),
+    Activity(Vec<AccountActivity>),
+    Tickets(estafette_tickets::Answer),
+    QueueList(estafette_queue::Listed),
+    Lookups(Vec<Option<String>>),
+    Names(Vec<(MailboxId, MailboxName)>),
+}
+
+impl MailStore {
+    /// Returns the usage of each account, in order; `None` where no replica responds.
+    pub async fn usage(&self, accounts: &[AccountRef]) -> Vec<Option<Usage>> {
+        let unpack = |response| if let Response::Usage(all) = response { all } else { Vec::new() };
+        self.query_accounts(accounts, Query::Usage, unpack).await
+    }
+
+    /// Returns the activity of each account, in order; `None` where no replica responds.
+    pub async fn activity(&self, accounts: &[AccountRef]) -> Vec<Option<AccountActivity>> {
+        let unpack = |response| if let Response::Activity(all) = response { all } else { Vec::new() };
+        self.query_accounts(accounts, Query::Activity, unpack).await
+    }
+
+    /// Asks all shards at once about their accounts.
+    async fn query_accounts<T: Copy>(
+        &self,
+        accounts: &[AccountRef],
+        query: fn(Vec<AccountId>) -> Query,
+        unpack: fn(Response) -> Vec<T>,
+    ) -> Vec<Option<T>> {
+        let mut of_shard: BTreeMap<ShardId, Vec<AccountId>> = BTreeMap::new();
+        for at in accounts {
+            of_shard.entry(at.shard).or_default().push(at.account);
+        }
+        let parts =
+            of_shard.iter().flat_map(|(shard, all)| all.chunks(ACCOUNTS_MAX).map(|some| (*shard, some)));
+        let responses =
+            parts.map(async |(shard, some)| match self.query(shard, query(some.to_vec())).await {
+                Ok(response) => some.iter().copied().zip(unpack(response)).collect(),
+                Err(error) => {
+                    tracing::warn!(%shard, %error, "cannot read account usage");
+                    Vec::new()
+                }
+            });
+        let known: BTreeMap<AccountId, T> = join_all(responses).await.into_iter().flatten().collect();
+        accounts.iter().map(|at| known.get(&at.account).copied()).collect()
+    }
+
+    /// Returns the mailboxes and the usage of an account.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; as [`MailStore::read_barrier`].
+    pub async fn mailboxes(&self, at: AccountRef) -> Result<(Vec<MailboxInfo>, Usage), Error> {
+        match self.query(at.shard, Query::Mailboxes(at.account)).await? {
+            Response::Mailboxes(mailboxes, usage) => Ok((mailboxes, usage)),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Returns the IDs and names of an account's mailboxes, without the hidden ones.
+    ///
+    /// # Errors
+    /// As [`MailStore::mailboxes`]; [`Error::Relocated`].
+    pub async fn mailbox_names(&self, at: AccountRef) -> Result<Vec<(MailboxId, MailboxName)>, Error> {
+        match self.query(at.shard, Query::Names(at.account)).await? {
+            Response::Names(names) => Ok(names),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Answers questions about an account, in order.
+    ///
+    /// # Errors
+    /// As [`MailStore::mailboxes`].
+    pub async fn look_up(&self, at: AccountRef, lookups: Vec<Lookup>) -> Result<Vec<Option<String>>, Error> {
+        match self.query(at.shard, Query::Lookups(at.account, lookups)).await? {
+            Response::Lookups(answers) => Ok(answers),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Returns the sign-in history of an account.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds.
+    pub async fn sign_ins(&self, at: AccountRef) -> Result<SignInHistory, Error> {
+        match self.query(at.shard, Query::SignIns(at.account)).await? {
+            Response::SignIns(history) => Ok(history),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Returns the queue counters of a shard.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_count(&self, shard: ShardId) -> Result<Counters, Error> {
+        match self.query(shard, Query::QueueCount).await? {
+            Response::QueueCount(counters) => Ok(counters),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Lists up to `limit` queue entries of a shard, starting after `after`.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_page(
+        &self,
+        shard: ShardId,
+        after: Option<EntryId>,
+        limit: usize,
+    ) -> Result<Vec<EntryInfo>, Error> {
+        let limit = u32::try_from(limit).unwrap_or(u32::MAX);
+        match self.query(shard, Query::QueuePage { after, limit }).await? {
+            Response::QueuePage(items) => Ok(items),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Returns one queue entry.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_entry(&self, key: EntryKey) -> Result<Option<EntryInfo>, Error> {
+        match self.query(key.shard, Query::QueueEntry(key.id)).await? {
+            Response::QueueEntry(item) => Ok(item),
+            _ => Err(Error::NoShard(key.shard)),
+        }
+    }
+
+    /// Lists up to `limit` queue entries of a shard that match `filter`, starting after `after`.
+    /// One call examines a bounded number of entries, so a page can be empty before the end.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_select(
+        &self,
+        shard: ShardId,
+        filter: Filter,
+        after: Option<EntryId>,
+        limit: usize,
+    ) -> Result<Selection, Error> {
+        match self.query(shard, Query::QueueSelect { filter, after, limit }).await? {
+            Response::QueueSelect(selection) => Ok(selection),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Returns a shard's part of one page of a sorted listing of the queue.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_list(
+        &self,
+        shard: ShardId,
+        listing: estafette_queue::Listing,
+    ) -> Result<estafette_queue::Listed, Error> {
+        match self.query(shard, Query::QueueList(listing)).await? {
+            Response::QueueList(listed) => Ok(listed),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Returns the transcript of the last unsuccessful attempt for each destination of an entry.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_transcripts(&self, key: EntryKey) -> Result<Vec<Transcript>, Error> {
+        match self.query(key.shard, Query::QueueTranscripts(key.id)).await? {
+            Response::QueueTranscripts(transcripts) => Ok(transcripts),
+            _ => Err(Error::NoShard(key.shard)),
+        }
+    }
+
+    /// Queries the message log of a shard. Also returns whether the rows were known to be current.
+    pub(crate) async fn query_log(
+        &self,
+        shard: ShardId,
+        query: estafette_message_log::Query,
+    ) -> Result<(estafette_message_log::Answer, bool), Error> {
+        match self.query(shard, Query::MessageLog(query)).await? {
+            Response::MessageLog(answer, is_current) => Ok((answer, is_current)),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    pub(crate) async fn query_quarantine(
+        &self,
+        shard: ShardId,
+        query: quarantine::Query,
+    ) -> Result<quarantine::Answer, Error> {
+        match self.query(shard, Query::Quarantine(query)).await? {
+            Response::Quarantine(answer) => Ok(answer),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Queries the support tickets of a shard.
+    pub(crate) async fn query_tickets(
+        &self,
+        shard: ShardId,
+        query: estafette_tickets::Query,
+    ) -> Result<estafette_tickets::Answer, Error> {
+        match self.query(shard, Query::Tickets(query)).await? {
+            Response::Tickets(answer) => Ok(answer),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Runs a query locally, or on the first replica that responds.
+    async fn query(&self, shard: ShardId, query: Query) -> Result<Response, Error> {
+        let request = Request { shard, query };
+        if self.shards.is_local(shard) || !self.peers.is_joined() {
+            return match self.respond(request.clone()).await {
+                // Another replica can answer without transferring whole messages.
+                Err(Error::FetchFailed) => {
+                    self.query_other_replicas(&request).await.ok_or(Error::FetchFailed)
+                }
+                result => result,
+            };
+        }
+        match self.query_other_replicas(&request).await {
+            Some(response) => Ok(response),
+            // No replica responded, so fall back to the incomplete local copy.
+            None if self.shards.is_open(shard) => self.respond(request).await,
+            None => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Returns the response of the first other replica that can answer.
+    async fn query_other_replicas(&self, request: &Request) -> Option<Response> {
+        let encoded = encode(request);
+        for node in self.peers.replicas_of(request.shard) {
+            let reply =
+                self.peers.network().call(node, Service::ShardQuery, Channel::Entries, vec![encoded.clone()]);
+            let reply = tokio::time::timeout(RESPONSE_TIMEOUT, reply).await.ok().and_then(Result::ok);
+            match reply.as_deref().and_then(decode) {
+                Some(Response::Unavailable) | None => {}
+                response => return response,
+            }
+        }
+        None
+    }
+
+    /// Runs a query on the local rows.
+    async fn respond(&self, request: Request) -> Result<Response, Error> {
+        let Request { shard, query } = request;
+        // Without a leader, the possibly stale local rows are used.
+        let has_leader = self.shards.group(shard).is_ok_and(|group| group.status().leader.is_some());
+        let is_current = has_leader && self.shards.read_barrier(shard).await.is_ok();
+        if let Query::Mailboxes(account) | Query::Lookups(account, _) | Query::Names(account) = query {
+            let at = self.read_barrier(AccountRef { shard, account }).await?;
+            if at.shard != shard {
+                return Ok(Response::Unavailable);
+            }
+        }
+        let view = self.store.view();
+        let (store, index, directory) =
+            (self.store.clone(), Arc::clone(&self.quarantines), self.directory().clone());
+        let work = move || -> Result<Response, Error> {
+            let at = |account| AccountRef { shard, account };
+            Ok(match query {
+                Query::Usage(accounts) => {
+                    let usage = accounts.into_iter().map(|account| mailboxes::usage(&view, at(account)));
+                    Response::Usage(usage.collect::<Result<_, _>>()?)
+                }
+                Query::Activity(accounts) => {
+                    let all = accounts.into_iter().map(|account| activity(&view, at(account)));
+                    Response::Activity(all.collect::<Result<_, _>>()?)
+                }
+                Query::Mailboxes(account) => {
+                    let listed = mailboxes::mailboxes(&view, at(account))?;
+                    let usage = mailboxes::usage(&view, at(account))?;
+                    Response::Mailboxes(listed.into_iter().map(MailboxInfo::from).collect(), usage)
+                }
+                Query::Lookups(account, lookups) => {
+                    let answer =
+                        |lookup: &Lookup| lookup.run(&view, at(account), estafette_storage::now_ms());
+                    Response::Lookups(lookups.iter().map(answer).collect::<Result<_, _>>()?)
+                }
+                Query::Names(account) => Response::Names(names(&view, at(account))?),
+                Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
+                Query::SignIns(account) => Response::SignIns(mailboxes::sign_ins(&view, at(account))?),
+                Query::Quarantine(query) => {
+                    Response::Quarantine(query.run(&store, &index, &directory, shard)?)
+                }
+                Query::Tickets(query) => Response::Tickets(query.run(&view, shard)?),
+                Query::QueueList(listing) => Response::QueueList(listing.run(&view, shard)?),
+                Query::QueueCount => Response::QueueCount(read::counters(&view, shard)?),
+                Query::QueuePage { after, limit } => {
+                    let items =
+                        read::list(&view, shard, after, usize::try_from(limit).unwrap_or(usize::MAX))?;
+                    let info = |(id, item)| EntryInfo::new(EntryKey { shard, id }, &item);
+                    Response::QueuePage(items.into_iter().map(info).collect())
+                }
+                Query::QueueSelect { filter, after, limit } => {
+                    Response::QueueSelect(select(&view, shard, &filter, after, limit)?)
+                }
+                Query::QueueTranscripts(id) => {
+                    Response::QueueTranscripts(read::transcripts(&view, shard, id)?)
+                }
+                Query::QueueEntry(id) => {
+                    let key = EntryKey { shard, id };
+                    Response::QueueEntry(
+                        read::entry(&view, shard, id)?.map(|item| EntryInfo::new(key, &item)),
+                    )
+                }
+            })
+        };
+        // The task fails only by a panic, which has been logged.
+        match tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Unavailable))? {
+            Response::Quarantine(answer) => self.complete_quarantine(answer).await.map(Response::Quarantine),
+            response => Ok(response),
+        }
+    }
+}
+
+fn names(
+    rows: &impl estafette_storage::Read,
+    at: AccountRef,
+) -> Result<Vec<(MailboxId, MailboxName)>, Error> {
+    crate::session::require_present(rows, at)?;
+    let visible = mailboxes::names(rows, at)?.into_iter().filter(|(name, _)| !name.is_hidden());
+    Ok(visible.filter_map(|(name, row)| Some((row.mailbox?, name))).collect())
+}
+
+fn activity(rows: &impl estafette_storage::Read, at: AccountRef) -> Result<AccountActivity, Error> {
+    let Some(row) = mailboxes::account(rows, at)? else { return Ok(AccountActivity::default()) };
+    Ok(AccountActivity {
+        bytes: row.bytes,
+        messages: row.messages,
+        last_sign_in_ms: mailboxes::last_sign_in(rows, at)?,
+        last_received_ms: mailboxes::last_received(rows, at, &row)?,
+    })
+}
+
+impl RequestHandler for MailStore {
+    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        Box::pin(async move { serve(&self, &request).await })
+    }
+}
+
+/// Serves the query of another node.
+async fn serve(mail: &MailStore, request: &[u8]) -> Bytes {
+    let request: Option<Request> = decode(request);
+    let response = match request.filter(|request| mail.shards.is_local(request.shard)) {
+        Some(request) => mail.respond(request).await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "remote query failed");
+            Response::Unavailable
+        }),
+        None => Response::Unavailable,
+    };
+    encode(&response)
+}
+
+fn encode<T: Serialize>(value: &T) -> Bytes {
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
+    postcard::to_extend(value, vec![VERSION]).unwrap_or_default().into()
+}
+
+fn decode<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Option<T> {
+    let (version, rest) = bytes.split_first()?;
+    postcard::from_bytes(rest).ok().filter(|_| *version == VERSION)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn queries_round_trip() {
+        let request = Request { shard: ShardId(7), query: Query::Usage(vec![AccountId(1), AccountId(900)]) };
+        let bytes = encode(&request);
+        assert_eq!(&bytes[..], [1, 7, 0, 2, 1, 0x84, 7]);
+        let read: Request = decode(&bytes).unwrap();
+        assert!(matches!(read.query, Query::Usage(accounts) if accounts == [AccountId(1), AccountId(900)]));
+        assert!(decode::<Request>(&[]).is_none() && decode::<Request>(&[2, 7, 0, 0]).is_none());
+    }
+}

@@ -1,0 +1,56 @@
+//! Reads the search index of an account, and tells the indexer what the reader found wanting.
+
+use crate::{Error, MailStore};
+use estafette_mailbox::AccountView;
+use estafette_search_index::{EmailFilter, EmailSearch, Need, Reader, Review, SortFields, SortKeys, Source};
+use estafette_storage::BlobHash;
+use estafette_types::EmailId;
+
+impl MailStore {
+    /// Prepares a search of the emails in `view`, and asks the index for candidates. This call blocks.
+    ///
+    /// # Errors
+    /// [`estafette_mailbox::Refusal::TooMuch`] if the filter has more than
+    /// [`estafette_search_index::TERMS_MAX`] words and phrases.
+    pub fn search_emails<'a, C: Clone>(
+        &'a self,
+        view: &AccountView,
+        filter: &EmailFilter<C>,
+    ) -> Result<EmailSearch<'a, C>, Error> {
+        Ok(self.read_index(view, |index| EmailSearch::new(self.source(), index, filter))?)
+    }
+
+    /// Maps the sort keys of emails, and returns the results in their order. This call blocks.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] if a message that is not indexed cannot be read, and [`Error::FetchFailed`]
+    /// if it cannot be fetched.
+    pub fn email_sort_keys<T>(
+        self: &std::sync::Arc<Self>,
+        view: &AccountView,
+        emails: &[(EmailId, BlobHash)],
+        wanted: SortFields,
+        mut map: impl FnMut(EmailId, &SortKeys<'_>) -> T,
+    ) -> Result<Vec<T>, Error> {
+        let map = |(id, _): &(EmailId, BlobHash), keys: &SortKeys<'_>| map(*id, keys);
+        self.read_index(view, |index| {
+            let mut fetched = Ok(());
+            let fetch = |blobs: Vec<BlobHash>| fetched = self.prefetch(blobs);
+            let keys = index.sort_keys(self.source(), emails, |email| *email, wanted, fetch, map);
+            keys.or_else(|error| fetched.and(Err(error.into())))
+        })
+    }
+
+    pub(crate) fn source(&self) -> Source<'_> {
+        Source { store: &self.store, structures: &self.structures }
+    }
+
+    pub(crate) fn read_index<T>(&self, view: &AccountView, read: impl FnOnce(&mut Reader<'_>) -> T) -> T {
+        let mut index = Reader::open(view);
+        let result = read(&mut index);
+        if let Some(need) = index.need() {
+            self.indexer.request(view.at(), (need == Need::Repair).then_some(Review::Verify));
+        }
+        result
+    }
+}

@@ -1,0 +1,281 @@
+//! Searches a mailbox.
+//!
+//! UID sets and the search index narrow the candidates, and the [`Query`] is then evaluated on each
+//! remaining message. The scan runs in slices on a blocking thread, all on one snapshot. Between
+//! slices other searches get their turn, and a search whose session has ended stops. A search of a
+//! few rows or cached headers runs on the calling thread, without the index.
+
+use super::{AccountSession, Candidate, Snapshot, blocking};
+use crate::{Error, MailStore};
+use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::{AccountView, KeywordTable, MailboxRef};
+use estafette_search_index::{Candidates, Filter};
+use estafette_storage::View;
+use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
+use std::sync::Arc;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+/// Concurrent searches on blocking threads. Further ones wait.
+const SEARCHES_MAX: usize = 8;
+/// The most messages in a slice.
+const SLICE_MESSAGES: u32 = 4096;
+/// A slice ends after reading this many bytes.
+const SLICE_BYTES: u64 = 8 << 20;
+/// A missing blob is fetched together with those of this many further messages, and ends the slice.
+const FETCH_AHEAD_MESSAGES: u32 = 64;
+/// The most messages that are searched on the calling thread.
+const INLINE_MESSAGES_MAX: u32 = 512;
+const _: () = assert!(INLINE_MESSAGES_MAX <= SLICE_MESSAGES);
+/// A search on the calling thread gives up after this many bytes of cached headers.
+const INLINE_BYTES_MAX: u64 = 512 << 10;
+/// The most header lookups per message on the calling thread.
+const INLINE_LOOKUPS_MAX: usize = 4;
+/// Rows are scanned, not fetched one by one, if that skips at most this many others for each.
+const SCAN_WASTE: u32 = 4;
+/// The index is used unless the account has more than this many messages for each one searched.
+const INDEX_WASTE: u64 = 128;
+/// Reading the row of one email costs as much as scanning this many message rows.
+const EMAIL_LOOKUP_COST: u32 = 8;
+
+pub(super) static PERMITS: Semaphore = Semaphore::const_new(SEARCHES_MAX);
+
+/// How much of each message a query reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Depth {
+    /// Nothing: every message matches.
+    Nothing,
+    /// The row: UID, flags, dates and size.
+    Row,
+    /// The header, so many times.
+    Header(usize),
+    /// The body.
+    Body,
+}
+
+/// A search condition in the terms of some protocol.
+pub trait Query: Clone + Send + 'static {
+    /// How much of each message [`Query::matches`] reads.
+    fn depth(&self) -> Depth;
+
+    /// Removes the candidates that UID sets rule out, and returns the others with the rest of the query.
+    ///
+    /// # Errors
+    /// Those of the snapshot.
+    fn narrow(
+        self,
+        snapshot: &Snapshot<'_>,
+        at: MailboxRef,
+        candidates: UidSet,
+    ) -> Result<(UidSet, Self), Error>;
+
+    /// The words that every match has, for the search index.
+    fn filter(&self) -> Filter;
+
+    /// Whether one message matches.
+    ///
+    /// # Errors
+    /// Those of the candidate.
+    fn matches(&mut self, candidate: &mut Candidate<'_>) -> Result<bool, Error>;
+}
+
+/// The result of a search. The mod-sequences of matches are present only if they were requested.
+#[derive(Clone, Debug)]
+pub struct Matches {
+    /// The messages that match.
+    pub uids: UidSet,
+    /// The mod-sequence of the first match.
+    pub first_modseq: Option<ModSeq>,
+    /// The mod-sequence of the last match.
+    pub last_modseq: Option<ModSeq>,
+    /// The highest mod-sequence of any match.
+    pub highest_modseq: Option<ModSeq>,
+    /// The highest mod-sequence of the mailbox in the snapshot.
+    pub mailbox_modseq: ModSeq,
+}
+
+impl AccountSession {
+    /// Searches the messages `among`. `with_modseqs` requests the mod-sequences of the matches.
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`], [`Error::Relocated`], [`Error::FetchFailed`]; [`Error::Storage`] if a
+    /// message cannot be read.
+    pub async fn search<Q: Query>(
+        &self,
+        mailbox: MailboxId,
+        among: Arc<UidSet>,
+        query: Q,
+        with_modseqs: bool,
+    ) -> Result<Matches, Error> {
+        let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
+        let is_light = among.len() <= INLINE_MESSAGES_MAX
+            && matches!(query.depth(), Depth::Nothing | Depth::Row | Depth::Header(..=INLINE_LOOKUPS_MAX));
+        let begin = move || Search::begin(mail, at, &among, query, with_modseqs);
+        if is_light {
+            let search = begin.clone()()?.slice(Thread::Calling)?;
+            if search.rest.is_empty() {
+                return Ok(search.matches);
+            }
+            // Start again, so that no snapshot is held while waiting for a permit.
+        }
+        let permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
+        let mut search =
+            blocking(move || Search { _permit: Some(permit), ..begin()? }.consult_index()).await?;
+        while !search.rest.is_empty() {
+            super::progress::report(search.rest.len());
+            search = blocking(move || search.slice(Thread::Blocking)).await?;
+        }
+        Ok(search.matches)
+    }
+}
+
+/// Where a slice runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Thread {
+    /// Only rows and cached headers may be read.
+    Calling,
+    Blocking,
+}
+
+/// A search in progress.
+struct Search<Q> {
+    mail: Arc<MailStore>,
+    view: View,
+    at: MailboxRef,
+    keywords: KeywordTable,
+    query: Q,
+    /// The candidates that have not been evaluated.
+    rest: UidSet,
+    /// The emails that the index proposes, if they were too many to look up their UIDs.
+    proposed: Option<Candidates>,
+    matches: Matches,
+    /// A step on a blocking thread goes on if the session ends, so the permit travels with it.
+    _permit: Option<SemaphorePermit<'static>>,
+}
+
+impl<Q: Query> Search<Q> {
+    fn begin(
+        mail: Arc<MailStore>,
+        at: MailboxRef,
+        among: &UidSet,
+        query: Q,
+        with_modseqs: bool,
+    ) -> Result<Search<Q>, Error> {
+        let snapshot = Snapshot::now(&mail);
+        let row = snapshot.mailbox(at)?;
+        let keywords = snapshot.keywords(at)?;
+        let existing = among.intersection(&*snapshot.uids(at, &row)?);
+        let (candidates, query) = query.narrow(&snapshot, at, existing)?;
+        let is_decided = query.depth() == Depth::Nothing && !with_modseqs;
+        let (uids, rest) = if is_decided { (candidates, UidSet::new()) } else { (UidSet::new(), candidates) };
+        let mailbox_modseq = row.highest_modseq;
+        let matches =
+            Matches { uids, first_modseq: None, last_modseq: None, highest_modseq: None, mailbox_modseq };
+        let view = snapshot.view;
+        Ok(Search { mail, view, at, keywords, query, rest, proposed: None, matches, _permit: None })
+    }
+
+    /// Removes the candidates that the search index rules out.
+    fn consult_index(mut self) -> Result<Search<Q>, Error> {
+        let (filter, owner) = (self.query.filter(), self.at.owner());
+        let account = if filter.is_selective() { AccountView::new(self.view.clone(), owner)? } else { None };
+        let messages_max = u64::from(self.rest.len()) * INDEX_WASTE;
+        let Some(account) = account.filter(|account| account.row().messages <= messages_max) else {
+            return Ok(self);
+        };
+        let proposed = self.mail.read_index(&account, |index| index.candidates(&filter));
+        let Some(emails) = proposed.list((self.rest.len() / EMAIL_LOOKUP_COST) as usize) else {
+            return Ok(Search { proposed: Some(proposed), ..self });
+        };
+        let mut uids = Vec::new();
+        for email in emails {
+            let copies = read::email(&self.view, owner, email)?.into_iter().flat_map(|row| row.copies);
+            uids.extend(copies.filter(|copy| copy.mailbox == self.at.mailbox).map(|copy| copy.uid));
+        }
+        self.rest = self.rest.intersection(&uids.into_iter().collect());
+        Ok(self)
+    }
+
+    fn is_proposed(&self, message: &Message) -> bool {
+        self.proposed.as_ref().is_none_or(|proposed| proposed.contains(message.row.email))
+    }
+
+    /// Fetches the missing blob of a message. Those of the `next` ones are probably missing too.
+    fn fetch_ahead(&self, message: Message, mut next: UidSet) -> Result<(), Error> {
+        let uids: Vec<Uid> = next.split_off_first(FETCH_AHEAD_MESSAGES).iter().collect();
+        let all = std::iter::once(message).chain(read::messages_of(&self.view, self.at, &uids)?);
+        self.mail.prefetch(all.filter(|one| self.is_proposed(one)).map(|one| one.row.blob))
+    }
+
+    /// Evaluates the next candidates.
+    fn slice(mut self, thread: Thread) -> Result<Search<Q>, Error> {
+        let slice = self.rest.split_off_first(SLICE_MESSAGES);
+        let mail = Arc::clone(&self.mail);
+        let snapshot = Snapshot { view: self.view.clone(), mail: &mail };
+        let bytes_max = if thread == Thread::Calling { INLINE_BYTES_MAX } else { SLICE_BYTES };
+        let needs_cache = thread == Thread::Calling && matches!(self.query.depth(), Depth::Header(_));
+        let (mut bytes, mut read) = (0, 0);
+        for message in rows(&snapshot, self.at, &slice)? {
+            let message = message?;
+            if !self.is_proposed(&message) {
+                continue;
+            }
+            let mut candidate = Candidate::new(&snapshot, &self.keywords, message);
+            if needs_cache && !candidate.content.is_header_cached() {
+                // The caller starts again on a blocking thread.
+                self.rest = slice.clone();
+                break;
+            }
+            let mut result = self.query.matches(&mut candidate);
+            let must_fetch = thread == Thread::Blocking
+                && result.as_ref().is_err_and(|error| error.missing_blob().is_some());
+            if must_fetch {
+                // A failed fetch matters only if this message is still missing.
+                let fetched = self.fetch_ahead(message, slice.after(message.uid));
+                result = self.query.matches(&mut candidate).or_else(|error| fetched.and(Err(error)));
+            }
+            if result? {
+                self.matches.add(message);
+            }
+            bytes += candidate.content.bytes_read();
+            read += u64::from(candidate.content.bytes_read() > 0);
+            if bytes > bytes_max || must_fetch {
+                self.rest = slice.after(message.uid).union(&self.rest);
+                break;
+            }
+        }
+        metrics::counter!("estafette_search_scanned_messages_total").increment(read);
+        Ok(self)
+    }
+}
+
+impl Matches {
+    fn add(&mut self, message: Message) {
+        self.uids.insert(message.uid);
+        let modseq = Some(message.row.modseq);
+        self.first_modseq = self.first_modseq.or(modseq);
+        self.last_modseq = modseq;
+        self.highest_modseq = self.highest_modseq.max(modseq);
+    }
+}
+
+/// The rows of a set of messages: scanned if they are dense, otherwise fetched one by one.
+pub(super) fn rows<'a>(
+    snapshot: &'a Snapshot<'_>,
+    at: MailboxRef,
+    uids: &'a UidSet,
+) -> Result<Box<dyn Iterator<Item = Result<Message, Error>> + 'a>, Error> {
+    let (Some(first), Some(last)) = (uids.first(), uids.last()) else {
+        return Ok(Box::new(std::iter::empty()));
+    };
+    let span = last.value() - first.value();
+    if span / SCAN_WASTE <= uids.len() {
+        let all = read::messages(&snapshot.view, at, first..=last)?;
+        let wanted = move |message: &Result<Message, _>| match message {
+            Ok(message) => uids.contains(message.uid),
+            Err(_) => true,
+        };
+        return Ok(Box::new(all.filter(wanted).map(|message| Ok(message?))));
+    }
+    let wanted: Vec<Uid> = uids.iter().collect();
+    Ok(Box::new(read::messages_of(&snapshot.view, at, &wanted)?.into_iter().map(Ok)))
+}

@@ -1,0 +1,139 @@
+//! Reads the sort keys of messages for SORT and THREAD (RFC 5256), from the search index where it has
+//! them.
+//!
+//! Reading the message rows would cost more than all the rest, so their constant fields are cached.
+
+use super::search::{PERMITS, rows};
+use super::{AccountSession, Snapshot};
+use crate::Error;
+use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::{AccountView, Delta, Derived, MailboxCache, MailboxRef};
+use estafette_search_index::{SortFields, SortKeys};
+use estafette_storage::{BlobHash, Read};
+use estafette_types::{EmailId, MailboxId, Uid, UidSet};
+use std::sync::Arc;
+
+/// The default size of the cache of listings in bytes.
+pub(crate) const LISTINGS_BYTES: u64 = 32 << 20;
+/// The most messages in a cached listing. A longer one would not fit into a partition of the cache.
+const LISTING_MESSAGES_MAX: u32 = 100_000;
+/// The listing is used unless the mailbox has more than this many messages for each one sorted.
+const LISTING_WASTE: u32 = 4;
+/// The number of messages whose keys are read at once.
+const SLICE_MESSAGES: u32 = 32_768;
+
+/// The fields of a message row that SORT and THREAD need. They never change.
+#[derive(Clone, Copy, Debug)]
+pub struct Listed {
+    /// Its UID.
+    pub uid: Uid,
+    /// Its INTERNALDATE, in ms since 1970.
+    pub internal_date_ms: i64,
+    /// Its size in bytes.
+    pub size: u64,
+    email: EmailId,
+    blob: BlobHash,
+}
+
+impl Listed {
+    fn of(Message { uid, row }: Message) -> Listed {
+        Listed {
+            uid,
+            internal_date_ms: row.internal_date_ms,
+            size: row.size,
+            email: row.email,
+            blob: row.blob,
+        }
+    }
+}
+
+/// The messages of a mailbox, in UID order.
+pub(crate) struct Listing(Box<[Listed]>);
+
+pub(crate) type Listings = MailboxCache<Listing>;
+
+impl Listing {
+    /// Builds a listing from `known` and the messages whose UID is at least `from`.
+    fn read<R: Read + ?Sized>(
+        rows: &R,
+        at: MailboxRef,
+        mut known: Vec<Listed>,
+        from: Option<Uid>,
+    ) -> Result<Listing, estafette_mailbox::Error> {
+        if let Some(from) = from {
+            for message in read::messages(rows, at, from..=Uid::MAX)? {
+                known.push(Listed::of(message?));
+            }
+        }
+        Ok(Listing(known.into()))
+    }
+}
+
+impl Derived for Listing {
+    const BYTES: u64 = LISTINGS_BYTES;
+
+    fn load<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<Listing, estafette_mailbox::Error> {
+        Listing::read(rows, at, Vec::new(), Some(Uid::MIN))
+    }
+
+    fn update<R: Read + ?Sized>(
+        &self,
+        rows: &R,
+        at: MailboxRef,
+        since: &Delta,
+    ) -> Result<Listing, estafette_mailbox::Error> {
+        let staying = self.0.iter().filter(|message| !since.gone.contains(message.uid));
+        Listing::read(rows, at, staying.copied().collect(), since.from)
+    }
+
+    fn bytes(&self) -> u64 {
+        size_of_val(&*self.0) as u64
+    }
+}
+
+impl AccountSession {
+    /// Maps each message and its sort keys, on a blocking thread. The results are in UID order and
+    /// omit expunged messages, but `map` is called in no particular order.
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`], [`Error::Relocated`]; [`Error::Storage`] if a message cannot be read.
+    pub async fn sort_keys<T: Send + 'static>(
+        &self,
+        mailbox: MailboxId,
+        mut uids: UidSet,
+        wanted: SortFields,
+        mut map: impl FnMut(&Listed, &SortKeys<'_>) -> T + Send + 'static,
+    ) -> Result<Vec<T>, Error> {
+        let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
+        let permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
+        let read = move |snapshot: &Snapshot<'_>| {
+            // The work goes on if the session ends, so it keeps the permit.
+            let _permit = permit;
+            let row = snapshot.mailbox(at)?;
+            let account = AccountView::new(snapshot.view.clone(), at.owner())?;
+            let account = account.ok_or_else(|| snapshot.missing(at.owner(), Error::MailboxGone))?;
+            let is_cached = row.exists <= LISTING_MESSAGES_MAX && row.exists / LISTING_WASTE <= uids.len();
+            let listing = is_cached.then(|| mail.listings.read(&snapshot.view, at, &row)).transpose()?;
+            mail.read_index(&account, |index| {
+                let mut results = Vec::new();
+                while !uids.is_empty() {
+                    let slice = uids.split_off_first(SLICE_MESSAGES);
+                    let messages: Vec<Listed> = match &listing {
+                        Some(all) => all.0.iter().filter(|one| slice.contains(one.uid)).copied().collect(),
+                        None => {
+                            let found = rows(snapshot, at, &slice)?;
+                            found.map(|message| message.map(Listed::of)).collect::<Result<_, Error>>()?
+                        }
+                    };
+                    let email = |message: &Listed| (message.email, message.blob);
+                    let mut fetched = Ok(());
+                    let fetch = |blobs: Vec<BlobHash>| fetched = mail.prefetch(blobs);
+                    let keys = index.sort_keys(mail.source(), &messages, email, wanted, fetch, &mut map);
+                    results.extend(keys.or_else(|error| fetched.and(Err(error.into())))?);
+                }
+                Ok(results)
+            })
+        };
+        self.read(true, read).await
+    }
+}

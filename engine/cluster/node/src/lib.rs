@@ -1,0 +1,269 @@
+//! A node's view of its cluster: identity, transport, quorum state and the replicated directory.
+//!
+//! [`Peers`] is the handle that services use to change the directory, to read it linearizably and to
+//! call other nodes. It runs no placement or repair; the `cluster` crate does that.
+//!
+//! A standalone node is a cluster of one. It has the id [`FIRST_NODE`] and no peers.
+//!
+//! ```no_run
+//! # async fn example(peers: &estafette_node::Peers) -> Result<(), estafette_raft::Error> {
+//! // After the barrier, the local directory has every change that any node has acknowledged.
+//! peers.directory_barrier().await?;
+//! let nodes = peers.directory().read().nodes().count();
+//! # Ok(())
+//! # }
+//! ```
+#![forbid(unsafe_code)]
+
+mod error;
+mod format;
+mod identity;
+mod network;
+mod quorum;
+mod settings;
+mod transport;
+
+pub use error::Error;
+pub use identity::{
+    CERTIFICATE_LIFE, NodeIdentity, begin_recovery, end_recovery, is_recovering, mark_removed, may_start,
+    was_removed,
+};
+pub use network::{Handlers, JoinHandler, Network, RequestHandler, Service, StreamHandler, StreamService};
+pub use settings::Settings;
+pub use transport::MeshNetwork;
+
+use bytes::Bytes;
+use estafette_directory::{Actor, Change, Command, Origin, Reply, View};
+use estafette_mesh::BoxFuture;
+use estafette_raft::{Channel, GroupClient, GroupId, Node as RaftNode, NodeId, Proposal, Retry, Status};
+use estafette_types::ShardId;
+use futures_util::future::join_all;
+use parking_lot::RwLock;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+/// The id of a standalone node, and of the node that initializes a cluster.
+pub const FIRST_NODE: NodeId = NodeId(1);
+
+/// How long a directory change waits for each other node to apply it.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(250);
+/// The interval between attempts to connect to unreachable nodes.
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The interval at which the directory frees decoded records.
+const TRIM_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The handle to the cluster, shared by all services of a node.
+pub struct Peers {
+    network: Arc<dyn Network>,
+    raft: Arc<RaftNode>,
+    control: GroupClient,
+    directory: View,
+    quorum_lost: AtomicBool,
+    /// The groups that lack a quorum, each with the time when that was first seen.
+    without_quorum: RwLock<BTreeMap<GroupId, Instant>>,
+    /// The setting `cluster.read_only_without_quorum`.
+    stale_reads_for: OnceLock<Duration>,
+    format: Arc<format::OfferedFormat>,
+    /// Round-robin counter for [`Peers::replicas_of`].
+    next_replica: AtomicUsize,
+}
+
+impl Peers {
+    /// Creates the handle. `directory` is the view of the state machine that runs in `control`.
+    pub fn new(
+        network: Arc<dyn Network>,
+        raft: Arc<RaftNode>,
+        control: GroupClient,
+        directory: View,
+    ) -> Arc<Peers> {
+        let (quorum_lost, next_replica) = (AtomicBool::new(false), AtomicUsize::new(0));
+        let (stale_reads_for, format) = (OnceLock::new(), format::OfferedFormat::new());
+        Arc::new(Peers {
+            network,
+            raft,
+            control,
+            directory,
+            quorum_lost,
+            without_quorum: RwLock::default(),
+            stale_reads_for,
+            format,
+            next_replica,
+        })
+    }
+
+    /// Applies the settings that concern formats and quorum loss. Call it once, before [`Peers::start`].
+    pub fn configure(&self, settings: &Settings) {
+        let _ = self.stale_reads_for.set(settings.read_only_without_quorum.get());
+        self.format.limit(settings.max_format);
+    }
+
+    /// Starts the quorum monitor and the reconnection loop, and serves directory barriers.
+    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        self.network.handlers().register(Service::DirectoryBarrier, self);
+        self.network.handlers().register(Service::Format, &self.format);
+        tasks.spawn(Arc::clone(self).reconnect());
+        let directory = self.directory.clone();
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(TRIM_INTERVAL).await;
+                directory.trim();
+            }
+        });
+        tasks.spawn(quorum::monitor(Arc::clone(self)));
+    }
+
+    /// This node.
+    pub fn id(&self) -> NodeId {
+        self.network.local_node().unwrap_or(FIRST_NODE)
+    }
+
+    /// Whether this node belongs to a cluster.
+    pub fn is_joined(&self) -> bool {
+        self.network.local_node().is_some()
+    }
+
+    /// The transport to the other nodes.
+    pub fn network(&self) -> &dyn Network {
+        &*self.network
+    }
+
+    /// The Raft groups of this node.
+    pub fn raft(&self) -> &Arc<RaftNode> {
+        &self.raft
+    }
+
+    /// The control group, which replicates the directory.
+    pub fn control(&self) -> &GroupClient {
+        &self.control
+    }
+
+    /// The local replica of the directory. It may lag; see [`Peers::directory_barrier`].
+    pub fn directory(&self) -> &View {
+        &self.directory
+    }
+
+    /// Whether `node` is this node or is connected to it.
+    pub fn reaches(&self, node: NodeId) -> bool {
+        node == self.id() || self.network.is_connected(node)
+    }
+
+    /// The other nodes that are connected.
+    pub fn connected(&self) -> Vec<NodeId> {
+        self.network.nodes().into_iter().filter(|node| self.reaches(*node)).collect()
+    }
+
+    /// The other connected nodes that hold `shard`, rotated on each call to spread the load.
+    pub fn replicas_of(&self, shard: ShardId) -> Vec<NodeId> {
+        let mut placed = self.directory.read().placement(shard);
+        let turn = self.next_replica.fetch_add(1, Ordering::Relaxed).checked_rem(placed.len());
+        placed.rotate_left(turn.unwrap_or(0));
+        placed.retain(|node| *node != self.id() && self.reaches(*node));
+        placed
+    }
+
+    /// Validates, commits and applies a change of the directory. A change by a person also waits
+    /// briefly for the connected nodes, so that the person sees it on any of them.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if the change is invalid or not permitted. [`Error::Raft`] if it was not
+    /// committed, or its outcome is unknown.
+    pub async fn change(&self, actor: Actor, origin: Origin, change: Change) -> Result<Reply, Error> {
+        let by_person = actor != Actor::System;
+        let command = Command { actor, origin, change };
+        self.directory.read().validate(&command)?;
+        let proposal = Proposal { command: Bytes::from(command.encode()?), blobs: Vec::new() };
+        // A retry of a committed change would be rejected as a conflict, which would mislead its author.
+        let response = self.control.propose(proposal, Retry::NotIdempotent).await?;
+        let reply = Reply::decode_applied(&response)??;
+        if by_person {
+            let catch_up =
+                |node| self.network.call(node, Service::DirectoryBarrier, Channel::Entries, Vec::new());
+            let nodes = self.connected().into_iter();
+            join_all(nodes.map(|node| tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(node)))).await;
+        }
+        Ok(reply)
+    }
+
+    /// [`Peers::change`] on behalf of the server itself.
+    ///
+    /// # Errors
+    /// As [`Peers::change`].
+    pub async fn system_change(&self, change: Change) -> Result<Reply, Error> {
+        self.change(Actor::System, Origin::Internal, change).await
+    }
+
+    /// Waits until the local directory has every change that was committed before the call.
+    ///
+    /// # Errors
+    /// [`estafette_raft::Error::Unavailable`] if there is no quorum or no leader in time.
+    pub async fn directory_barrier(&self) -> Result<(), estafette_raft::Error> {
+        self.require_quorum()?;
+        self.control.read_barrier().await
+    }
+
+    /// Gives the network the nodes that the directory lists.
+    pub fn sync_nodes(&self) {
+        let nodes: Vec<_> =
+            self.directory.read().nodes().map(|node| (node.id, node.address.clone())).collect();
+        // The directory of a new node is empty at first; the addresses from its join stay until then.
+        if self.is_joined() && !nodes.is_empty() {
+            self.network.set_nodes(nodes);
+        }
+    }
+
+    /// The status of a group as its leader reports it; `None` if no leader can be found.
+    pub async fn leader_status(&self, group: GroupId) -> Option<Status> {
+        if let Some(local) = self.raft.group(group)
+            && let Ok(status) = local.leader_status().await
+        {
+            return Some(status);
+        }
+        for node in self.candidates(group).into_iter().filter(|node| self.reaches(*node)) {
+            let Some(status) = self.raft.status_at(node, group).await else { continue };
+            if status.is_leader {
+                return Some(status);
+            }
+            let Some(leader) = status.leader.filter(|leader| *leader != node) else { continue };
+            if let Some(status) = self.raft.status_at(leader, group).await.filter(|status| status.is_leader) {
+                return Some(status);
+            }
+        }
+        None
+    }
+
+    /// All nodes, beginning with those on which the directory places `group`.
+    fn candidates(&self, group: GroupId) -> Vec<NodeId> {
+        let directory = self.directory.read();
+        let shard = directory.shards().iter().find(|shard| GroupId::shard(shard.0) == group);
+        let mut nodes = shard.map(|shard| directory.placement(*shard)).unwrap_or_default();
+        let others: Vec<NodeId> =
+            directory.nodes().map(|node| node.id).filter(|node| !nodes.contains(node)).collect();
+        nodes.extend(others);
+        nodes
+    }
+
+    /// Calls unreachable nodes. A new node sends nothing by itself, and the reconciler adds only
+    /// connected nodes to groups.
+    async fn reconnect(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(RECONNECT_INTERVAL).await;
+            let unreachable = self.network.nodes().into_iter().filter(|node| !self.reaches(*node));
+            join_all(unreachable.map(|node| self.raft.has_all_blobs(node))).await;
+        }
+    }
+}
+
+impl RequestHandler for Peers {
+    fn handle(self: Arc<Self>, _: NodeId, _: Bytes) -> BoxFuture<'static, Bytes> {
+        Box::pin(async move {
+            // The caller does not wait for a node that cannot catch up.
+            let _ = self.directory_barrier().await;
+            Bytes::new()
+        })
+    }
+}

@@ -1,0 +1,130 @@
+//! The certificates in the directory: obtains and renews them by ACME (RFC 8555), accepts imported
+//! ones, and supplies them to the TLS listeners.
+//!
+//! Invariants:
+//! - The account, the certificates, pending challenges and backoffs are in the directory. Every node
+//!   therefore serves every certificate and answers every challenge.
+//! - Only the leader of the control group orders. A new leader continues from the directory.
+//! - Each order has one name, so a name that fails never blocks another.
+//! - No order is placed before DNS shows that it can succeed.
+//! - No CA is contacted unless `acme.enabled` is set.
+#![forbid(unsafe_code)]
+
+mod order;
+mod pem;
+mod renewal;
+mod schedule;
+mod settings;
+mod source;
+mod status;
+mod survey;
+
+#[cfg(test)]
+mod tests;
+
+pub use settings::{ChallengeKind, Settings};
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::routing::get;
+use estafette_directory::View;
+use estafette_egress::Net;
+use estafette_node::Peers;
+use estafette_reactor::tls::Certificates;
+use source::Source;
+use std::sync::{Arc, OnceLock};
+use std::time::{SystemTime, UNIX_EPOCH};
+use tokio::task::JoinSet;
+
+/// Why a request about certificates failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// ACME is not enabled on this node.
+    #[error("ACME is disabled; set acme.enabled in the settings file and restart the server")]
+    Disabled,
+    /// The name is none for which certificates are ordered.
+    #[error(
+        "{0} is neither a hosted domain nor a host name that gets its certificate by ACME; see acme.names"
+    )]
+    NotManaged(String),
+    /// The directory has no record of the name.
+    #[error("no certificate is stored for {0}")]
+    NotStored(String),
+    /// A chain or a key cannot be used.
+    #[error("{0}")]
+    Invalid(String),
+    /// The directory refused the change, or could not commit it.
+    #[error(transparent)]
+    Peers(#[from] estafette_node::Error),
+}
+
+/// Manages the certificates of a node.
+pub struct CertificateService {
+    settings: Settings,
+    hostname: String,
+    /// The names for which this node needs certificates, unless it has files for them.
+    server_names: Vec<String>,
+    peers: Arc<Peers>,
+    net: Net,
+    source: Arc<Source>,
+    files: OnceLock<Arc<Certificates>>,
+}
+
+impl CertificateService {
+    /// Creates the service. `names` are the node's configured host names in lower-case ASCII,
+    /// beginning with its own.
+    pub fn new(settings: &Settings, names: Vec<String>, peers: Arc<Peers>, net: Net) -> Arc<Self> {
+        let hostname = names.first().cloned().unwrap_or_default();
+        let mut server_names = if settings.names.is_empty() { names.clone() } else { settings.ascii_names() };
+        let source = Arc::new(Source::new(peers.directory().clone(), [names, server_names.clone()].concat()));
+        server_names.sort();
+        server_names.dedup();
+        let (settings, files) = (settings.clone(), OnceLock::new());
+        Arc::new(CertificateService { settings, hostname, server_names, peers, net, source, files })
+    }
+
+    /// Supplies the directory's certificates to the listeners that use `files`.
+    pub fn attach(&self, files: &Arc<Certificates>) {
+        files.add_source(Arc::clone(&self.source) as _);
+        let _ = self.files.set(Arc::clone(files));
+    }
+
+    /// Starts the renewal task. The listeners must be bound, because the CA connects to them at
+    /// once, and a failed validation is not tried again for minutes.
+    pub fn start_renewal(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        tasks.spawn(renewal::run(Arc::clone(self)));
+    }
+
+    /// Builds the router that answers `http-01` challenges (RFC 8555 §8.3).
+    pub fn challenge_router(&self) -> Router {
+        let router = Router::new().route("/.well-known/acme-challenge/{token}", get(challenge));
+        router.with_state(self.peers.directory().clone())
+    }
+
+    fn has_file_for(&self, name: &str) -> bool {
+        self.files.get().is_some_and(|files| files.has_file_for(name))
+    }
+}
+
+async fn challenge(
+    State(directory): State<View>,
+    Path(token): Path<String>,
+    headers: HeaderMap,
+) -> Result<String, StatusCode> {
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()?.split(':').next());
+    let host = host.unwrap_or_default().to_ascii_lowercase();
+    let pending = directory.read().certified_host(&host).and_then(|host| host.challenge.clone());
+    pending.filter(|answer| answer.split('.').next() == Some(token.as_str())).ok_or(StatusCode::NOT_FOUND)
+}
+
+/// The time in milliseconds since the Unix epoch.
+fn now_ms() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Converts a time of a certificate, in seconds since the Unix epoch, to milliseconds.
+fn to_ms(seconds: i64) -> u64 {
+    u64::try_from(seconds).unwrap_or(0).saturating_mul(1000)
+}

@@ -1,0 +1,546 @@
+//! Password authentication for all protocols, with protection against brute-force attacks.
+//!
+//! Known and unknown login names take the same time to check. Failed logins are delayed, and are
+//! counted by client address and account in the shared-state Raft group, so the limits apply to the
+//! whole cluster. An attempt over a limit is rejected without a password check.
+//!
+//! A failure counts on the local node at once, before it is replicated. Parallel guesses at a node
+//! can therefore exceed the limit only by the number of hashes in progress.
+//!
+//! A credential that was verified recently is accepted from the [`CredentialCache`], on the
+//! session's thread and without Argon2.
+//!
+//! The [`SessionRegistry`] ends a session as soon as its login would no longer succeed.
+//! [`SignIns`] keeps the web sessions and the sign-in histories.
+#![forbid(unsafe_code)]
+
+mod app_passwords;
+mod cache;
+mod failures;
+mod guard;
+mod history;
+mod limits;
+mod pending;
+pub mod request;
+mod scram;
+pub mod secrets;
+mod sessions;
+mod settings;
+#[cfg(test)]
+mod tests;
+pub mod totp;
+mod upgrade;
+mod web;
+
+pub use app_passwords::{Proof, WEB_LISTENER};
+pub use cache::CredentialCache;
+pub use failures::{FailureMachine, FailureView};
+pub use guard::Guarded;
+pub use limits::{Block, SITE_PREFIX_BITS, Subject};
+pub use scram::ScramOutcome;
+pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
+pub use settings::Settings;
+pub use web::{
+    SESSIONS_PER_ACCOUNT_MAX, SignIns, Stage, TokenHash, WebSession, WebSessionMachine, WebSessionView,
+};
+
+use app_passwords::{RECORD_INTERVAL, password_login};
+use arc_swap::ArcSwap;
+use cache::Credential;
+use estafette_directory::password::{HashError, Hasher, Parameters};
+use estafette_directory::{Account, Directory, Login};
+use estafette_node::Peers;
+use estafette_raft::Group;
+use estafette_reactor::{Peer, Revocation};
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, client_network};
+use limits::{Counts, Pair};
+use parking_lot::Mutex;
+use quick_cache::sync::Cache;
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use zeroize::Zeroizing;
+
+/// The maximum number of concurrent checks of [`Authenticator::guard`].
+const GUARDED_CHECKS_MAX: usize = 4;
+/// The maximum number of pairs of address and account whose successful login is remembered.
+const FAMILIAR_MAX: usize = 200_000;
+/// The log shows at most this many bytes of a login name.
+const LOGGED_NAME_MAX_BYTES: usize = 256;
+/// The interval at which failures are batched into one proposal.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(200);
+/// The interval at which expired credentials are removed from the cache.
+const EXPIRE_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Verifies logins, with a bounded number of concurrent password hashes.
+///
+/// # Examples
+/// ```no_run
+/// # async fn example(authenticator: &estafette_auth::Authenticator) {
+/// use estafette_auth::Outcome;
+///
+/// let client = std::net::IpAddr::from([192, 0, 2, 1]);
+/// match authenticator.login("imap", "ann@example.org", "secret", client).await {
+///     Outcome::Accepted(account) => println!("logged in as {}", account.username),
+///     failure => println!("login failed: {failure:?}"),
+/// }
+/// # }
+/// ```
+pub struct Authenticator {
+    hasher: Hasher,
+    hash_permits: Semaphore,
+    guard_permits: Semaphore,
+    wrong_codes: guard::WrongCodes,
+    attempts: history::Attempts,
+    verified: Arc<CredentialCache>,
+    /// Locked before `failures`.
+    pending: Mutex<pending::Pending>,
+    /// Held while failures or their reset are proposed.
+    flushing: tokio::sync::Mutex<()>,
+    /// The pairs with a successful login on this node since it started.
+    familiar: Cache<Pair, ()>,
+    sessions: Arc<SessionRegistry>,
+    /// The uses of app passwords that are not in the directory yet.
+    used_app_passwords: Mutex<BTreeSet<(AccountId, u32)>>,
+    missing_verifiers: scram::MissingVerifiers,
+    upgrades: upgrade::Upgrades,
+    config: ArcSwap<Settings>,
+    peers: Arc<Peers>,
+    shared_state: Group,
+    failures: FailureView,
+}
+
+/// What a client presents at a login (RFC 4616 §2).
+#[derive(Clone, Copy)]
+pub struct Credentials<'a> {
+    /// The identity to act as: empty, or any login name of the same account.
+    pub authzid: &'a str,
+    /// The login name: a username or an address.
+    pub authcid: &'a str,
+    /// The password.
+    pub password: &'a str,
+}
+
+/// The result of a login attempt.
+#[derive(Debug)]
+pub enum Outcome {
+    /// The client is authenticated as this account.
+    Accepted(Arc<Account>),
+    /// The login name is unknown, or the password is wrong.
+    InvalidCredentials,
+    /// The password is correct, but the account may not log in.
+    Disabled,
+    /// The password is correct, but the authorization identity names another account.
+    NotAuthorized,
+    /// The client address or the account has reached a limit of failed logins.
+    RateLimited,
+    /// A temporary failure: the local directory rejects the login, and the node cannot confirm that
+    /// its directory is current.
+    Unavailable,
+}
+
+impl Authenticator {
+    /// Creates the authenticator. This computes one password hash, so it blocks.
+    ///
+    /// `cache` must observe the directory of `peers`, and `failures` is the view of the
+    /// [`FailureMachine`] that runs in `shared_state`.
+    ///
+    /// # Errors
+    /// [`HashError`] if the Argon2 parameters are invalid.
+    pub fn new(
+        config: &Settings,
+        cache: Arc<CredentialCache>,
+        peers: Arc<Peers>,
+        shared_state: Group,
+        failures: FailureView,
+    ) -> Result<Arc<Authenticator>, HashError> {
+        let parameters =
+            Parameters { memory_kib: config.argon2_memory_kib(), passes: config.argon2_passes, lanes: 1 };
+        let sessions = Arc::<SessionRegistry>::default();
+        peers.directory().observe(Arc::clone(&sessions) as _);
+        Ok(Arc::new(Authenticator {
+            hasher: Hasher::new(parameters)?,
+            hash_permits: Semaphore::new(config.concurrent_hashes()),
+            guard_permits: Semaphore::new(GUARDED_CHECKS_MAX),
+            wrong_codes: guard::WrongCodes::default(),
+            attempts: history::Attempts::default(),
+            verified: cache,
+            pending: Mutex::default(),
+            flushing: tokio::sync::Mutex::default(),
+            familiar: Cache::new(FAMILIAR_MAX),
+            sessions,
+            used_app_passwords: Mutex::default(),
+            missing_verifiers: scram::MissingVerifiers::default(),
+            upgrades: upgrade::Upgrades::default(),
+            config: ArcSwap::from_pointee(config.clone()),
+            peers,
+            shared_state,
+            failures,
+        }))
+    }
+
+    /// Applies new settings, except for those of password hashing and of the credential cache.
+    pub fn reload(&self, settings: Settings) {
+        self.config.store(Arc::new(settings));
+    }
+
+    fn settings(&self) -> Arc<Settings> {
+        self.config.load_full()
+    }
+
+    /// Starts replicating failed logins and uses of app passwords, expiring cached credentials,
+    /// upgrading imported password hashes, and deriving the SCRAM verifiers that logins find missing.
+    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        tasks.spawn(Arc::clone(self).derive_missing_verifiers());
+        tasks.spawn(Arc::clone(self).upgrade_passwords());
+        let recording = Arc::clone(self);
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(RECORD_INTERVAL).await;
+                recording.record_uses().await;
+            }
+        });
+        let (replicating, cache) = (Arc::clone(self), Arc::clone(&self.verified));
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(FLUSH_INTERVAL).await;
+                replicating.flush().await;
+            }
+        });
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(EXPIRE_INTERVAL).await;
+                cache.expire(Instant::now());
+            }
+        });
+    }
+
+    /// Returns the authenticated sessions of this node.
+    pub fn sessions(&self) -> &SessionRegistry {
+        &self.sessions
+    }
+
+    /// Creates the login state of a new connection, for [`Authenticator::login_session`].
+    pub fn new_session(&self, purpose: Purpose) -> SessionLogin {
+        SessionLogin::new(Arc::clone(&self.sessions), purpose)
+    }
+
+    /// Returns a hasher for new passwords, with the configured parameters.
+    pub fn hasher(&self) -> Hasher {
+        self.hasher.clone()
+    }
+
+    /// Whether passwords may be sent without TLS.
+    pub fn allows_plaintext(&self) -> bool {
+        self.settings().allow_plaintext
+    }
+
+    fn window_ms(&self) -> u64 {
+        self.settings().failure_window.millis().max(1000)
+    }
+
+    fn window(&self) -> u64 {
+        now_ms() / self.window_ms()
+    }
+
+    /// Returns the delay of a failed login after `failures` earlier ones: an exponential backoff.
+    fn delay(&self, failures: u32) -> Duration {
+        let doubled = self.settings().failure_delay.millis().saturating_mul(1u64 << failures.min(16));
+        Duration::from_millis(doubled.min(self.settings().max_failure_delay.millis()))
+    }
+
+    /// Checks a login from the address `client` that is valid for one request, and delays the
+    /// result if the login failed.
+    ///
+    /// `listener` names the listener in metrics and in the log. After a successful login, the
+    /// `login` field of the current span holds the user name.
+    pub async fn login(&self, listener: &'static str, name: &str, password: &str, client: IpAddr) -> Outcome {
+        self.login_once(listener, name, password, client).await.0
+    }
+
+    /// Checks the first step of a web sign-in as [`Authenticator::login`] does. Only the account's
+    /// own password is accepted, and the caller must then ask for the second factor, if there is one.
+    pub async fn login_web(&self, name: &str, password: &str, client: IpAddr) -> Outcome {
+        self.login(WEB_LISTENER, name, password, client).await
+    }
+
+    /// Checks HTTP Basic credentials as [`Authenticator::login`] does, and also returns which
+    /// credential an accepted login has presented.
+    pub async fn login_basic(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
+        self.login_once("http", name, password, client).await
+    }
+
+    /// Like [`Authenticator::login_basic`], for JMAP, which has its own app passwords.
+    pub async fn login_jmap(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
+        self.login_once("jmap", name, password, client).await
+    }
+
+    /// Like [`Authenticator::login_basic`], for CardDAV and CalDAV, which have their own app passwords.
+    pub async fn login_dav(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
+        self.login_once("dav", name, password, client).await
+    }
+
+    async fn login_once(
+        &self,
+        listener: &'static str,
+        name: &str,
+        password: &str,
+        client: IpAddr,
+    ) -> (Outcome, Proof) {
+        let admit = |directory: &Directory, account: &Arc<Account>, proof: Proof| {
+            let of_proof = proof.revocation(directory, account.id).filter(|_| listener != WEB_LISTENER);
+            revocation(directory, account, Purpose::Other).or(of_proof).map_or(Ok(()), Err)
+        };
+        self.attempt(listener, Credentials { authzid: "", authcid: name, password }, client, admit).await
+    }
+
+    /// Whether `password` is the account's own password. The caller must limit the rate of attempts.
+    pub async fn verify_password(&self, account: &Arc<Account>, password: &str) -> bool {
+        let Ok(_permit) = self.hash_permits.acquire().await else { return false };
+        self.verify(Some(&Login { account: Arc::clone(account), block: None }), password).await
+    }
+
+    /// Checks a login as [`Authenticator::login`] does, and registers the session if it succeeds.
+    /// The signal of `session` is raised when the login is revoked.
+    pub async fn login_session(
+        &self,
+        session: &mut SessionLogin,
+        listener: &'static str,
+        peer: &Peer,
+        credentials: Credentials<'_>,
+    ) -> Outcome {
+        let admit = |directory: &Directory, account: &Arc<Account>, proof| {
+            session.register(directory, account, proof, listener, peer)
+        };
+        self.attempt(listener, credentials, peer.remote.ip(), admit).await.0
+    }
+
+    /// Checks a login that presents its password.
+    async fn attempt(
+        &self,
+        listener: &'static str,
+        Credentials { authzid, authcid, password }: Credentials<'_>,
+        client: IpAddr,
+        admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
+    ) -> (Outcome, Proof) {
+        let check = |pair| self.check_any(listener, authcid, password, pair);
+        let (outcome, proof) = self.limited_attempt(listener, authzid, authcid, client, check, admit).await;
+        // A SCRAM verifier names its hash, and would keep a copy of an imported one.
+        if let Outcome::Accepted(account) = &outcome
+            && !self.note_imported(account, proof, password)
+        {
+            self.note_password(account, proof, password);
+        }
+        (outcome, proof)
+    }
+
+    /// Runs `check` unless a limit is reached, and logs, records and delays its outcome. `check` counts
+    /// its own failure.
+    ///
+    /// `admit` has the last word on a correct password, under the directory's read lock, because
+    /// the account may have changed while the password was hashed.
+    async fn limited_attempt<Check: Future<Output = (Outcome, Proof)>>(
+        &self,
+        listener: &'static str,
+        authzid: &str,
+        authcid: &str,
+        client: IpAddr,
+        check: impl FnOnce(Option<Pair>) -> Check,
+        admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
+    ) -> (Outcome, Proof) {
+        let subject = Subject::of(authcid, self.peers.directory().read().login(authcid).as_ref());
+        let pair =
+            (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
+        let before = self.counts(pair);
+        let (mut outcome, proof) = match self.is_blocked(pair, before) {
+            true => (Outcome::RateLimited, Proof::Password),
+            false => check(pair).await,
+        };
+        if let Outcome::Accepted(account) = outcome {
+            outcome = self.authorize(account, authzid, |directory, account| admit(directory, account, proof));
+            match (&outcome, pair) {
+                (Outcome::Accepted(_), Some(pair)) if self.familiar.get(&pair).is_none() => {
+                    self.familiar.insert(pair, ())
+                }
+                (Outcome::NotAuthorized, _) => self.record_failure(pair),
+                _ => {}
+            }
+        }
+        report(listener, authcid, client, &outcome);
+        self.record_outcome(subject, listener, client, &outcome);
+        if matches!(outcome, Outcome::InvalidCredentials | Outcome::NotAuthorized | Outcome::RateLimited) {
+            tokio::time::sleep(self.delay(before.failures.max(before.subjects))).await;
+        }
+        (outcome, proof)
+    }
+
+    fn authorize(
+        &self,
+        account: Arc<Account>,
+        authzid: &str,
+        admit: impl FnOnce(&Directory, &Arc<Account>) -> Result<(), Revocation>,
+    ) -> Outcome {
+        let directory = self.peers.directory().read();
+        if !authzid.is_empty() && directory.login(authzid).is_none_or(|login| login.account.id != account.id)
+        {
+            return Outcome::NotAuthorized;
+        }
+        match admit(&directory, &account) {
+            Ok(()) => Outcome::Accepted(account),
+            Err(Revocation::PasswordChanged | Revocation::AccountDeleted) => Outcome::InvalidCredentials,
+            Err(_) => Outcome::Disabled,
+        }
+    }
+
+    fn is_blocked(&self, pair: Option<Pair>, counts: Counts) -> bool {
+        pair.is_some_and(|pair| counts.is_blocked(&self.settings(), self.familiar.peek(&pair).is_some()))
+    }
+
+    /// Checks `password` as an app password, and then as the account's own.
+    async fn check_any(
+        &self,
+        listener: &str,
+        name: &str,
+        password: &str,
+        pair: Option<Pair>,
+    ) -> (Outcome, Proof) {
+        let mut found = self.app_login(listener, name, password);
+        if found.is_none() {
+            let outcome = self.check(listener, name, password, pair).await;
+            if !matches!(outcome, Outcome::InvalidCredentials) {
+                return (outcome, Proof::Password);
+            }
+            // The failed check has passed a read barrier, which may have brought a new app password.
+            found = self.app_login(listener, name, password).inspect(|_| self.retract_failure(pair));
+        }
+        let (login, proof) = found.unzip();
+        (outcome_of_correct_password(login), proof.unwrap_or(Proof::Password))
+    }
+
+    async fn check(&self, listener: &str, name: &str, password: &str, pair: Option<Pair>) -> Outcome {
+        let (login, credential) = self.look_up(listener, name, password);
+        if self.verified.contains(&credential, Instant::now()) {
+            self.verified.count(true);
+            return self
+                .recheck(listener, name, password, login.clone(), outcome_of_correct_password(login))
+                .await;
+        }
+        let Ok(permit) = self.hash_permits.acquire().await else { return Outcome::InvalidCredentials };
+        // Other logins may have failed during the wait for the permit.
+        if self.is_blocked(pair, self.counts(pair)) {
+            return Outcome::RateLimited;
+        }
+        // Clients often open several connections at once, so the credential may be cached by now.
+        let (login, credential) = self.look_up(listener, name, password);
+        let known = self.verified.contains(&credential, Instant::now());
+        self.verified.count(known);
+        let outcome = match known {
+            true => outcome_of_correct_password(login.clone()),
+            false => self.verify_and_cache(login.clone(), password, credential).await,
+        };
+        let wrong = matches!(outcome, Outcome::InvalidCredentials);
+        if wrong {
+            self.record_failure(pair);
+        }
+        drop(permit);
+        let outcome = self.recheck(listener, name, password, login, outcome).await;
+        if wrong && !matches!(outcome, Outcome::InvalidCredentials) {
+            self.retract_failure(pair);
+        }
+        outcome
+    }
+
+    /// Repeats a failed check after a read barrier on the directory, because the local replica may
+    /// lag. The password is hashed again only if the account has changed.
+    async fn recheck(
+        &self,
+        listener: &str,
+        name: &str,
+        password: &str,
+        before: Option<Login>,
+        first: Outcome,
+    ) -> Outcome {
+        if matches!(first, Outcome::Accepted(_)) {
+            return first;
+        }
+        if let Err(error) = self.peers.directory_barrier().await {
+            tracing::warn!(%error, "login deferred: cannot confirm that the directory is current");
+            return Outcome::Unavailable;
+        }
+        let (login, credential) = self.look_up(listener, name, password);
+        let facts = |login: &Option<Login>| {
+            login.as_ref().map(|login| (login.account.id, login.password_hash().cloned(), login.block))
+        };
+        if facts(&before) == facts(&login) {
+            return first;
+        }
+        let Ok(_permit) = self.hash_permits.acquire().await else { return first };
+        self.verify_and_cache(login, password, credential).await
+    }
+
+    async fn verify_and_cache(
+        &self,
+        login: Option<Login>,
+        password: &str,
+        credential: Credential,
+    ) -> Outcome {
+        if !self.verify(login.as_ref(), password).await {
+            return Outcome::InvalidCredentials;
+        }
+        let outcome = outcome_of_correct_password(login);
+        if matches!(outcome, Outcome::Accepted(_)) {
+            self.verified.insert(credential, Instant::now());
+        }
+        outcome
+    }
+
+    /// Looks up a login name in the directory, and computes the cache key of the attempt.
+    fn look_up(&self, listener: &str, name: &str, password: &str) -> (Option<Login>, Credential) {
+        let login = password_login(&self.peers.directory().read(), listener, name);
+        let credential = self.verified.credential(login.as_ref(), password);
+        (login, credential)
+    }
+
+    /// Verifies a password. This costs one hash even if the login name is unknown.
+    async fn verify(&self, login: Option<&Login>, password: &str) -> bool {
+        let hash = login.and_then(Login::password_hash).cloned();
+        let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
+        let verified = tokio::task::spawn_blocking(move || hasher.verify(hash.as_ref(), &password));
+        verified.await.unwrap_or(false)
+    }
+}
+
+/// Counts and logs a login attempt.
+fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome) {
+    let result = match outcome {
+        Outcome::Accepted(_) => "success",
+        Outcome::InvalidCredentials => "invalid_credentials",
+        Outcome::Disabled => "account_disabled",
+        Outcome::NotAuthorized => "authorization_failed",
+        Outcome::RateLimited => "rate_limited",
+        Outcome::Unavailable => "unavailable",
+    };
+    metrics::counter!("estafette_logins_total", "listener" => listener, "result" => result).increment(1);
+    if let Outcome::Accepted(account) = outcome {
+        tracing::Span::current().record("login", tracing::field::display(&account.username));
+        tracing::debug!("login succeeded");
+        return;
+    }
+    let login = name.get(..name.floor_char_boundary(LOGGED_NAME_MAX_BYTES)).unwrap_or_default();
+    // The filter in `deploy/fail2ban` matches this text and the first three fields, in this order.
+    // The client chose the login name, so it must come last, and be logged as a quoted string.
+    tracing::info!(client = %client.to_canonical(), listener, reason = result, login, "login failed");
+}
+
+/// Returns the outcome of a login whose password is correct.
+fn outcome_of_correct_password(login: Option<Login>) -> Outcome {
+    match login {
+        None => Outcome::InvalidCredentials,
+        Some(login) if login.block.is_some() => Outcome::Disabled,
+        Some(login) => Outcome::Accepted(login.account),
+    }
+}

@@ -1,0 +1,426 @@
+//! The backup jobs of a node.
+//!
+//! Jobs run one at a time, in order, on a blocking thread. Requests that name no repository go to the
+//! *home node*: the reachable node with the lowest ID that has a repository in its settings.
+
+use crate::format::{self, VERSION};
+use crate::prune::{Retention, prune};
+use crate::repository::Environment;
+use crate::run::{Progress, Run, random};
+use crate::source::{self, Live, Request, Response, Snapshots};
+use crate::verify::{Depth, verify};
+use crate::{Error, Settings, create::create, restore, schedule};
+use bytes::Bytes;
+use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as State};
+use estafette_directory::{Actor, Origin};
+use estafette_egress::Net;
+use estafette_mailstore::MailStore;
+use estafette_mesh::BoxFuture;
+use estafette_node::{RequestHandler, Service};
+use estafette_raft::NodeId;
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::runtime::Handle;
+use tokio::sync::{Notify, Semaphore};
+use tokio::task::JoinSet;
+
+/// The most unfinished jobs. Accounts may fill only half of the places, with one job each.
+const WAITING_MAX: usize = 16;
+/// The number of jobs that are remembered for operators, and also for accounts.
+const JOBS_MAX: usize = 50;
+/// The most listings of a repository at once.
+const LISTINGS_MAX: usize = 2;
+
+/// The work of a job.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Task {
+    /// Takes a backup.
+    Create(wire::BackupLocation),
+    /// Verifies a backup.
+    Verify(wire::BackupVerify),
+    /// Deletes old backups.
+    Prune(wire::BackupPrune),
+    /// Restores mail.
+    Restore(Box<wire::BackupRestore>),
+    /// Lists folders and messages.
+    Browse(wire::BackupBrowse),
+    /// Takes a backup, verifies it and prunes.
+    Scheduled,
+}
+
+impl Task {
+    fn kind_and_location(&self) -> (Kind, wire::BackupLocation) {
+        match self {
+            Task::Create(location) => (Kind::Create, location.clone()),
+            Task::Verify(request) => (Kind::Verify, request.location.clone()),
+            Task::Prune(request) => (Kind::Prune, request.location.clone()),
+            Task::Restore(request) => (Kind::Restore, request.location.clone()),
+            Task::Browse(request) => (Kind::Browse, request.location.clone()),
+            Task::Scheduled => (Kind::Scheduled, wire::BackupLocation::default()),
+        }
+    }
+
+    /// Whether the task names nothing but a backup and the mail of an unnamed account.
+    pub fn is_confined(&self) -> bool {
+        let names_others = match self {
+            Task::Restore(request) => {
+                request.account.is_some() || request.domain.is_some() || request.into.is_some()
+            }
+            Task::Browse(request) => request.account.is_some(),
+            _ => true,
+        };
+        !names_others && self.kind_and_location().1 == wire::BackupLocation::default()
+    }
+}
+
+/// The author of a job.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Requester {
+    /// The author of the job's changes to the directory.
+    pub actor: Actor,
+    /// The origin of these changes.
+    pub origin: Origin,
+    /// The account to which the job is confined; `None` for an operator's job.
+    pub only: Option<AccountId>,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Call {
+    IsConfigured,
+    List(wire::BackupLocation, Option<AccountId>),
+    Submit(Task, Requester),
+    Job(String, Option<AccountId>),
+}
+
+struct Job {
+    task: Task,
+    by: Requester,
+    progress: Progress,
+    status: Mutex<wire::BackupJob>,
+}
+
+impl Job {
+    fn is_finished(&self) -> bool {
+        matches!(self.status.lock().state, State::Done | State::Failed)
+    }
+
+    /// Only operators learn about the repository and the other accounts.
+    fn describe(&self, reader: Option<AccountId>) -> wire::BackupJob {
+        let mut job = self.status.lock().clone();
+        job.result = self.progress.lock().clone();
+        let is_public = |code: &str| matches!(code, "invalid-argument" | "not-in-backup" | "damaged");
+        if reader.is_some() && job.code.as_deref().is_some_and(|code| !is_public(code)) {
+            job.error = Some("the backup cannot be read now; ask the operator".to_owned());
+        }
+        job
+    }
+}
+
+pub(crate) fn new_job(id: String, kind: Kind) -> wire::BackupJob {
+    let (state, result) = (State::Queued, wire::BackupResult::default());
+    wire::BackupJob { id, kind, state, created_ms: now_ms(), code: None, error: None, result }
+}
+
+pub(crate) fn end_job(job: &mut wire::BackupJob, result: &Result<(), Error>) {
+    let error = result.as_ref().err();
+    job.state = if error.is_some() { State::Failed } else { State::Done };
+    (job.code, job.error) = (error.map(|error| error.code().to_owned()), error.map(Error::to_string));
+}
+
+/// The backup service of a node.
+pub struct Backups {
+    pub(crate) environment: Environment,
+    pub(crate) live: Live,
+    caches: PathBuf,
+    /// Oldest first.
+    jobs: Mutex<VecDeque<Arc<Job>>>,
+    submitted: Notify,
+    listings: Semaphore,
+}
+
+/// Stops the running job when the node's tasks are aborted.
+struct Cancel(Arc<AtomicBool>);
+
+impl Drop for Cancel {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+impl Backups {
+    /// Creates the service, inside a tokio runtime. Its caches are in the data directory `data`.
+    pub fn new(settings: &Settings, data: &Path, mail: &Arc<MailStore>, net: &Net) -> Arc<Backups> {
+        let (settings, net, runtime) = (settings.clone(), net.clone(), Handle::current());
+        Arc::new(Backups {
+            live: Live {
+                mail: Arc::clone(mail),
+                snapshots: Arc::<Snapshots>::default(),
+                runtime: runtime.clone(),
+            },
+            environment: Environment { settings, net, runtime, cancelled: Arc::default() },
+            caches: data.join("backup"),
+            jobs: Mutex::default(),
+            submitted: Notify::new(),
+            listings: Semaphore::new(LISTINGS_MAX),
+        })
+    }
+
+    /// Starts running jobs and the schedule, and serves the other nodes.
+    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        self.live.mail.peers().network().handlers().register(Service::Backup, self);
+        tasks.spawn(Arc::clone(self).work());
+        if self.is_configured() {
+            tasks.spawn(schedule::run(Arc::clone(self)));
+        }
+    }
+
+    /// Whether a backup is reading a snapshot of this node. No blob may be collected meanwhile.
+    pub fn is_reading(&self) -> bool {
+        !self.live.snapshots.is_empty()
+    }
+
+    /// Lists the backups of a repository and the jobs; for `only`, what that account may know of them.
+    /// A repository that cannot be read is reported in the result.
+    ///
+    /// # Errors
+    /// [`Error::Remote`] if the home node fails.
+    pub async fn list(
+        &self,
+        location: wire::BackupLocation,
+        only: Option<AccountId>,
+    ) -> Result<wire::BackupList, Error> {
+        self.call(self.node_for(&location).await, Call::List(location, only)).await
+    }
+
+    /// Queues a job.
+    ///
+    /// # Errors
+    /// [`Error::NotConfigured`], [`Error::Busy`] or [`Error::Remote`].
+    pub async fn submit(&self, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
+        self.call(self.node_for(&task.kind_and_location().1).await, Call::Submit(task, by)).await
+    }
+
+    /// Finds a job on any node; for `only`, one that is confined to that account.
+    ///
+    /// # Errors
+    /// [`Error::UnknownJob`] or [`Error::Remote`].
+    pub async fn job(&self, id: &str, only: Option<AccountId>) -> Result<wire::BackupJob, Error> {
+        let node = id.split_once('-').and_then(|(node, _)| node.parse().ok()).ok_or(Error::UnknownJob)?;
+        let peers = self.live.mail.peers();
+        if NodeId(node) != peers.id() && peers.directory().read().node(NodeId(node)).is_none() {
+            return Err(Error::UnknownJob);
+        }
+        self.call(NodeId(node), Call::Job(id.to_owned(), only)).await
+    }
+
+    fn is_configured(&self) -> bool {
+        !self.environment.settings.repository.is_empty()
+    }
+
+    pub(crate) async fn node_for(&self, location: &wire::BackupLocation) -> NodeId {
+        let peers = self.live.mail.peers();
+        let mut nodes = if location.repository.is_some() { Vec::new() } else { peers.connected() };
+        nodes.push(peers.id());
+        nodes.sort();
+        for node in nodes {
+            if self.call(node, Call::IsConfigured).await.unwrap_or(false) {
+                return node;
+            }
+        }
+        peers.id()
+    }
+
+    async fn call<T: DeserializeOwned>(&self, node: NodeId, call: Call) -> Result<T, Error> {
+        let json = match node == self.live.mail.peers().id() {
+            true => self.answer(call).await?,
+            false => {
+                let request = Request::Call(serde_json::to_string(&call).unwrap_or_default());
+                source::call(&self.live.mail, node, &request).await?
+            }
+        };
+        serde_json::from_slice(&json).map_err(|_| Error::remote(format!("node {node} runs another version")))
+    }
+
+    async fn answer(&self, call: Call) -> Result<Vec<u8>, Error> {
+        let json = match call {
+            Call::IsConfigured => serde_json::to_vec(&self.is_configured()),
+            Call::List(location, only) => serde_json::to_vec(&self.list_here(location, only).await),
+            Call::Submit(task, by) => serde_json::to_vec(&self.submit_here(task, by)?),
+            Call::Job(id, only) => {
+                let job = self.visible(only).into_iter().find(|job| job.status.lock().id == id);
+                serde_json::to_vec(&job.ok_or(Error::UnknownJob)?.describe(only))
+            }
+        };
+        Ok(json.unwrap_or_default())
+    }
+
+    /// The jobs that a reader may see, newest first.
+    fn visible(&self, reader: Option<AccountId>) -> Vec<Arc<Job>> {
+        self.jobs
+            .lock()
+            .iter()
+            .rev()
+            .filter(|job| reader.is_none() || job.by.only == reader)
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) async fn describe(&self, location: wire::BackupLocation) -> Result<wire::BackupList, Error> {
+        let (_turn, environment) = (self.listings.acquire().await, self.environment.clone());
+        let list = tokio::task::spawn_blocking(move || environment.open(&location)?.describe());
+        list.await.map_err(|_| Error::Cancelled)?
+    }
+
+    async fn list_here(&self, location: wire::BackupLocation, only: Option<AccountId>) -> wire::BackupList {
+        let settings = &self.environment.settings;
+        let is_own = location.repository.is_none() && self.is_configured();
+        let repository = location.repository.clone().or_else(|| is_own.then(|| settings.repository.clone()));
+        let mut list = match self.describe(location).await {
+            Ok(list) => list,
+            Err(Error::NotConfigured) => wire::BackupList::default(),
+            Err(error) => {
+                wire::BackupList { repository, error: Some(error.to_string()), ..Default::default() }
+            }
+        };
+        let jobs = self.visible(only).into_iter().map(|job| job.describe(only));
+        list.jobs = jobs.filter(|job| job.kind != Kind::Browse).collect();
+        if only.is_none() {
+            let next_ms = schedule::next_ms(settings, now_ms()).filter(|_| is_own);
+            return wire::BackupList { node: self.live.mail.peers().id().0, next_ms, ..list };
+        }
+        for backup in &mut list.items {
+            (backup.duration_ms, backup.accounts, backup.messages, backup.bytes, backup.written_bytes) =
+                (0, 0, 0, 0, 0);
+        }
+        let error = list.error.map(|_| "the backups cannot be read now; ask the operator".to_owned());
+        wire::BackupList { items: list.items, jobs: list.jobs, error, ..Default::default() }
+    }
+
+    pub(crate) fn submit_here(&self, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
+        let (kind, location) = task.kind_and_location();
+        if location.repository.is_none() && !self.is_configured() {
+            return Err(Error::NotConfigured);
+        }
+        let status =
+            new_job(format!("{}-{}", self.live.mail.peers().id().0, hex::encode(random::<8>()?)), kind);
+        let mut jobs = self.jobs.lock();
+        let waiting: Vec<_> = jobs.iter().filter(|job| !job.is_finished()).collect();
+        let is_refused = match by.only {
+            Some(_) => waiting.len() >= WAITING_MAX / 2 || waiting.iter().any(|job| job.by.only == by.only),
+            None => {
+                waiting.len() >= WAITING_MAX
+                    || (kind == Kind::Scheduled
+                        && waiting.iter().any(|job| matches!(job.task, Task::Scheduled)))
+            }
+        };
+        if is_refused {
+            return Err(Error::Busy);
+        }
+        let is_alike = |job: &Arc<Job>| job.by.only.is_some() == by.only.is_some();
+        if jobs.iter().filter(|job| is_alike(job)).count() >= JOBS_MAX
+            && let Some(oldest) = jobs.iter().position(|job| is_alike(job) && job.is_finished())
+        {
+            jobs.remove(oldest);
+        }
+        jobs.push_back(Arc::new(Job {
+            task,
+            by,
+            progress: Progress::default(),
+            status: Mutex::new(status.clone()),
+        }));
+        self.submitted.notify_one();
+        Ok(status)
+    }
+
+    async fn work(self: Arc<Self>) {
+        let _cancel = Cancel(Arc::clone(&self.environment.cancelled));
+        loop {
+            let next = self.jobs.lock().iter().find(|job| !job.is_finished()).cloned();
+            let Some(job) = next else {
+                self.submitted.notified().await;
+                continue;
+            };
+            job.status.lock().state = State::Running;
+            let (backups, running) = (Arc::clone(&self), Arc::clone(&job));
+            let result = tokio::task::spawn_blocking(move || backups.execute(&running)).await;
+            let result = result.unwrap_or(Err(Error::Cancelled));
+            let (kind, location) = job.task.kind_and_location();
+            if kind != Kind::Browse {
+                log(&job, &result);
+                if location.repository.is_none() && kind != Kind::Restore {
+                    schedule::observe(&self).await;
+                }
+            }
+            end_job(&mut job.status.lock(), &result);
+        }
+    }
+
+    fn execute(&self, job: &Job) -> Result<(), Error> {
+        let (settings, live) = (&self.environment.settings, &self.live);
+        let periods = |daily: Option<u32>, weekly: Option<u32>| Retention::Periods {
+            daily: daily.unwrap_or(settings.keep_daily),
+            weekly: weekly.unwrap_or(settings.keep_weekly),
+        };
+        let repository = self.environment.open(&job.task.kind_and_location().1)?;
+        Run::with(repository, &self.caches, &job.progress, |run| match &job.task {
+            Task::Create(_) => create(run, live, false),
+            Task::Verify(request) => verify(run, request.backup.as_deref(), Depth::FULL),
+            Task::Prune(request) if !request.forget.is_empty() => {
+                prune(run, &Retention::AllBut(&request.forget))
+            }
+            Task::Prune(request) => prune(run, &periods(request.keep_daily, request.keep_weekly)),
+            Task::Restore(request) => restore::restore(run, live, &job.by, request),
+            Task::Browse(request) => restore::browse(run, live, &job.by, request),
+            Task::Scheduled => {
+                schedule::require_own(run, live)?;
+                let created = create(run, live, true);
+                let backup = run.progress.lock().backup.clone();
+                let trusted_after_ms = now_ms().saturating_sub(settings.reread_after.millis());
+                let depth = Depth { trusted_after_ms, ..Depth::FULL };
+                let verified = backup.map_or(Ok(()), |backup| verify(run, Some(&backup), depth));
+                // A full repository needs the prune most.
+                created.and(verified).and(prune(run, &periods(None, None)))
+            }
+        })
+    }
+}
+
+fn log(job: &Job, result: &Result<(), Error>) {
+    let wire::BackupResult { backup, messages, written_bytes, problems, .. } = job.progress.lock().clone();
+    let kind = format!("{:?}", job.task.kind_and_location().0).to_lowercase();
+    for wire::BackupProblem { object, reason } in problems {
+        tracing::warn!(kind, object, reason, "problem in a backup job");
+    }
+    let (actor, task) = (job.by.actor, &job.task);
+    match result {
+        Ok(()) => tracing::info!(?task, ?actor, backup, messages, written_bytes, "backup job finished"),
+        Err(error) => tracing::error!(?task, ?actor, backup, %error, "backup job failed"),
+    }
+    let result = if result.is_ok() { "done" } else { "failed" };
+    metrics::counter!("estafette_backup_jobs_total", "kind" => kind, "result" => result).increment(1);
+}
+
+impl RequestHandler for Backups {
+    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        Box::pin(async move {
+            let result = match format::decode(&request) {
+                Some(Request::Call(json)) => match serde_json::from_str(&json) {
+                    Ok(call) => self.answer(call).await,
+                    Err(_) => return Bytes::new(),
+                },
+                Some(request) => self.live.snapshots.serve(&self.live.mail, request).await,
+                None => return Bytes::new(),
+            };
+            let response: Response =
+                result.map(Into::into).map_err(|error| (error.code().to_owned(), error.to_string()));
+            format::encode(VERSION, &response).into()
+        })
+    }
+}

@@ -1,0 +1,111 @@
+//! Thunderbird's autoconfig (draft-ietf-mailmaint-autoconfig) and Apple's configuration profile.
+
+use crate::autoconfig::{Ports, Public, XML, document, domain_after, host, not_hosted, parse_address};
+use askama::Template;
+use axum::extract::{Query, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use estafette_types::Domain;
+use serde::Deserialize;
+use std::sync::Arc;
+
+const PROFILE: &str = "application/x-apple-aspen-config";
+
+#[derive(Deserialize)]
+pub(crate) struct Parameters {
+    emailaddress: Option<String>,
+}
+
+#[derive(Template)]
+#[template(path = "autoconfig.xml")]
+struct Autoconfig<'a> {
+    domain: &'a str,
+    hostname: &'a str,
+    ports: Ports,
+    dav_url: Option<String>,
+}
+
+#[derive(Template)]
+#[template(path = "profile.xml")]
+struct Profile<'a> {
+    address: &'a str,
+    hostname: &'a str,
+    incoming_type: &'a str,
+    incoming_port: u16,
+    outgoing_port: u16,
+    profile_uuid: String,
+    account_uuid: String,
+    https_port: Option<u16>,
+    dav_accounts: [(&'a str, String); 2],
+}
+
+/// Serves autoconfig. The address takes precedence over the host name, because Thunderbird also asks
+/// the domain of the MX host about the provider's other domains.
+pub(crate) async fn autoconfig(
+    State(public): State<Arc<Public>>,
+    headers: HeaderMap,
+    Query(parameters): Query<Parameters>,
+) -> Response {
+    let domain = match parameters.emailaddress.as_deref().and_then(|address| address.rsplit_once('@')) {
+        Some((_, domain)) => Domain::parse(domain.trim()).ok(),
+        None => host(&headers).map(|host| domain_after("autoconfig.", &host).unwrap_or(host)),
+    };
+    let Some(domain) = domain.filter(|domain| public.hosts(domain)) else { return not_hosted() };
+    document(
+        XML,
+        &Autoconfig {
+            domain: &domain.to_ascii(),
+            hostname: public.hostname(),
+            ports: public.ports(),
+            dav_url: public.url("/dav/"),
+        },
+    )
+}
+
+/// Serves a profile for iOS and macOS. The device asks for the user's name and password when it
+/// installs the profile.
+pub(crate) async fn apple_profile(
+    State(public): State<Arc<Public>>,
+    Query(parameters): Query<Parameters>,
+) -> Response {
+    // A `+` in an address that was typed into the URL arrives as a space.
+    let text = parameters.emailaddress.unwrap_or_default().trim().replace(' ', "+");
+    let Some(address) = parse_address(&text) else {
+        let hint = "Add your address to the URL: ?emailaddress=name@example.org\n";
+        return (StatusCode::BAD_REQUEST, hint).into_response();
+    };
+    if !public.hosts(&address.domain) {
+        return not_hosted();
+    }
+    let (ports, address) = (public.ports(), address.to_string());
+    let imap = ports.imaps.map(|port| ("EmailTypeIMAP", port));
+    let incoming = imap.or(ports.pop3s.map(|port| ("EmailTypePOP", port)));
+    let Some(((incoming_type, incoming_port), outgoing_port)) =
+        incoming.zip(ports.submissions.or(ports.submission))
+    else {
+        return (StatusCode::NOT_FOUND, "This server announces no ports for mail clients.\n").into_response();
+    };
+    let profile = Profile {
+        address: &address,
+        hostname: public.hostname(),
+        incoming_type,
+        incoming_port,
+        outgoing_port,
+        profile_uuid: uuid("profile", &address),
+        account_uuid: uuid("account", &address),
+        https_port: ports.https,
+        dav_accounts: ["CardDAV", "CalDAV"].map(|protocol| (protocol, uuid(protocol, &address))),
+    };
+    let download = [(header::CONTENT_DISPOSITION, "attachment; filename=\"mail.mobileconfig\"")];
+    (download, document(PROFILE, &profile)).into_response()
+}
+
+/// Derives a version 8 UUID (RFC 9562 §5.8) from the address, so that a second download replaces the
+/// installed profile instead of adding an account.
+fn uuid(purpose: &str, address: &str) -> String {
+    let hash = blake3::hash(format!("{purpose} {}", address.to_lowercase()).as_bytes());
+    let [a, b, c, d, e, f, version, h, variant, j, k, l, m, n, o, p, ..] = *hash.as_bytes();
+    let (version, variant) = ((version & 0x0f) | 0x80, (variant & 0x3f) | 0x80);
+    let groups: [&[u8]; 5] = [&[a, b, c, d], &[e, f], &[version, h], &[variant, j], &[k, l, m, n, o, p]];
+    groups.map(hex::encode_upper).join("-")
+}

@@ -1,0 +1,210 @@
+//! The `[public]` section of the settings, and the names and ports that follow from it.
+
+use crate::autoconfig::MtaStsPolicy;
+use estafette_directory::View;
+use estafette_types::{Domain, OutOfRange, check_range};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+const HTTPS_PORT: u16 = 443;
+/// The most MX hosts that the settings may name.
+const MX_MAX: usize = 50;
+
+/// The names and ports under which the internet reaches the server. They should be equal on all
+/// nodes. A port of 0 means that the service is not announced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    /// The host name for mail clients and HTTPS. If empty, `node.hostname` is used.
+    pub hostname: String,
+    /// The MX hosts of all hosted domains. If empty, `hostname` is used, or else the host names of
+    /// all nodes.
+    pub mx: Vec<String>,
+    /// A name whose SPF record lists all hosts that send for this server. If set, the SPF records of
+    /// hosted domains include it, and need not change when addresses do.
+    pub spf_include: String,
+    /// The port of IMAP with implicit TLS.
+    pub imaps_port: u16,
+    /// The port of POP3 with implicit TLS.
+    pub pop3s_port: u16,
+    /// The port of ManageSieve.
+    pub managesieve_port: u16,
+    /// The port of submission with implicit TLS.
+    pub submissions_port: u16,
+    /// The port of submission with STARTTLS.
+    pub submission_port: u16,
+    /// The port of HTTPS.
+    pub https_port: u16,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Settings {
+            hostname: String::new(),
+            mx: Vec::new(),
+            spf_include: String::new(),
+            imaps_port: 993,
+            pop3s_port: 995,
+            managesieve_port: 4190,
+            submissions_port: 465,
+            submission_port: 587,
+            https_port: HTTPS_PORT,
+        }
+    }
+}
+
+impl Settings {
+    /// Adds `offset` to each port that has its default value, as is done to the listeners.
+    pub fn shift_default_ports(&mut self, offset: u16) {
+        let default = Settings::default();
+        for (port, default) in [
+            (&mut self.imaps_port, default.imaps_port),
+            (&mut self.pop3s_port, default.pop3s_port),
+            (&mut self.managesieve_port, default.managesieve_port),
+            (&mut self.submissions_port, default.submissions_port),
+            (&mut self.submission_port, default.submission_port),
+            (&mut self.https_port, default.https_port),
+        ] {
+            if *port == default {
+                *port = default.saturating_add(offset);
+            }
+        }
+    }
+
+    /// Checks the names.
+    ///
+    /// # Errors
+    /// [`OutOfRange`] names the invalid setting.
+    pub fn validate(&self) -> Result<(), OutOfRange> {
+        let is_name = |name: &String| Domain::parse(name).is_ok_and(|name| !name.is_literal());
+        let hostname = self.hostname.is_empty() || is_name(&self.hostname);
+        check_range("public.hostname", hostname, "a host name, or empty")?;
+        // The name often begins with `_spf`, which a host name cannot.
+        let include = self.spf_include.is_empty() || is_name(&self.spf_include.replace('_', "x"));
+        check_range(
+            "public.spf_include",
+            include && self.spf_include.is_ascii(),
+            "a DNS name in ASCII, or empty",
+        )?;
+        let mx = self.mx.len() <= MX_MAX && self.mx.iter().all(is_name);
+        check_range("public.mx", mx, "a list of at most 50 host names")
+    }
+}
+
+/// The announced ports; `None` if a service is not offered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ports {
+    /// IMAP with implicit TLS.
+    pub imaps: Option<u16>,
+    /// POP3 with implicit TLS.
+    pub pop3s: Option<u16>,
+    /// ManageSieve.
+    pub managesieve: Option<u16>,
+    /// Submission with implicit TLS.
+    pub submissions: Option<u16>,
+    /// Submission with STARTTLS.
+    pub submission: Option<u16>,
+    /// HTTPS.
+    pub https: Option<u16>,
+}
+
+/// The public names of the server, in lower-case ASCII without a final dot. The methods that read
+/// the directory must not be called under its lock.
+#[derive(Debug)]
+pub struct Public {
+    node: String,
+    hostname: String,
+    /// Empty if the host names of the nodes are the MX hosts.
+    mx: Vec<String>,
+    spf_include: String,
+    ports: Ports,
+    directory: View,
+}
+
+fn ascii(name: &str) -> String {
+    Domain::parse(name).map_or_else(|_| name.to_owned(), |name| name.to_ascii())
+}
+
+impl Public {
+    /// Completes the settings with the node's host name.
+    pub fn new(settings: &Settings, node_hostname: &str, directory: View) -> Arc<Public> {
+        let hostname = Some(&settings.hostname).filter(|name| !name.is_empty()).map(|name| ascii(name));
+        let mut mx: Vec<String> = settings.mx.iter().map(|name| ascii(name)).collect();
+        if mx.is_empty() {
+            mx.extend(hostname.clone());
+        }
+        let port = |port: u16| Some(port).filter(|port| *port != 0);
+        let ports = Ports {
+            imaps: port(settings.imaps_port),
+            pop3s: port(settings.pop3s_port),
+            managesieve: port(settings.managesieve_port),
+            submissions: port(settings.submissions_port),
+            submission: port(settings.submission_port),
+            https: port(settings.https_port),
+        };
+        let node = ascii(node_hostname);
+        let spf_include = settings.spf_include.trim_end_matches('.').to_ascii_lowercase();
+        Arc::new(Public {
+            hostname: hostname.unwrap_or_else(|| node.clone()),
+            node,
+            mx,
+            spf_include,
+            ports,
+            directory,
+        })
+    }
+
+    /// The host name for IMAP, POP3, submission and HTTPS.
+    pub fn hostname(&self) -> &str {
+        &self.hostname
+    }
+
+    /// The name that the SPF records of hosted domains should include, if there is one.
+    pub fn spf_include(&self) -> Option<&str> {
+        Some(self.spf_include.as_str()).filter(|name| !name.is_empty())
+    }
+
+    /// The announced ports.
+    pub fn ports(&self) -> Ports {
+        self.ports
+    }
+
+    /// The names in this node's settings: its own host name first, then the name for clients and
+    /// the MX hosts. The list may contain duplicates.
+    pub fn configured_names(&self) -> Vec<String> {
+        [&self.node, &self.hostname].into_iter().chain(&self.mx).cloned().collect()
+    }
+
+    /// The MX hosts of every hosted domain.
+    pub fn mx_hosts(&self) -> Vec<String> {
+        if self.mx.is_empty() { self.node_hosts() } else { self.mx.clone() }
+    }
+
+    /// The host names of all nodes, in alphabetical order.
+    pub fn node_hosts(&self) -> Vec<String> {
+        let directory = self.directory.read();
+        let members = directory.node_names().filter(|(node, _)| directory.node(*node).is_some());
+        let names: BTreeSet<&String> =
+            members.map(|(_, names)| &names.hostname).chain([&self.node]).collect();
+        names.into_iter().cloned().collect()
+    }
+
+    /// The MTA-STS policy of a hosted domain or domain alias; `None` for any other domain.
+    pub fn mta_sts(&self, domain: &Domain) -> Option<MtaStsPolicy> {
+        let settings = self.directory.read().sending_of(domain)?.mta_sts;
+        Some(MtaStsPolicy::new(settings, self.mx_hosts()))
+    }
+
+    /// The HTTPS URL of an absolute path; `None` if HTTPS is not offered.
+    pub fn url(&self, path: &str) -> Option<String> {
+        Some(match self.ports.https? {
+            HTTPS_PORT => format!("https://{}{path}", self.hostname),
+            port => format!("https://{}:{port}{path}", self.hostname),
+        })
+    }
+
+    pub(crate) fn hosts(&self, domain: &Domain) -> bool {
+        self.directory.read().is_local_domain(domain)
+    }
+}

@@ -1,0 +1,126 @@
+//! The DNS records that a hosted domain needs, and checks of the published ones.
+//!
+//! A check judges what a record does, not how it is spelled, so valid variants pass. A failed
+//! look-up is never taken for an absent record. The domain's owner controls what is published, so
+//! the look-ups are bounded in number and time, and the policy is fetched through the guard.
+#![forbid(unsafe_code)]
+
+pub mod autoconfig;
+mod check;
+mod records;
+pub mod syntax;
+#[cfg(test)]
+mod tests;
+mod zone;
+
+use estafette_api_types::DomainDns;
+use estafette_egress::Net;
+use std::net::IpAddr;
+
+/// How the server handles the mail of one domain. All names are in lower-case ASCII, without a
+/// final dot.
+#[derive(Default)]
+pub struct Setup {
+    /// The domain or domain alias.
+    pub domain: String,
+    /// The MX hosts, which have equal preference.
+    pub mx_hosts: Vec<String>,
+    /// The host name for mail clients and HTTPS.
+    pub client_host: String,
+    /// The domain's own host name for the manager, if it is in this zone.
+    pub manager_host: Option<String>,
+    /// The origins of the domain's outgoing mail. Empty if a relay host takes all of it.
+    pub senders: Vec<Sender>,
+    /// A name whose SPF record lists all origins, to be included in their place.
+    pub spf_include: Option<String>,
+    /// The DKIM keys whose records are needed.
+    pub keys: Vec<Key>,
+    /// The MTA-STS policy that the server serves.
+    pub policy: Option<Policy>,
+    /// The address for DMARC aggregate reports.
+    pub dmarc_reports: String,
+    /// The address for TLS reports.
+    pub tls_reports: String,
+    /// The ports that are offered to clients.
+    pub ports: Ports,
+}
+
+/// An origin of outgoing connections.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Sender {
+    /// The name in EHLO.
+    pub ehlo: String,
+    /// The source address. With `None`, or a private address behind NAT, the addresses of `ehlo`
+    /// are assumed.
+    pub address: Option<IpAddr>,
+}
+
+/// Checks the TXT records of a DKIM selector, and returns what keeps verifiers from using the key.
+pub type KeyCheck = Box<dyn Fn(&[String]) -> Result<(), String> + Send + Sync>;
+
+/// The record of a DKIM key.
+pub struct Key {
+    /// The name of the TXT record.
+    pub name: String,
+    /// The text of the TXT record.
+    pub value: String,
+    /// The key's place in a rotation.
+    pub state: KeyState,
+    /// The check of the published record.
+    pub check: KeyCheck,
+}
+
+/// The place of a DKIM key in a rotation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyState {
+    /// The key will sign once its record is published.
+    Pending,
+    /// The key signs.
+    Active,
+    /// Mail in transit may still carry the key's signatures.
+    Retired,
+}
+
+/// An MTA-STS policy (RFC 8461 §3.2).
+#[derive(Clone, Debug)]
+pub struct Policy {
+    /// The `id` of the TXT record.
+    pub id: String,
+    /// The policy file.
+    pub text: String,
+}
+
+/// The ports of the services for clients; `None` if a service is not offered.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Ports {
+    /// IMAP with implicit TLS.
+    pub imaps: Option<u16>,
+    /// POP3 with implicit TLS.
+    pub pop3s: Option<u16>,
+    /// ManageSieve.
+    pub managesieve: Option<u16>,
+    /// Submission with implicit TLS.
+    pub submissions: Option<u16>,
+    /// Submission with STARTTLS.
+    pub submission: Option<u16>,
+    /// HTTPS.
+    pub https: Option<u16>,
+}
+
+/// Returns the records to publish. This asks DNS only if there are so many sending hosts that SPF
+/// must list their addresses instead of their names.
+pub async fn records(setup: &Setup, net: &Net) -> DomainDns {
+    let records = records::of(setup, records::spf(setup, net).await);
+    let hosts = records::hosts(setup);
+    let zone = zone::render(&setup.domain, &records, &hosts);
+    DomainDns { domain: setup.domain.clone(), records, hosts, zone, status: None }
+}
+
+/// Returns the records to publish, each with what is wrong with the published one. The node's DNS
+/// cache is bypassed.
+pub async fn check(setup: &Setup, net: &Net) -> DomainDns {
+    let net = net.uncached();
+    let mut dns = records(setup, &net).await;
+    Box::pin(check::all(setup, &net, &mut dns)).await;
+    dns
+}

@@ -1,0 +1,169 @@
+//! The keys that encrypt the passwords of old servers.
+//!
+//! Each password has a key of its own, which is a file beside the store. It never enters the Raft
+//! log, a snapshot or a backup. Every node fetches the keys of unfinished jobs from the others, and
+//! deletes a key when its job ends. All remaining copies of the ciphertext are then unreadable.
+
+use crate::Error;
+use bytes::Bytes;
+use estafette_directory::SealedPassword;
+use estafette_mesh::BoxFuture;
+use estafette_node::{Peers, RequestHandler, Service};
+use estafette_raft::{Channel, NodeId};
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use zeroize::Zeroizing;
+
+/// The interval at which the keys are compared with the jobs.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The number of intervals after which the files are examined although no job has changed.
+const SCAN_INTERVALS: u32 = 600;
+/// How long a key may wait for its job to be committed.
+const UNUSED_MAX: Duration = Duration::from_secs(600);
+/// How long another node has to answer.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(2);
+
+type KeyId = [u8; 32];
+type Key = Zeroizing<[u8; 32]>;
+
+/// The keys of this node.
+pub(crate) struct Keys {
+    folder: PathBuf,
+    peers: Arc<Peers>,
+}
+
+fn cipher(key: &Key) -> Option<LessSafeKey> {
+    UnboundKey::new(&CHACHA20_POLY1305, key.as_slice()).ok().map(LessSafeKey::new)
+}
+
+/// A key encrypts only one password, so the nonce can be constant.
+fn nonce() -> Nonce {
+    Nonce::assume_unique_for_key([0; NONCE_LEN])
+}
+
+fn verified(id: &KeyId, bytes: &[u8]) -> Option<Key> {
+    bytes.try_into().ok().filter(|_| blake3::hash(bytes) == *id).map(Zeroizing::new)
+}
+
+impl Keys {
+    pub(crate) fn new(folder: PathBuf, peers: &Arc<Peers>) -> Arc<Keys> {
+        let keys = Arc::new(Keys { folder, peers: Arc::clone(peers) });
+        peers.network().handlers().register(Service::ImportKey, &keys);
+        keys
+    }
+
+    fn path(&self, id: &KeyId) -> PathBuf {
+        self.folder.join(hex::encode(id))
+    }
+
+    async fn read(&self, id: &KeyId) -> Option<Key> {
+        verified(id, &Zeroizing::new(tokio::fs::read(self.path(id)).await.ok()?))
+    }
+
+    async fn write(&self, id: &KeyId, key: Key) -> io::Result<()> {
+        let (folder, path) = (self.folder.clone(), self.path(id));
+        let write = move || {
+            std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
+            let mut options = std::fs::OpenOptions::new();
+            let mut file = options.write(true).create(true).truncate(false).mode(0o600).open(path)?;
+            file.write_all(key.as_slice())?;
+            file.sync_all()?;
+            std::fs::File::open(folder)?.sync_all()
+        };
+        tokio::task::spawn_blocking(write).await?
+    }
+
+    /// Encrypts a password with a new key.
+    pub(crate) async fn seal(&self, password: &str) -> Result<SealedPassword, Error> {
+        let failed = || Error::Key(io::Error::other("the random number generator or the cipher failed"));
+        let mut key = Key::default();
+        getrandom::fill(key.as_mut_slice()).map_err(|_| failed())?;
+        let (key_id, mut ciphertext) = (blake3::hash(key.as_slice()).into(), password.as_bytes().to_vec());
+        cipher(&key)
+            .and_then(|cipher| cipher.seal_in_place_append_tag(nonce(), Aad::empty(), &mut ciphertext).ok())
+            .ok_or_else(failed)?;
+        self.write(&key_id, key).await.map_err(Error::Key)?;
+        Ok(SealedPassword { key_id, ciphertext })
+    }
+
+    /// Decrypts a password; `None` if no reachable node has its key.
+    pub(crate) async fn open(&self, sealed: &SealedPassword) -> Option<Zeroizing<String>> {
+        let key = self.obtain(&sealed.key_id).await?;
+        let mut bytes = Zeroizing::new(sealed.ciphertext.clone());
+        let text = cipher(&key)?.open_in_place(nonce(), Aad::empty(), bytes.as_mut_slice()).ok()?;
+        Some(Zeroizing::new(str::from_utf8(text).ok()?.to_owned()))
+    }
+
+    async fn obtain(&self, id: &KeyId) -> Option<Key> {
+        if let Some(key) = self.read(id).await {
+            return Some(key);
+        }
+        for node in self.peers.connected() {
+            let request = vec![Bytes::copy_from_slice(id)];
+            let call = self.peers.network().call(node, Service::ImportKey, Channel::Entries, request);
+            if let Ok(Ok(response)) = tokio::time::timeout(FETCH_TIMEOUT, call).await
+                && let Some(key) = verified(id, &response)
+            {
+                if let Err(error) = self.write(id, key.clone()).await {
+                    tracing::warn!(%error, "cannot store the key of an IMAP import");
+                }
+                return Some(key);
+            }
+        }
+        None
+    }
+
+    fn wanted(&self) -> BTreeSet<KeyId> {
+        let directory = self.peers.directory().read();
+        directory.imap_imports().filter_map(|job| Some(job.password.as_ref()?.key_id)).collect()
+    }
+
+    /// Fetches the keys of new jobs and deletes those of ended jobs, until the node stops.
+    pub(crate) async fn follow_jobs(self: Arc<Self>) {
+        let mut held = BTreeSet::new();
+        for round in (0..SCAN_INTERVALS).cycle() {
+            tokio::time::sleep(INTERVAL).await;
+            let wanted = self.wanted();
+            for id in held.difference(&wanted) {
+                drop(tokio::fs::remove_file(self.path(id)).await);
+            }
+            held.retain(|id| wanted.contains(id));
+            for id in wanted {
+                if !held.contains(&id) && self.obtain(&id).await.is_some() {
+                    held.insert(id);
+                }
+            }
+            if round == 0 {
+                drop(self.delete_unused().await);
+            }
+        }
+    }
+
+    /// Deletes the keys of jobs that were never committed, or ended while this node was down.
+    async fn delete_unused(&self) -> io::Result<()> {
+        let mut files = tokio::fs::read_dir(&self.folder).await?;
+        self.peers.directory_barrier().await.map_err(io::Error::other)?;
+        let wanted: BTreeSet<PathBuf> = self.wanted().iter().map(|id| self.path(id)).collect();
+        while let Some(file) = files.next_entry().await? {
+            let age = file.metadata().await?.modified()?.elapsed().unwrap_or_default();
+            if age > UNUSED_MAX && !wanted.contains(&file.path()) {
+                tokio::fs::remove_file(file.path()).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl RequestHandler for Keys {
+    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        Box::pin(async move {
+            let Ok(id) = KeyId::try_from(&request[..]) else { return Bytes::new() };
+            self.read(&id).await.map_or_else(Bytes::new, |key| Bytes::copy_from_slice(key.as_slice()))
+        })
+    }
+}

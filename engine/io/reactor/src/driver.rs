@@ -1,0 +1,390 @@
+//! Drives one session's state machine, as a task on the thread that accepted its connection.
+//!
+//! The driver implements the contract in the documentation of `estafette_machine`. It buffers
+//! output until the session has to wait, so that the responses to pipelined commands are sent
+//! together.
+
+use crate::Error;
+use crate::listener_metrics::ListenerMetrics;
+use crate::protocol::{Limits, Protocol, ProxyTarget, Service};
+use crate::relay::Relay;
+use crate::revocation::{REQUEST_GRACE, RevocationSignal, SESSION_GRACE, unless_revoked};
+use crate::stream::Stream;
+use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within, yield_now};
+use bytes::{Bytes, BytesMut};
+use estafette_machine::{Action, Actions, Now, SessionMachine};
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use tokio_rustls::TlsAcceptor;
+
+/// The size of a socket read while the session expects commands.
+pub(crate) const READ_COMMAND_BYTES: usize = 4 * 1024;
+/// A session with at least this input limit is assumed to be receiving a message.
+const BULK_FROM_BYTES: usize = 256 * 1024;
+/// Buffered output above this size is sent even if the session could continue.
+const OUTPUT_HIGH_BYTES: usize = 64 * 1024;
+/// A session that has worked for this long lets the others of its thread run. A little compressed
+/// input can hold seconds of work whose output never fills the socket.
+const TIME_SLICE: Duration = Duration::from_millis(2);
+
+/// The bytes that a connection has transferred, for metrics.
+#[derive(Default)]
+pub(crate) struct Traffic {
+    pub(crate) received_bytes: u64,
+    pub(crate) sent_bytes: u64,
+}
+
+pub(crate) struct Driver<P: Protocol> {
+    machine: P::SessionMachine,
+    service: P::Service,
+    stream: Option<Stream>,
+    acceptor: Option<TlsAcceptor>,
+    limits: Limits,
+    metrics: Arc<ListenerMetrics>,
+    began: Instant,
+    /// When the session last resumed after a wait.
+    resumed: Instant,
+    input: BytesMut,
+    /// An event has occurred since the state machine last examined its input.
+    input_pending: bool,
+    output: VecDeque<Bytes>,
+    output_bytes: usize,
+    actions: Actions<<P::SessionMachine as SessionMachine>::Request>,
+    timer: Timer,
+    core: Rc<Core>,
+    /// Output was sent during a backend request, and the state machine has not been notified yet.
+    drained: bool,
+    closing: bool,
+    /// Set when the session is to be proxied from now on.
+    proxy_target: Option<Box<ProxyTarget>>,
+    /// The peer has closed its sending side.
+    peer_ended: bool,
+    revocation: Option<Arc<RevocationSignal>>,
+    pub(crate) traffic: Traffic,
+}
+
+enum Event {
+    Read(usize),
+    TimedOut,
+    Notified,
+    Shutdown,
+    Revoked,
+}
+
+impl<P: Protocol> Driver<P> {
+    pub(crate) fn new(
+        (machine, service): (P::SessionMachine, P::Service),
+        stream: Stream,
+        acceptor: Option<TlsAcceptor>,
+        limits: Limits,
+        metrics: Arc<ListenerMetrics>,
+    ) -> Driver<P> {
+        Driver {
+            revocation: service.revocation_signal(),
+            machine,
+            service,
+            stream: Some(stream),
+            acceptor,
+            limits,
+            metrics,
+            began: Instant::now(),
+            resumed: Instant::now(),
+            input: BytesMut::new(),
+            input_pending: false,
+            output: VecDeque::new(),
+            output_bytes: 0,
+            actions: Vec::new(),
+            timer: Timer::new(),
+            core: Core::current(),
+            drained: false,
+            closing: false,
+            proxy_target: None,
+            peer_ended: false,
+            traffic: Traffic::default(),
+        }
+    }
+
+    /// Runs the session to its end.
+    pub(crate) async fn run(&mut self, implicit_tls: bool) -> Result<(), Error> {
+        let signal = self.revocation.clone();
+        let ended = unless_revoked(signal.as_deref(), SESSION_GRACE, pin!(self.serve(implicit_tls))).await;
+        if let Some(why) = signal.and_then(|signal| signal.reason()) {
+            tracing::info!(reason = why.label(), "session revoked");
+        }
+        ended.unwrap_or(Ok(()))
+    }
+
+    /// Every step except the wait is boxed, which keeps the future of an idle session small.
+    async fn serve(&mut self, implicit_tls: bool) -> Result<(), Error> {
+        if implicit_tls {
+            Box::pin(self.handshake()).await?;
+        }
+        let now = self.now();
+        self.machine.opened(now, &mut self.actions);
+        let mut shutdown_notified = false;
+        loop {
+            Box::pin(self.settle()).await?;
+            if self.closing {
+                self.flush().await?;
+                return Box::pin(self.finish(!shutdown_notified && !self.peer_ended)).await;
+            }
+            if let Some(proxy_target) = self.proxy_target.take() {
+                return Box::pin(self.relay(*proxy_target)).await;
+            }
+            match self.wait(shutdown_notified).await? {
+                Event::Read(0) => {
+                    self.peer_ended = true;
+                    let now = self.now();
+                    self.machine.closed(now, &mut self.actions);
+                    Box::pin(self.settle()).await?;
+                    self.closing = true;
+                }
+                Event::Read(count) => {
+                    self.traffic.received_bytes += count as u64;
+                    self.revocation.iter().for_each(|signal| signal.note_input());
+                    self.input_pending = true;
+                }
+                Event::TimedOut => {
+                    self.timer.set(None);
+                    let now = self.now();
+                    self.machine.timed_out(now, &mut self.actions);
+                }
+                Event::Notified => {
+                    let now = self.now();
+                    self.machine.notified(now, &mut self.actions);
+                }
+                // The next step closes the session.
+                Event::Revoked => {}
+                Event::Shutdown => {
+                    shutdown_notified = true;
+                    let now = self.now();
+                    self.machine.shutdown(now, &mut self.actions);
+                }
+            }
+        }
+    }
+
+    fn now(&self) -> Now {
+        let unix = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        Now { monotonic: self.began.elapsed(), unix_ms: u64::try_from(unix.as_millis()).unwrap_or(u64::MAX) }
+    }
+
+    /// Performs actions and feeds input until all output is sent and the session needs a new event.
+    async fn settle(&mut self) -> Result<(), Error> {
+        self.resumed = Instant::now();
+        loop {
+            if self.resumed.elapsed() >= TIME_SLICE {
+                yield_now().await;
+                self.resumed = Instant::now();
+            }
+            self.perform_actions().await?;
+            if self.closing || self.proxy_target.is_some() || self.close_if_revoked() {
+                return Ok(());
+            }
+            if self.output_bytes > OUTPUT_HIGH_BYTES {
+                self.flush_and_notify().await?;
+                continue;
+            }
+            if self.input_pending && !self.input.is_empty() {
+                self.input_pending = false;
+                let now = self.now();
+                self.machine.received(now, &mut self.input, &mut self.actions);
+                if self.actions.is_empty() && self.input.len() >= self.machine.input_limit() {
+                    self.machine.overflowed(now, &mut self.input, &mut self.actions);
+                    self.input_pending = true;
+                }
+                continue;
+            }
+            if self.output.is_empty() && !self.drained {
+                return Ok(());
+            }
+            self.flush_and_notify().await?;
+        }
+    }
+
+    /// If the login was revoked, queues the session's last response and returns true.
+    fn close_if_revoked(&mut self) -> bool {
+        let Some(why) = self.revocation.as_ref().and_then(|signal| signal.reason()) else { return false };
+        self.machine.revoked(why, &mut self.actions);
+        for action in std::mem::take(&mut self.actions) {
+            if let Action::Send(bytes) = action {
+                self.output_bytes += bytes.len();
+                self.output.push_back(bytes);
+            }
+        }
+        self.closing = true;
+        true
+    }
+
+    async fn flush_and_notify(&mut self) -> Result<(), Error> {
+        self.flush().await?;
+        self.drained = false;
+        let now = self.now();
+        self.machine.drained(now, &mut self.actions);
+        // The state machine may now accept commands that it had left in its input.
+        self.input_pending |= !self.actions.is_empty();
+        Ok(())
+    }
+
+    async fn perform_actions(&mut self) -> Result<(), Error> {
+        while !self.actions.is_empty() {
+            let mut pending = None;
+            for action in std::mem::take(&mut self.actions) {
+                match action {
+                    Action::Send(bytes) => {
+                        self.output_bytes += bytes.len();
+                        self.output.push_back(bytes);
+                    }
+                    Action::Arm(after) => self.timer.set(Some(after)),
+                    Action::Request(ask) => pending = Some(ask),
+                    Action::StartTls => {
+                        self.flush().await?;
+                        self.input.clear();
+                        Box::pin(self.handshake()).await?;
+                    }
+                    Action::Close => {
+                        self.closing = true;
+                        return Ok(());
+                    }
+                }
+            }
+            if let Some(ask) = pending {
+                let (kind, started) = (P::Service::request_kind(&ask), Instant::now());
+                let Some(answer) = self.ask(ask).await? else { return Ok(()) };
+                self.metrics.record_request(kind, started.elapsed());
+                self.answered(answer);
+            }
+        }
+        Ok(())
+    }
+
+    fn answered(&mut self, answer: <P::SessionMachine as SessionMachine>::Response) {
+        let now = self.now();
+        self.input_pending = true;
+        self.proxy_target = self.service.take_proxy_target();
+        if self.proxy_target.is_none() {
+            return self.machine.responded(now, answer, &mut self.actions);
+        }
+        let mut input = self.machine.handed_over(now, answer, &mut self.actions);
+        input.unsplit(std::mem::take(&mut self.input));
+        self.input = input;
+    }
+
+    /// Relays bytes between the client and the backend until the session ends.
+    async fn relay(&mut self, proxy_target: ProxyTarget) -> Result<(), Error> {
+        let Some(stream) = self.stream.as_mut() else { return Ok(()) };
+        self.timer.set(None);
+        let (input, output) = (std::mem::take(&mut self.input), std::mem::take(&mut self.output));
+        self.output_bytes = 0;
+        let mut relay = Relay::new(stream, proxy_target, input, output);
+        let ended = relay.run(&mut self.timer, self.limits.write_timeout, self.revocation.as_deref()).await;
+        let (final_response, linger) = (relay.final_response(), relay.client_may_send());
+        self.traffic.received_bytes += relay.traffic.received_bytes;
+        self.traffic.sent_bytes += relay.traffic.sent_bytes;
+        drop(relay);
+        ended?;
+        self.output_bytes = final_response.as_ref().map_or(0, Bytes::len);
+        self.output.extend(final_response);
+        self.flush().await?;
+        self.finish(linger).await
+    }
+
+    /// Performs a backend request. Unless it completes at once, buffered output is sent meanwhile.
+    /// Returns `None` if the request was skipped or abandoned because the login was revoked.
+    async fn ask(
+        &mut self,
+        ask: <P::SessionMachine as SessionMachine>::Request,
+    ) -> Result<Option<<P::SessionMachine as SessionMachine>::Response>, Error> {
+        let signal = self.revocation.as_deref();
+        if signal.is_some_and(|signal| signal.reason().is_some()) {
+            return Ok(None);
+        }
+        let mut answer = pin!(self.service.handle(ask));
+        if let Some(answer) = poll_once(answer.as_mut()).await {
+            return Ok(Some(answer));
+        }
+        if let (false, Some(stream)) = (self.output.is_empty(), self.stream.as_mut()) {
+            let sent = std::mem::take(&mut self.output_bytes);
+            within(self.limits.write_timeout, stream.send(&mut self.output))
+                .await
+                .ok_or(Error::Timeout("sending"))??;
+            self.traffic.sent_bytes += sent as u64;
+            self.drained = true;
+        }
+        let answer = unless_revoked(signal, REQUEST_GRACE, answer).await;
+        self.resumed = Instant::now();
+        Ok(answer)
+    }
+
+    async fn flush(&mut self) -> Result<(), Error> {
+        let Some(stream) = self.stream.as_mut() else { return Ok(()) };
+        if self.output.is_empty() {
+            return Ok(());
+        }
+        let sent = std::mem::take(&mut self.output_bytes);
+        within(self.limits.write_timeout, stream.send(&mut self.output))
+            .await
+            .ok_or(Error::Timeout("sending"))??;
+        self.traffic.sent_bytes += sent as u64;
+        Ok(())
+    }
+
+    async fn handshake(&mut self) -> Result<(), Error> {
+        let (Some(stream), Some(acceptor)) = (self.stream.take(), self.acceptor.as_ref()) else {
+            return Err(Error::Connection(std::io::ErrorKind::Unsupported.into()));
+        };
+        let handshake = stream.secure(acceptor);
+        let (stream, tls) = within(self.limits.handshake_timeout, handshake)
+            .await
+            .ok_or(Error::Timeout("the TLS handshake"))
+            .and_then(|done| done.map_err(Error::from))
+            .inspect_err(|_| self.metrics.tls_failed())?;
+        self.stream = Some(stream);
+        let now = self.now();
+        self.machine.secured(now, tls, &mut self.actions);
+        Ok(())
+    }
+
+    async fn wait(&mut self, shutdown_notified: bool) -> Result<Event, Error> {
+        let Some(stream) = self.stream.as_mut() else { return Ok(Event::Read(0)) };
+        let want =
+            if self.machine.input_limit() >= BULK_FROM_BYTES { BULK_BYTES } else { READ_COMMAND_BYTES };
+        let watching = self.machine.watching();
+        let (core, signal) = (&self.core, &self.revocation);
+        // No waker is needed: shutdown polls every task of the thread, and `run` awaits the signal.
+        let interrupted = poll_fn(|_| {
+            if signal.as_ref().is_some_and(|signal| signal.reason().is_some()) {
+                Poll::Ready(Event::Revoked)
+            } else if !shutdown_notified && core.is_stopping() {
+                Poll::Ready(Event::Shutdown)
+            } else {
+                Poll::Pending
+            }
+        });
+        tokio::select! {
+            biased;
+            event = interrupted => Ok(event),
+            count = stream.fill(&mut self.input, want) => Ok(Event::Read(count?)),
+            () = self.timer.expired() => Ok(Event::TimedOut),
+            () = self.service.changed(), if watching => Ok(Event::Notified),
+        }
+    }
+
+    async fn finish(&mut self, linger: bool) -> Result<(), Error> {
+        // The remaining input will not be read, so its memory is freed.
+        self.input = BytesMut::new();
+        if let Some(stream) = self.stream.as_mut() {
+            // It is not an error if the peer has already disconnected.
+            let _ = within(self.limits.handshake_timeout, stream.shutdown(linger)).await;
+            if linger {
+                let _ = within(self.limits.linger, stream.discard()).await;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,85 @@
+//! Lets a listener follow changes of its settings.
+//!
+//! Invariant: a session keeps the settings with which it began. Only new sessions see a change.
+
+use crate::protocol::{Peer, Protocol, Refusal};
+use arc_swap::ArcSwap;
+use bytes::Bytes;
+use std::sync::Arc;
+
+/// A value that a reload of the settings can replace. All clones share it.
+pub struct Current<S>(Arc<ArcSwap<S>>);
+
+impl<S> Clone for Current<S> {
+    fn clone(&self) -> Self {
+        Current(Arc::clone(&self.0))
+    }
+}
+
+impl<S> Current<S> {
+    /// Creates the cell with its first value.
+    pub fn new(value: S) -> Current<S> {
+        Current(Arc::new(ArcSwap::from_pointee(value)))
+    }
+
+    /// Returns the present value, which later replacements do not affect.
+    pub fn get(&self) -> Arc<S> {
+        self.0.load_full()
+    }
+
+    /// Replaces the value.
+    pub fn set(&self, value: S) {
+        self.0.store(Arc::new(value));
+    }
+
+    /// Returns a protocol that is built again by `build` after each replacement of the value.
+    pub fn protocol<P>(&self, build: impl Fn(&Arc<S>) -> P + Send + Sync + 'static) -> Reloading<S, P> {
+        let value = self.get();
+        let protocol = Arc::new(build(&value));
+        Reloading {
+            source: self.clone(),
+            build: Box::new(build),
+            built: ArcSwap::from_pointee((value, protocol)),
+        }
+    }
+}
+
+type Build<S, P> = dyn Fn(&Arc<S>) -> P + Send + Sync;
+
+/// A [`Protocol`] that follows a [`Current`] value. See [`Current::protocol`].
+pub struct Reloading<S, P> {
+    source: Current<S>,
+    build: Box<Build<S, P>>,
+    /// The last protocol and its value. It is cached so that sessions share one configuration.
+    built: ArcSwap<(Arc<S>, Arc<P>)>,
+}
+
+impl<S, P> Reloading<S, P> {
+    /// Returns the protocol for the present value.
+    pub fn current(&self) -> Arc<P> {
+        let (value, built) = (self.source.0.load(), self.built.load());
+        if Arc::ptr_eq(&value, &built.0) {
+            return Arc::clone(&built.1);
+        }
+        let protocol = Arc::new((self.build)(&value));
+        self.built.store(Arc::new((Arc::clone(&value), Arc::clone(&protocol))));
+        protocol
+    }
+}
+
+impl<S: Send + Sync + 'static, P: Protocol> Protocol for Reloading<S, P> {
+    type SessionMachine = P::SessionMachine;
+    type Service = P::Service;
+
+    fn name(&self) -> &'static str {
+        self.built.load().1.name()
+    }
+
+    fn open(&self, peer: Peer) -> (P::SessionMachine, P::Service) {
+        self.current().open(peer)
+    }
+
+    fn refusal(&self, why: Refusal) -> Bytes {
+        self.current().refusal(why)
+    }
+}

@@ -1,0 +1,704 @@
+//! Delivers an accepted message to the mailboxes and queues of its recipients.
+//!
+//! Invariants:
+//! - A recipient is reported as [`Outcome::Done`] only after all of its targets have committed.
+//! - A delivery is identified by message and account, so it is idempotent on every path.
+//! - All recipients get the same blob, so a node stores the message once. Only a Sieve script that
+//!   edits the header makes another.
+//!
+//! In user space, each byte is copied at most three times on its way to the disk: into a chunk
+//! (unless the chunk is a single piece), into the write batch, and into RocksDB's memtable. A
+//! spooled message takes the same path while it arrives. Hashing takes one pass (decision 008).
+
+mod enqueue;
+
+use crate::SieveFacts;
+use crate::edits::{self, Edits, Version};
+use crate::log::{Description, LogDetails};
+use crate::loops::Forwarded;
+use crate::plan::{self, Mailbox, Owners, Plan};
+use estafette_directory::{Directory, MailboxTarget, Resolution, Targets, View};
+use estafette_mailbox::{
+    AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
+};
+use estafette_mailstore::{AccountLocator, Error, MailStore, NewRecipient, QueueClient, Shards};
+use estafette_queue::{EntryId, FileTarget};
+use estafette_raft::{Deadline, NewBlob};
+use estafette_storage::BlobHash;
+use estafette_types::{AccountId, Address, Domain, Envelope, ForwardPath, ShardId};
+use futures_util::future::join_all;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+/// The bit that sets the queue entries of auto-replies apart from the variants of their message.
+pub const AUTO_REPLY_PARTS: u32 = 1 << 31;
+
+/// A received message whose final SMTP reply has not been sent yet.
+#[derive(Clone, Debug)]
+pub struct Incoming {
+    /// The arguments of MAIL and RCPT.
+    pub envelope: Envelope,
+    /// The routes of the recipients, in envelope order. Missing routes are resolved on delivery.
+    pub routes: Vec<Route>,
+    /// The message as it will be stored, including the headers that this server added.
+    pub body: NewBlob,
+    /// The authenticated account that submitted the message, if any.
+    pub submitter: Option<AccountId>,
+    /// Whether quotas are enforced at delivery as well as at RCPT. This requires a separate reply
+    /// for each recipient, so it applies to LMTP and to messages with one recipient.
+    pub strict_quota: bool,
+    /// The destination that the spam filter chose.
+    pub place: Place,
+    /// Whether auto-replies are allowed. False if the sender address appears to be forged.
+    pub may_auto_reply: bool,
+    /// Whether Bcc copies and Sieve redirects are allowed. False for any message that is classified
+    /// as spam, even if the recipient's policy delivers it to the inbox.
+    pub may_forward: bool,
+    /// The number of this variant of the message, from 0. Recipients with different dispositions
+    /// get different variants, and each variant has its own queue entry.
+    pub part: u32,
+    /// What the message log should know about the message.
+    pub log: LogDetails,
+    /// What Sieve scripts should know about it.
+    pub sieve: SieveFacts,
+}
+
+impl Incoming {
+    /// Wraps a message that this server generated, such as a DSN. It triggers no auto-reply.
+    pub fn own(envelope: Envelope, body: NewBlob) -> Incoming {
+        Incoming {
+            envelope,
+            routes: Vec::new(),
+            body,
+            submitter: None,
+            strict_quota: false,
+            place: Place::Inbox,
+            may_auto_reply: false,
+            may_forward: true,
+            part: 0,
+            log: LogDetails::default(),
+            sieve: SieveFacts::default(),
+        }
+    }
+
+    /// Links a generated message to the queue ID of its cause in the message log, where `author`
+    /// sees it as its own mail.
+    #[must_use]
+    pub fn caused_by(mut self, message: [u8; 16], author: Option<AccountId>) -> Incoming {
+        (self.log.cause, self.log.author) = (Some(estafette_message_log::QueueId(message)), author);
+        self
+    }
+}
+
+/// The destination of a message, as decided by the spam filter.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Place {
+    /// The inbox, and any forwarding addresses of the recipient.
+    #[default]
+    Inbox,
+    /// Junk or the quarantine. The message is never forwarded. If a recipient has only remote
+    /// targets, the message is stored for the forwarding account or the domain's administrator.
+    Spam(Target),
+}
+
+impl Place {
+    pub(crate) fn target(&self) -> Target {
+        match self {
+            Place::Inbox => Target::Inbox,
+            Place::Spam(target) => target.clone(),
+        }
+    }
+}
+
+/// The result of resolving a recipient. It can be reused until the directory changes.
+#[derive(Clone, Debug)]
+pub struct Route {
+    /// The mailboxes and remote addresses that the recipient leads to, or why it is rejected. Empty for
+    /// a recipient of another domain that may be relayed to.
+    pub targets: Result<Targets, Problem>,
+    revision: u64,
+}
+
+/// The result of delivering a message.
+#[derive(Clone, Debug)]
+pub struct Accepted {
+    /// One outcome for each recipient, in envelope order.
+    pub outcomes: Vec<Outcome>,
+    /// Local accounts that received the message indirectly, through Bcc or a Sieve redirect.
+    pub indirect: Vec<AccountId>,
+    /// The remote addresses to which the submitter's own rules have redirected the message.
+    pub redirected: Vec<estafette_types::Address>,
+}
+
+/// The result of delivery for one recipient.
+#[derive(Clone, Debug)]
+pub enum Outcome {
+    /// The message is durable at all targets of the recipient.
+    Done,
+    /// Like `Done`, but the recipient's Sieve script ran. The string describes its actions.
+    Sieve(String),
+    /// Delivery failed.
+    Failed(Problem),
+}
+
+impl Outcome {
+    /// Returns whether delivery succeeded.
+    pub fn is_done(&self) -> bool {
+        !matches!(self, Outcome::Failed(_))
+    }
+}
+
+/// The reason why a recipient is rejected or deferred, with its enhanced status code (RFC 3463).
+#[derive(Clone, Debug)]
+pub enum Problem {
+    /// The user is unknown (5.1.1).
+    Unknown,
+    /// The domain is not local, and the client may not relay (5.7.1).
+    NotLocal,
+    /// The mailbox is disabled (5.2.1).
+    Disabled,
+    /// The domain is suspended (4.2.1).
+    Suspended,
+    /// The address is an alias that is configured to reject mail (5.7.1).
+    Bounce,
+    /// Alias expansion loops or yields too many targets (5.4.6).
+    Loop,
+    /// The SRS address is malformed, forged or expired (5.1.1).
+    Srs(estafette_srs::Error),
+    /// The account is over quota (4.2.2).
+    OverQuota,
+    /// The mailbox has reached a limit other than the quota (4.2.2).
+    MailboxFull,
+    /// The disk is nearly full (4.3.1).
+    DiskFull,
+    /// An internal error, which is either transient or needs an operator (4.3.0).
+    Fault(Arc<Error>),
+    /// The recipient's Sieve script refuses the message with this text, which is ASCII (5.7.1).
+    Rejected(String),
+}
+
+impl Problem {
+    /// Returns whether a later attempt may succeed (a 4xx reply).
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Problem::Unknown | Problem::NotLocal | Problem::Disabled | Problem::Bounce | Problem::Loop => {
+                false
+            }
+            Problem::Suspended | Problem::OverQuota | Problem::MailboxFull | Problem::DiskFull => true,
+            Problem::Fault(_) => true,
+            Problem::Srs(_) | Problem::Rejected(_) => false,
+        }
+    }
+}
+
+/// Resolves recipients, and commits messages to their mailboxes and to the outbound queue.
+#[derive(Clone)]
+pub struct Acceptor {
+    locator: AccountLocator,
+    queue: QueueClient,
+    /// This node's name, which is the domain of the sender of its DSNs.
+    hostname: Option<Domain>,
+    /// Answers the lookups of Sieve scripts, which fail without it.
+    mail: Option<Arc<MailStore>>,
+}
+
+/// The parameters of one delivery.
+struct Options {
+    message: EntryId,
+    /// The ID by which mailboxes recognise the message.
+    first: EntryId,
+    /// Whether recipients in other domains are accepted.
+    relay: bool,
+    /// Whether this server wrote the message. Quotas do not apply to such mail.
+    generated: bool,
+    /// The preferred shard for the queue entry.
+    shard: Option<ShardId>,
+    /// The deadline for all proposals.
+    wait: Deadline,
+    place: Place,
+}
+
+/// The state that all deliveries of one message share.
+struct Job<'a> {
+    part: u32,
+    envelope: &'a Envelope,
+    submitter: Option<AccountId>,
+    body: NewBlob,
+    links: ThreadLinks,
+    edits: Edits,
+    options: Options,
+    log: Description,
+}
+
+impl Job<'_> {
+    fn version(&self, to: &Mailbox) -> Version {
+        self.edits.of_copy(to.account, to.filing.copy)
+    }
+
+    fn body(&self, version: Version) -> &NewBlob {
+        self.edits.blob(version).unwrap_or(&self.body)
+    }
+
+    fn delivery(&self, to: &Mailbox) -> Action {
+        let body = self.body(self.version(to));
+        let (message, target) = (self.options.first.0, self.options.place.target());
+        let links = match self.version(to) {
+            Some(_) => ThreadLinks::of_blob(body).unwrap_or_default(),
+            None => self.links.clone(),
+        };
+        delivery(message, to.account, (body.hash(), body.len(), links), to.quota, &to.filing, &target)
+    }
+}
+
+/// A shard, its target mailboxes, and its response for each of them.
+type Delivered = (ShardId, Vec<Mailbox>, Result<Vec<Response>, Error>);
+
+impl Acceptor {
+    /// Creates the acceptor of the node called `hostname`.
+    pub fn of(mail: &Arc<MailStore>, hostname: &str) -> Acceptor {
+        Acceptor {
+            mail: Some(Arc::clone(mail)),
+            ..Acceptor::new(mail.locator().clone()).with_hostname(hostname)
+        }
+    }
+
+    /// Creates an acceptor whose Sieve scripts cannot look up mailboxes or duplicates.
+    pub fn new(locator: AccountLocator) -> Acceptor {
+        let queue = QueueClient::new(locator.shards().clone());
+        Acceptor { locator, queue, hostname: None, mail: None }
+    }
+
+    /// Treats `postmaster@hostname` like `postmaster` without a domain (RFC 5321 §4.5.1), unless
+    /// `hostname` is a hosted domain.
+    #[must_use]
+    pub fn with_hostname(self, hostname: &str) -> Acceptor {
+        Acceptor { hostname: Domain::parse(hostname).ok(), ..self }
+    }
+
+    /// Returns the address of a recipient, or `None` for the postmaster of this server.
+    fn unless_postmaster<'a>(&self, path: &'a ForwardPath, directory: &Directory) -> Option<&'a Address> {
+        let ForwardPath::Address(address) = path else { return None };
+        let is_postmaster = self.hostname.as_ref() == Some(&address.domain)
+            && address.local.as_str().eq_ignore_ascii_case("postmaster")
+            && !directory.is_local_domain(&address.domain);
+        (!is_postmaster).then_some(address)
+    }
+
+    pub(crate) fn hostname(&self) -> Option<&Domain> {
+        self.hostname.as_ref()
+    }
+
+    pub(crate) fn mail_store(&self) -> Option<&MailStore> {
+        self.mail.as_deref()
+    }
+
+    /// The locator that maps accounts to shards.
+    pub fn locator(&self) -> &AccountLocator {
+        &self.locator
+    }
+
+    /// The local replica of the directory.
+    pub fn directory(&self) -> &View {
+        self.locator.directory()
+    }
+
+    /// The outbound queue.
+    pub fn queue(&self) -> &QueueClient {
+        &self.queue
+    }
+
+    /// The Raft groups of all shards.
+    pub fn shards(&self) -> &Shards {
+        self.locator.shards()
+    }
+
+    /// Resolves a recipient through aliases, groups and forwards. `relay` permits other domains.
+    pub fn resolve(&self, path: &ForwardPath, relay: bool) -> Route {
+        let revision = self.directory().revision();
+        Route { targets: self.targets(path, relay), revision }
+    }
+
+    /// Returns whether `path` is an SRS address and `sender` cannot be that of a bounce.
+    pub fn is_misused_srs(&self, sender: &estafette_types::ReversePath, path: &ForwardPath) -> bool {
+        let ForwardPath::Address(address) = path else { return false };
+        crate::srs::is_srs(&self.directory().read(), address) && !crate::srs::is_bounce_sender(sender)
+    }
+
+    /// Returns `known` if the directory has not changed since it was resolved, and resolves otherwise.
+    pub fn refresh(&self, known: Option<Route>, path: &ForwardPath, relay: bool) -> Route {
+        let current = known.filter(|route| route.revision == self.directory().revision());
+        current.unwrap_or_else(|| self.resolve(path, relay))
+    }
+
+    fn targets(&self, path: &ForwardPath, relay: bool) -> Result<Targets, Problem> {
+        let directory = self.directory().read();
+        let resolution = match self.unless_postmaster(path, &directory) {
+            None => directory.resolve_postmaster(),
+            Some(address) => match crate::report_address::resolve(&directory, address) {
+                Some(resolution) => resolution,
+                None => crate::srs::resolve(&directory, address)?,
+            },
+        };
+        match resolution {
+            Resolution::Deliver(targets) => Ok(targets),
+            Resolution::NotLocal if relay => Ok(Targets::default()),
+            Resolution::NotLocal => Err(Problem::NotLocal),
+            Resolution::Unknown => Err(Problem::Unknown),
+            Resolution::Disabled => Err(Problem::Disabled),
+            Resolution::Suspended => Err(Problem::Suspended),
+            Resolution::Bounce => Err(Problem::Bounce),
+            Resolution::Loop | Resolution::TooMany => Err(Problem::Loop),
+        }
+    }
+
+    /// Delivers and queues a message under a new random ID. Returns one outcome for each recipient,
+    /// in envelope order.
+    pub async fn accept(&self, incoming: Incoming) -> Accepted {
+        let mut message = [0; 16];
+        if getrandom::fill(&mut message).is_err() {
+            let problem = Problem::Fault(Arc::new(Error::Random));
+            let outcomes = vec![Outcome::Failed(problem); incoming.envelope.recipients.len()];
+            return Accepted { outcomes, indirect: Vec::new(), redirected: Vec::new() };
+        }
+        self.accept_as(EntryId(message), incoming).await
+    }
+
+    /// Like [`Acceptor::accept`], with a given message ID. Mailboxes and queues that already have
+    /// this ID ignore the repetition.
+    pub async fn accept_as(&self, message: EntryId, incoming: Incoming) -> Accepted {
+        self.accept_again(message, message, incoming).await
+    }
+
+    /// Like [`Acceptor::accept_as`], but mailboxes that got the message under the ID `first` ignore it.
+    pub async fn accept_again(&self, message: EntryId, first: EntryId, incoming: Incoming) -> Accepted {
+        let submitter =
+            incoming.submitter.and_then(|account| self.directory().read().account(account)?.shard);
+        let (relay, wait) = (incoming.submitter.is_some(), self.shards().deadline());
+        let place = incoming.place.clone();
+        self.take(
+            incoming,
+            Options { message, first, relay, generated: false, shard: submitter, wait, place },
+        )
+        .await
+    }
+
+    /// Delivers a DSN or an auto-reply. Relaying is allowed and quotas are ignored. If the message
+    /// must be queued, the queue of `shard` is preferred.
+    pub async fn accept_generated(
+        &self,
+        message: EntryId,
+        shard: ShardId,
+        incoming: Incoming,
+    ) -> Vec<Outcome> {
+        let (shard, wait) = (Some(shard), self.shards().deadline());
+        let place = Place::Inbox;
+        self.take(
+            incoming,
+            Options { message, first: message, relay: true, generated: true, shard, wait, place },
+        )
+        .await
+        .outcomes
+    }
+
+    async fn take(&self, mut incoming: Incoming, mut options: Options) -> Accepted {
+        let forwarded = Forwarded::of(&incoming.body);
+        let mut plan = self.plan(&mut incoming, &forwarded, &options);
+        let addressees = plan.addressees.clone();
+        if self.has_user_rules(&incoming, &plan) {
+            Box::pin(self.apply_user_rules(&incoming, &forwarded, &mut plan)).await;
+            // The scripts may have waited for a shard, which must not shorten the time for delivery.
+            options.wait = self.shards().deadline();
+        }
+        let log = self.describe(options.message, &mut incoming, &plan, &addressees);
+        let Incoming { envelope, submitter, body, part, .. } = incoming;
+        // A message whose header cannot be read gets a thread of its own.
+        let links = ThreadLinks::of_blob(&body).unwrap_or_default();
+        let edits = std::mem::take(&mut plan.edits);
+        let job = Job { part, envelope: &envelope, submitter, body, links, edits, options, log };
+        let mut mailboxes = std::mem::take(&mut plan.mailboxes);
+        if job.body.is_spooled() {
+            self.drop_over_quota(job.body.len(), &mut mailboxes, &mut plan);
+        }
+        plan.drop_failed(&mut mailboxes);
+        let there: HashSet<AccountId> = mailboxes.values().flatten().map(|mailbox| mailbox.account).collect();
+        let indirect = std::mem::take(&mut plan.indirect)
+            .into_iter()
+            .filter(|account| there.contains(account))
+            .collect();
+        let mut waiting = plan::waiting(&mut mailboxes);
+        let (mut failing, mut queued) = self.deliver_all(&job, mailboxes, &mut plan).await;
+        plan.drop_failed(&mut waiting);
+        if !waiting.is_empty() {
+            let (more_failing, more_queued) = self.deliver_all(&job, waiting, &mut plan).await;
+            failing.extend(more_failing);
+            queued.extend(more_queued);
+            plan.drop_failed(&mut BTreeMap::new());
+        }
+        let queued: Vec<_> = std::mem::take(&mut plan.outside).into_iter().chain(queued).collect();
+        let is_queued = self.enqueue_versions(&job, queued, &failing, &mut plan).await;
+        if !is_queued && let Some(record) = job.log.of_rest(&[], true, &plan) {
+            Box::pin(self.shards().record_now(None, vec![record])).await;
+        }
+        if !plan.seen.is_empty() {
+            Box::pin(self.record_duplicates(&job, &failing, &plan)).await;
+        }
+        let auto_replies = plan.take_due_replies();
+        if !auto_replies.is_empty() {
+            self.enqueue_auto_replies(&job, auto_replies).await;
+        }
+        let outcome =
+            |(problem, descriptions): (Option<Problem>, Option<String>)| match (problem, descriptions) {
+                (Some(problem), _) => Outcome::Failed(problem),
+                (None, Some(descriptions)) => Outcome::Sieve(descriptions),
+                (None, None) => Outcome::Done,
+            };
+        Accepted {
+            outcomes: plan.problems.into_iter().zip(plan.descriptions).map(outcome).collect(),
+            indirect,
+            redirected: plan.redirected,
+        }
+    }
+
+    fn plan(&self, incoming: &mut Incoming, forwarded: &Forwarded, options: &Options) -> Plan {
+        let mut routes = std::mem::take(&mut incoming.routes).into_iter();
+        let recipients = &incoming.envelope.recipients;
+        let strict = !options.generated && incoming.strict_quota;
+        let mut plan = Plan::new(recipients.len());
+        for (index, recipient) in recipients.iter().enumerate() {
+            match self.refresh(routes.next(), &recipient.path, options.relay).targets {
+                Ok(mut targets) => {
+                    let is_elsewhere = targets.is_empty();
+                    if !incoming.may_forward {
+                        targets.without_bcc();
+                    }
+                    let is_loop =
+                        !targets.outside.is_empty() && forwarded.is_loop(self.directory(), &recipient.path);
+                    if is_loop || options.place != Place::Inbox || (targets.is_empty() && !is_elsewhere) {
+                        if options.place != Place::Inbox {
+                            targets.without_bcc();
+                        }
+                        self.keep_local(&recipient.path, &mut targets);
+                        if targets.is_empty() {
+                            plan.settle(&[index], Some(Problem::Disabled));
+                            continue;
+                        }
+                    }
+                    plan.addressees.extend(targets.addressee().map(|account| (index, account)));
+                    plan.place(index, recipient, &targets, &self.directory().read(), strict);
+                }
+                Err(problem) => plan.settle(&[index], Some(problem)),
+            }
+        }
+        plan
+    }
+
+    /// Removes remote targets. If no mailbox remains apart from Bcc recipients, adds that of the
+    /// forwarding account, or else that of the domain's administrator.
+    fn keep_local(&self, path: &ForwardPath, targets: &mut Targets) {
+        targets.outside.clear();
+        if targets.mailboxes.iter().any(|mailbox| !mailbox.is_bcc) {
+            return;
+        }
+        let directory = self.directory().read();
+        let administrator = || match self.unless_postmaster(path, &directory) {
+            Some(address) => Some(directory.domain_named(&address.domain)?.administrator),
+            None => Some(directory.postmaster_domain()?.administrator),
+        };
+        let has_mailbox =
+            |id: &AccountId| directory.account(*id).is_some_and(|account| account.services.mailbox);
+        let account = targets.named.filter(has_mailbox).or_else(administrator);
+        let shard = account.and_then(|account| directory.account(account)?.shard);
+        if let (Some(account), Some(shard)) = (account, shard) {
+            targets.mailboxes.retain(|mailbox| mailbox.account != account);
+            targets.mailboxes.push(MailboxTarget { account, shard, detail: None, is_bcc: false });
+        }
+    }
+
+    /// Drops mailboxes that are already over quota before a large message is proposed, because its
+    /// blob would occupy the store until garbage collection. The state machine makes the binding
+    /// check.
+    fn drop_over_quota(&self, size: u64, mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>, plan: &mut Plan) {
+        for (shard, of_shard) in mailboxes.iter_mut() {
+            of_shard.retain(|mailbox| {
+                let at = AccountRef { shard: *shard, account: mailbox.account };
+                let full = mailbox.quota.is_some_and(|quota| {
+                    let used = estafette_mailbox::read::usage(self.locator.store(), at);
+                    used.is_ok_and(|(used, _)| used.saturating_add(size) > quota)
+                });
+                if full {
+                    plan.settle(&mailbox.owners, Some(Problem::OverQuota));
+                }
+                !full
+            });
+        }
+        mailboxes.retain(|_, of_shard| !of_shard.is_empty());
+    }
+
+    async fn deliver_all(
+        &self,
+        job: &Job<'_>,
+        mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
+        plan: &mut Plan,
+    ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
+        let mut proposals = Vec::with_capacity(mailboxes.len());
+        for (shard, of_shard) in mailboxes {
+            for (version, of_version) in edits::by_version(of_shard, |mailbox| job.version(mailbox)) {
+                proposals.push(self.deliver(job, version, (shard, of_version)));
+            }
+        }
+        let delivered = join_all(proposals).await;
+        self.settle(job, delivered.into_iter().flatten().collect(), plan)
+    }
+
+    async fn deliver(
+        &self,
+        job: &Job<'_>,
+        version: Version,
+        of_shard: (ShardId, Vec<Mailbox>),
+    ) -> Vec<Delivered> {
+        let (shard, mailboxes) = of_shard;
+        let commands =
+            mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
+        let (bodies, record) = (vec![job.body(version).clone()], job.log.of_mailboxes(&mailboxes));
+        let responses =
+            match self.shards().deliveries(shard, commands, record, bodies, job.options.wait).await {
+                Ok(responses) => responses,
+                Err(error) => return vec![(shard, mailboxes, Err(error))],
+            };
+        let is_moved = |(_, response): &(Mailbox, Response)| *response == Response::Refused(Refusal::Moved);
+        let (moved, here): (Vec<_>, Vec<_>) = mailboxes.into_iter().zip(responses).partition(is_moved);
+        let (mailboxes, responses) = here.into_iter().unzip();
+        let moved = join_all(moved.into_iter().map(|(mailbox, _)| self.deliver_after(job, shard, mailbox)));
+        std::iter::once((shard, mailboxes, Ok(responses))).chain(moved.await).collect()
+    }
+
+    /// Delivers to an account that is migrating to another shard.
+    async fn deliver_after(&self, job: &Job<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
+        let at = AccountRef { shard, account: mailbox.account };
+        let (action, bodies) = (job.delivery(&mailbox), vec![job.body(job.version(&mailbox)).clone()]);
+        let response = self.locator.mailbox_within(at, action, bodies, job.options.wait).await;
+        if let Ok((home, response)) = &response
+            && problem(response).is_none()
+            && let Some(record) = job.log.of_mailboxes(std::slice::from_ref(&mailbox))
+        {
+            Box::pin(self.shards().record_now(Some(home.shard), vec![record])).await;
+        }
+        (shard, vec![mailbox], response.map(|(_, response)| vec![response]))
+    }
+
+    /// Records the results of the deliveries in `plan`. Returns the unavailable shards and the
+    /// recipients to queue: those on unavailable shards, and those that need a success DSN.
+    fn settle(
+        &self,
+        job: &Job<'_>,
+        delivered: Vec<Delivered>,
+        plan: &mut Plan,
+    ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
+        let (mut failing, mut queued) = (Vec::new(), Vec::new());
+        let directory = self.directory().read();
+        for (shard, mailboxes, result) in delivered {
+            match result {
+                Ok(responses) => {
+                    for (mailbox, response) in mailboxes.iter().zip(responses) {
+                        let problem = problem(&response);
+                        let done = problem.is_none();
+                        plan.settle(&mailbox.owners, problem);
+                        metrics::counter!("estafette_local_deliveries_total").increment(1);
+                        tracing::debug!(queue_id = %job.options.message, account = mailbox.account.0, done, "delivery");
+                        let is_first = mailbox.filing.copy == 0;
+                        let asks =
+                            |owner: &&usize| done && is_first && plan::wants_success(job.envelope, **owner);
+                        let asking = mailbox.owners.iter().find(asks);
+                        let asking = asking.and_then(|owner| {
+                            plan::queued(mailbox, *owner, job.envelope, &job.options.place, &directory)
+                        });
+                        // No outcome depends on this entry, because the message is already in its
+                        // mailbox.
+                        queued.extend(asking.map(|recipient| (recipient, Owners::new())));
+                    }
+                }
+                Err(error) if error.is_shard_unavailable() => {
+                    tracing::warn!(queue_id = %job.options.message, %shard, %error, "shard unavailable; delivery deferred to another shard's queue");
+                    failing.push(shard);
+                    for mailbox in mailboxes {
+                        let first = mailbox.owners.first().copied().unwrap_or(0);
+                        let recipient =
+                            plan::queued(&mailbox, first, job.envelope, &job.options.place, &directory);
+                        queued.extend(recipient.map(|recipient| (recipient, mailbox.owners)));
+                    }
+                }
+                Err(error) => {
+                    let problem = fault(error);
+                    for mailbox in &mailboxes {
+                        plan.settle(&mailbox.owners, Some(problem.clone()));
+                    }
+                }
+            }
+        }
+        (failing, queued)
+    }
+
+    /// Records the IDs of `duplicate` tests for the accounts whose delivery has succeeded, so that the
+    /// retry of a failed one is no duplicate (RFC 7352 §3). A failure here only lets a duplicate pass.
+    async fn record_duplicates(&self, job: &Job<'_>, failing: &[ShardId], plan: &Plan) {
+        let mut proposals = Vec::new();
+        for (account, owners, ids) in &plan.seen {
+            if let Some(at) =
+                self.locator.of(*account).filter(|at| plan.is_wanted(owners) && !failing.contains(&at.shard))
+            {
+                let action = Action::RecordDuplicates { ids: ids.clone() };
+                proposals.push(self.locator.mailbox_within(at, action, Vec::new(), job.options.wait));
+            }
+        }
+        if let Some(error) = join_all(proposals).await.into_iter().find_map(Result::err) {
+            tracing::warn!(queue_id = %job.options.message, %error, "cannot record the IDs of a Sieve duplicate test");
+        }
+    }
+}
+
+/// Builds the mailbox action that delivers a message. Its ID depends on the account and not on the
+/// position in the envelope, so every route to the account yields the same ID. `target` applies
+/// unless `filing` names a mailbox.
+pub fn delivery(
+    message: [u8; 16],
+    account: AccountId,
+    (blob, size, links): (BlobHash, u64, ThreadLinks),
+    quota: Option<u64>,
+    filing: &FileTarget,
+    target: &Target,
+) -> Action {
+    let id = delivery_id(message, account, filing.copy);
+    let target = filing.target.as_ref().unwrap_or(target).clone();
+    let message = NewMessage { flags: filing.flags.clone(), internal_date_ms: None, size, blob, links };
+    Action::Deliver { id, target, message, quota }
+}
+
+/// Returns the ID by which an account deduplicates deliveries. `copy` counts from 0, for Sieve
+/// scripts that store several copies.
+pub fn delivery_id(message: [u8; 16], account: AccountId, copy: u32) -> DeliveryId {
+    let message = match copy {
+        0 => message,
+        copy => EntryId(message).derived("copy", &[copy]).0,
+    };
+    // Deliveries are deduplicated per account, so 32 bits of the account ID suffice.
+    DeliveryId { message, recipient: low(account) }
+}
+
+/// Returns the low 32 bits of an account ID.
+fn low(account: AccountId) -> u32 {
+    u32::try_from(account.0 & u64::from(u32::MAX)).unwrap_or(0)
+}
+
+/// Why a shard rejected a delivery; `None` if it succeeded.
+pub fn problem(response: &Response) -> Option<Problem> {
+    match response {
+        Response::Refused(Refusal::OverQuota) => Some(Problem::OverQuota),
+        Response::Refused(Refusal::NoAccount) => Some(Problem::Unknown),
+        Response::Refused(_) => Some(Problem::MailboxFull),
+        _ => None,
+    }
+}
+
+fn fault(error: Error) -> Problem {
+    if error.is_disk_full() { Problem::DiskFull } else { Problem::Fault(Arc::new(error)) }
+}

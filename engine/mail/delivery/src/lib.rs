@@ -1,0 +1,87 @@
+//! Final delivery: routes an accepted message to mailboxes and to the outbound queue.
+//!
+//! [`Acceptor`] resolves recipients, applies their Sieve scripts and auto-replies ([`user_rules`]),
+//! and commits one proposal per shard. [`compose`] builds the headers that the server adds.
+//!
+//! Invariants:
+//! - A recipient succeeds only when every shard that it resolves to has committed the message.
+//! - Delivery is idempotent: repeating it with the same message ID adds nothing.
+//!
+//! This crate talks to no client and checks no login.
+//!
+//! ```no_run
+//! use estafette_delivery::{Acceptor, Incoming, Outcome};
+//! use estafette_raft::NewBlob;
+//! use estafette_types::Envelope;
+//!
+//! async fn deliver(acceptor: &Acceptor, envelope: Envelope) -> bool {
+//!     let blob = NewBlob::of(vec!["Subject: Hello\r\n\r\nHi\r\n".into()]);
+//!     let accepted = acceptor.accept(Incoming::own(envelope, blob)).await;
+//!     accepted.outcomes.iter().all(Outcome::is_done)
+//! }
+//! ```
+#![forbid(unsafe_code)]
+
+mod accept;
+pub mod compose;
+mod edits;
+mod log;
+mod loops;
+pub mod notices;
+mod plan;
+mod report_address;
+mod srs;
+mod texts;
+pub mod user_rules;
+
+pub use accept::{
+    AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, delivery, delivery_id,
+    problem,
+};
+pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
+pub use loops::forwarding_headers;
+pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
+pub use texts::Texts;
+pub use user_rules::context::{Refusing, SieveFacts};
+
+use estafette_raft::NewBlob;
+use estafette_types::{AccountId, Address, EnhancedStatus};
+use std::pin::Pin;
+
+/// The reason on a queue entry that is held because its submitter is. It is stored in rows.
+pub const ACCOUNT_HOLD: &str = "account hold";
+
+/// Observes the mail that users send to other servers.
+pub trait SentObserver: Send + Sync {
+    /// A remote server accepted a message that `account` submitted for `to`. Must not block.
+    fn sent(&self, account: AccountId, to: &Address);
+
+    /// Delivery of a message that `account` submitted for `to` failed permanently, with this reply.
+    /// Must not block.
+    fn failed(
+        &self,
+        _account: AccountId,
+        _to: &Address,
+        _code: u16,
+        _status: Option<EnhancedStatus>,
+        _text: &str,
+    ) {
+    }
+
+    /// Counts a message that the server wrote for `account` to `remote` addresses. Returns false, and
+    /// counts nothing, if that would exceed a sending limit.
+    fn admit_generated(
+        &self,
+        _account: AccountId,
+        _remote: Vec<Address>,
+        _message: NewBlob,
+    ) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        Box::pin(async { true })
+    }
+}
+
+impl std::fmt::Debug for dyn SentObserver {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("SentObserver")
+    }
+}

@@ -1,0 +1,389 @@
+//! Describes a delivery to the message log.
+//!
+//! Each recipient and copy is recorded by the proposal that commits it: a mailbox by its shard's
+//! delivery, and a remote address by the queue entry. The log therefore never claims a delivery
+//! that did not happen, and costs no further proposal unless a message goes nowhere.
+
+use crate::Acceptor;
+use crate::accept::{Incoming, Place};
+use crate::compose::Text;
+use crate::plan::{Mailbox, Owners, Plan};
+use estafette_directory::{Directory, Via};
+use estafette_mailbox::Target;
+use estafette_mailstore::NewRecipient;
+use estafette_message_log::{
+    Body, Destination, Event, Message, Party, QueueId, Recipient, Record, Status, Submitter,
+};
+use estafette_queue::EntryId;
+use estafette_raft::NewBlob;
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, Address, ForwardPath, LocalPart, ReversePath};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most bytes that are kept of a subject or a Message-ID.
+const FIELD_MAX_BYTES: usize = 400;
+/// The part of a stored message that is searched for these fields.
+const HEADER_MAX_BYTES: u64 = 64 * 1024;
+
+/// What the message log should know beyond the envelope. The default suits a generated message.
+#[derive(Clone, Debug, Default)]
+pub struct LogDetails {
+    /// The description of a received message, whose ID holds its time of arrival.
+    pub received: Option<Message>,
+    /// The message that a generated one reports on or replies to.
+    pub cause: Option<QueueId>,
+    /// The account on whose behalf a message was generated.
+    pub author: Option<AccountId>,
+    /// In envelope order. Missing ones take the default.
+    pub recipients: Vec<RecipientDetails>,
+}
+
+/// What the message log should know about an envelope recipient.
+#[derive(Clone, Debug, Default)]
+pub struct RecipientDetails {
+    /// The position in the client's envelope, of which [`Incoming::envelope`] may be a part.
+    pub position: u32,
+    /// The filter's verdict, in the filter's encoding.
+    pub verdict: Vec<u8>,
+    /// Whether the filter classified the message as spam or as a virus.
+    pub is_spam: bool,
+    /// The filter's words for the delivery to a mailbox.
+    pub disposition: Option<&'static str>,
+}
+
+/// Returns the decoded subject and the Message-ID of a header.
+pub fn summary(header: &[u8]) -> (String, String) {
+    let field = |name| {
+        let value = estafette_mime::field_values(header, name).next().unwrap_or_default();
+        estafette_mime::decode_words(value, FIELD_MAX_BYTES).trim().to_owned()
+    };
+    (field("Subject"), field("Message-ID"))
+}
+
+/// Like [`summary`], for a stored message. Both are empty if it cannot be read.
+pub fn summary_of_blob(blob: &NewBlob) -> (String, String) {
+    let text = Text::split(blob.read(0..blob.len().min(HEADER_MAX_BYTES)).unwrap_or_default());
+    text.pieces().next().map(|header| summary(header)).unwrap_or_default()
+}
+
+pub(crate) fn party_of(directory: &Directory, account: AccountId) -> Party {
+    Party { domain: directory.account(account).and_then(|account| account.domain), account: Some(account) }
+}
+
+/// The owner of a forwarded copy. An account does not learn of the Bcc copies of its mail.
+pub(crate) fn party_via(directory: &Directory, via: Via) -> Party {
+    match via {
+        Via::Forwarding(account) | Via::Group(account) => party_of(directory, account),
+        Via::Srs => Party::default(),
+        Via::Copy(account) => Party { account: None, ..party_of(directory, account) },
+        Via::Alias(alias) => {
+            Party { domain: directory.alias(alias).map(|alias| alias.domain), account: None }
+        }
+    }
+}
+
+/// Returns the owner of a hosted address, and the name under which its mail is counted. A detail is
+/// ignored and unknown addresses share the name `*`, so that senders cannot add counters.
+fn holder(directory: &Directory, address: &Address) -> Option<(Party, String)> {
+    let domain = Some(directory.domain_named(&address.domain)?.id);
+    let held = |address: &Address| {
+        let account = directory.account_at(address).map(|account| account.id);
+        (account.is_some() || directory.alias_at(address).is_some())
+            .then(|| (account, address.local.folded()))
+    };
+    let without_detail = || {
+        let (user, _) = address.local.as_str().split_once(directory.settings().detail_separator?)?;
+        held(&Address { local: LocalPart::parse(user).ok()?, domain: address.domain.clone() })
+    };
+    let (account, local) = held(address).or_else(without_detail).unwrap_or_else(|| (None, "*".to_owned()));
+    Some((Party { domain, account }, format!("{local}@{}", address.domain.as_str())))
+}
+
+/// Describes an envelope recipient that has no destination yet.
+fn direct(
+    directory: &Directory,
+    message: &Message,
+    path: Option<&ForwardPath>,
+    details: RecipientDetails,
+    event: Event,
+) -> Recipient {
+    let hosted = match path {
+        Some(ForwardPath::Address(address)) => holder(directory, address),
+        _ => None,
+    };
+    let (owner, counter) = hosted.unzip();
+    Recipient {
+        position: details.position,
+        address: path.map(ToString::to_string).unwrap_or_default(),
+        is_direct: true,
+        owner: owner.or(message.submitter.as_ref().map(|submitter| submitter.party)).unwrap_or_default(),
+        destination: Destination::None,
+        counter,
+        is_spam: details.is_spam,
+        verdict: details.verdict,
+        event,
+    }
+}
+
+impl Acceptor {
+    /// Describes the account that sends a message. Its mail is counted under the envelope sender if
+    /// that is in its domain, and otherwise under its own address.
+    pub fn submitter(&self, account: AccountId, sender: &ReversePath) -> Option<Submitter> {
+        let directory = self.directory().read();
+        let (found, party) = (directory.account(account)?, party_of(&directory, account));
+        let named = match sender {
+            ReversePath::Address(address) => holder(&directory, address),
+            ReversePath::Null => None,
+        };
+        let own = || holder(&directory, &directory.primary_address(found)?);
+        let counter = named.filter(|(holder, _)| holder.domain == party.domain).or_else(own);
+        Some(Submitter {
+            party,
+            counter: counter.map_or_else(|| found.username.to_string(), |(_, name)| name),
+        })
+    }
+
+    /// Builds the record of received mail that was rejected, deferred or discarded. A path of `None`
+    /// stands for a client that had not named a recipient.
+    pub fn undelivered<'a>(
+        &self,
+        id: QueueId,
+        message: Message,
+        recipients: impl IntoIterator<Item = (Option<&'a ForwardPath>, RecipientDetails, Event)>,
+    ) -> Record {
+        let directory = self.directory().read();
+        let recipients = recipients.into_iter();
+        let recipients =
+            recipients.map(|(path, details, event)| direct(&directory, &message, path, details, event));
+        let recipients = recipients.collect();
+        Record { id, arrival_ms: id.time_ms(), body: Body::Arrival(Box::new(message), recipients) }
+    }
+
+    /// Describes a complete plan. `addressees` are the plan's before user rules were applied.
+    pub(crate) fn describe(
+        &self,
+        id: EntryId,
+        incoming: &mut Incoming,
+        plan: &Plan,
+        addressees: &[(usize, AccountId)],
+    ) -> Description {
+        let LogDetails { received, cause, author, recipients } = std::mem::take(&mut incoming.log);
+        let (id, time_ms) = (QueueId(id.0), now_ms());
+        let arrival_ms = if received.is_some() { id.time_ms() } else { time_ms };
+        let message = received.unwrap_or_else(|| {
+            let (sender, (subject, message_id)) =
+                (&incoming.envelope.reverse_path, summary_of_blob(&incoming.body));
+            let submitter = author.or(incoming.submitter).and_then(|account| self.submitter(account, sender));
+            let (sender, size) = (sender.to_string(), incoming.body.len());
+            Message { sender, submitter, subject, message_id, size, cause, ..Message::default() }
+        });
+        let directory = self.directory().read();
+        let mut copies = copies_of(plan, incoming.envelope.recipients.len());
+        addressees.iter().for_each(|(owner, account)| {
+            copies.get_mut(*owner).into_iter().for_each(|copies| copies.addressee = Some(*account));
+        });
+        let (mut details, mut entries) = (recipients.into_iter(), Vec::new());
+        let builder = Builder { directory: &directory, plan, place: &incoming.place, time_ms };
+        for ((position, recipient), (owner, copies)) in
+            (0..).zip(&incoming.envelope.recipients).zip(copies.iter().enumerate())
+        {
+            let details =
+                details.next().unwrap_or(RecipientDetails { position, ..RecipientDetails::default() });
+            let (disposition, event) = (details.disposition, Event::new(time_ms, Status::Discarded, ""));
+            let first = direct(&directory, &message, Some(&recipient.path), details, event);
+            builder.expand(owner, first, disposition, copies, &mut entries);
+        }
+        Description { id, arrival_ms, message, entries }
+    }
+}
+
+/// The targets of one envelope recipient.
+#[derive(Clone, Default)]
+struct Copies<'a> {
+    addressee: Option<AccountId>,
+    mailboxes: Vec<&'a Mailbox>,
+    remote: Vec<&'a Address>,
+    /// The accounts whose Sieve script discarded the message.
+    discarded: Vec<AccountId>,
+}
+
+fn copies_of(plan: &Plan, recipients: usize) -> Vec<Copies<'_>> {
+    let mut all = vec![Copies::default(); recipients];
+    for mailbox in plan.mailboxes.values().flatten().filter(|mailbox| mailbox.filing.copy == 0) {
+        for owner in &mailbox.owners {
+            all.get_mut(*owner).into_iter().for_each(|copies| copies.mailboxes.push(mailbox));
+        }
+    }
+    for (remote, owners) in &plan.outside {
+        for owner in owners {
+            all.get_mut(*owner).into_iter().for_each(|copies| copies.remote.push(&remote.address));
+        }
+    }
+    for (owner, account) in &plan.discarded {
+        all.get_mut(*owner).into_iter().for_each(|copies| copies.discarded.push(*account));
+    }
+    all
+}
+
+struct Builder<'a> {
+    directory: &'a Directory,
+    plan: &'a Plan,
+    place: &'a Place,
+    time_ms: u64,
+}
+
+impl Builder<'_> {
+    /// Completes the entry of an envelope recipient, and adds it with the entries of its copies.
+    fn expand(
+        &self,
+        owner: usize,
+        mut first: Recipient,
+        disposition: Option<&str>,
+        copies: &Copies<'_>,
+        entries: &mut Vec<(usize, Recipient)>,
+    ) {
+        let addressee = copies.addressee.map(|account| party_of(self.directory, account));
+        // An alias for one account of its own domain, or a catch-all, counts as that account's address.
+        if let Some(party) =
+            addressee.filter(|party| first.counter.is_none() || party.domain == first.owner.domain)
+        {
+            first.owner = party;
+        }
+        let account = first.owner.account.filter(|_| first.owner.account == copies.addressee);
+        let sieve = |of: Option<AccountId>| {
+            self.plan.descriptions.get(owner)?.as_deref().filter(|_| of.is_some() && of == copies.addressee)
+        };
+        let mut add_copy = |party, destination, event| {
+            let copy = Recipient {
+                is_direct: false,
+                owner: party,
+                destination,
+                counter: None,
+                event,
+                ..first.clone()
+            };
+            entries.push((owner, copy));
+        };
+        for mailbox in copies.mailboxes.iter().filter(|mailbox| Some(mailbox.account) != account) {
+            let (to, event) = (mailbox.account, self.stored(Some(mailbox), sieve(Some(mailbox.account))));
+            add_copy(party_of(self.directory, to), Destination::Mailbox(to), event);
+        }
+        for other in copies.discarded.iter().filter(|other| Some(**other) != account) {
+            let event = self.event(Status::Discarded, "discarded by the account's Sieve script");
+            add_copy(party_of(self.directory, *other), Destination::None, event);
+        }
+        let mut is_remote = false;
+        for address in &copies.remote {
+            let text = address.to_string();
+            if first.counter.is_none() && text == first.address {
+                is_remote = true;
+            } else {
+                let party = self.plan.forwarders.get(*address).copied().unwrap_or_default();
+                add_copy(
+                    party,
+                    Destination::Remote(text),
+                    self.event(Status::Queued, "queued for forwarding"),
+                );
+            }
+        }
+        let own = copies.mailboxes.iter().find(|mailbox| Some(mailbox.account) == account);
+        let member =
+            || copies.mailboxes.iter().find(|mailbox| !self.plan.indirect.contains(&mailbox.account));
+        let is_discarded = account.is_some_and(|account| copies.discarded.contains(&account))
+            || (copies.mailboxes.is_empty() && copies.remote.is_empty());
+        (first.destination, first.event) = match own.or_else(member) {
+            _ if is_remote => {
+                (Destination::Remote(first.address.clone()), self.event(Status::Queued, "queued"))
+            }
+            _ if is_discarded => {
+                (Destination::None, self.event(Status::Discarded, sieve(account).unwrap_or("discarded")))
+            }
+            Some(mailbox) => {
+                (Destination::Mailbox(mailbox.account), self.stored(None, sieve(account).or(disposition)))
+            }
+            None => (
+                Destination::None,
+                self.event(Status::Forwarded, sieve(account).unwrap_or("accepted for forwarding")),
+            ),
+        };
+        entries.push((owner, first));
+    }
+
+    fn event(&self, status: Status, description: &str) -> Event {
+        Event::new(self.time_ms, status, description)
+    }
+
+    /// The event of a delivery to a mailbox. `description` replaces the usual words.
+    fn stored(&self, mailbox: Option<&Mailbox>, description: Option<&str>) -> Event {
+        let (status, usual) = match self.place {
+            Place::Inbox => (Status::Delivered, "delivered to the inbox"),
+            Place::Spam(Target::Inbox) => (Status::Delivered, "delivered to the inbox, tagged as spam"),
+            Place::Spam(Target::Use(_)) => (Status::Junk, "delivered to the Junk folder"),
+            Place::Spam(Target::Name { .. }) => (Status::Quarantined, "quarantined"),
+        };
+        match (description, mailbox.and_then(|mailbox| mailbox.filing.target.as_ref())) {
+            (None, Some(Target::Name { name, .. })) => {
+                self.event(status, &format!("filed into {name} by the account's Sieve script"))
+            }
+            _ => self.event(status, description.unwrap_or(usual)),
+        }
+    }
+}
+
+/// The planned outcome of a message, from which each proposal takes its part.
+pub(crate) struct Description {
+    id: QueueId,
+    arrival_ms: u64,
+    message: Message,
+    /// Each with the index of its envelope recipient.
+    entries: Vec<(usize, Recipient)>,
+}
+
+impl Description {
+    fn record(&self, recipients: Vec<Recipient>) -> Option<Record> {
+        let body =
+            (!recipients.is_empty()).then(|| Body::Arrival(Box::new(self.message.clone()), recipients))?;
+        Some(Record { id: self.id, arrival_ms: self.arrival_ms, body })
+    }
+
+    /// The record of the deliveries to these mailboxes.
+    pub(crate) fn of_mailboxes(&self, mailboxes: &[Mailbox]) -> Option<Record> {
+        let first_copies = mailboxes.iter().filter(|mailbox| mailbox.filing.copy == 0);
+        let accounts: BTreeSet<AccountId> = first_copies.map(|mailbox| mailbox.account).collect();
+        let is_there = |recipient: &&Recipient| matches!(&recipient.destination, Destination::Mailbox(account) if accounts.contains(account));
+        self.record(self.entries.iter().map(|(_, recipient)| recipient).filter(is_there).cloned().collect())
+    }
+
+    /// The record of the recipients in `queued`, unless they failed. If `is_last`, it also has those
+    /// without a destination.
+    pub(crate) fn of_rest(
+        &self,
+        queued: &[(NewRecipient, Owners)],
+        is_last: bool,
+        plan: &Plan,
+    ) -> Option<Record> {
+        // An entry without owners only asks for a success DSN.
+        let waiting = queued.iter().filter(|(_, owners)| !owners.is_empty());
+        let waiting: BTreeMap<Destination, bool> = waiting
+            .map(|(new, _)| match new.local {
+                Some(account) => (Destination::Mailbox(account), true),
+                None => (Destination::Remote(new.address.to_string()), false),
+            })
+            .collect();
+        let accepted =
+            self.entries.iter().filter(|(owner, _)| plan.problems.get(*owner).is_some_and(Option::is_none));
+        let rest = accepted.filter_map(|(_, recipient)| match waiting.get(&recipient.destination) {
+            Some(true) => {
+                let event = Event::new(
+                    recipient.event.time_ms,
+                    Status::Queued,
+                    "queued until the mailbox is available",
+                );
+                Some(Recipient { event, ..recipient.clone() })
+            }
+            Some(false) => Some(recipient.clone()),
+            None => (is_last && recipient.destination == Destination::None).then(|| recipient.clone()),
+        });
+        self.record(rest.collect())
+    }
+}

@@ -1,0 +1,128 @@
+//! The mail that the server writes to its users: welcome mail, single-use links, quota warnings and
+//! news of support tickets. DSNs belong to `estafette-outbound`.
+//!
+//! A notice is a plain-text message from the postmaster of its domain. Its texts are the Fluent
+//! messages `TEMPLATE-subject` and `TEMPLATE-body` in `en.ftl` and `fr.ftl`.
+//!
+//! Invariants:
+//! - A notice has the null sender and `Auto-Submitted`, so it causes no DSN and no auto-reply.
+//! - Links are built from the settings and the directory, never from a request.
+//! - A notice is delivered even to a full mailbox.
+
+mod quota;
+mod text;
+
+use crate::{Acceptor, Incoming, Outcome, compose};
+use estafette_directory::{Directory, Language};
+use estafette_mailstore::MailStore;
+use estafette_message_log::QueueId;
+use estafette_queue::EntryId;
+use estafette_raft::NewBlob;
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, Address, DomainId, Envelope, ForwardPath, Recipient, ReversePath};
+use std::sync::Arc;
+
+const HTTPS_PORT: u16 = 443;
+
+/// Why a notice was not sent.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The notice could not be delivered or queued now.
+    #[error("the message cannot be queued now; try again later")]
+    Deferred,
+    /// The address is hosted here and does not accept mail.
+    #[error("{0} does not accept mail")]
+    Rejected(Address),
+}
+
+/// A message to send.
+#[derive(Clone)]
+pub struct Notice {
+    /// The recipient.
+    pub to: Address,
+    /// The account whose preferred language is used.
+    pub about: Option<AccountId>,
+    /// The domain that sends the notice, and whose language is the default.
+    pub domain: Option<DomainId>,
+    /// The common prefix of the Fluent messages.
+    pub template: &'static str,
+    /// The variables of the messages. They may be secret.
+    pub values: Vec<(&'static str, String)>,
+}
+
+/// Sends notices.
+pub struct Notifier {
+    mail: Arc<MailStore>,
+    acceptor: Acceptor,
+    hostname: String,
+    https_port: u16,
+    /// The accounts whose storage use is due for a check.
+    received: parking_lot::Mutex<std::collections::HashSet<AccountId>>,
+}
+
+impl Notifier {
+    /// Creates the service. `hostname` and `https_port` are the public address of the manager.
+    pub fn new(mail: &Arc<MailStore>, hostname: &str, https_port: Option<u16>) -> Arc<Notifier> {
+        Arc::new(Notifier {
+            acceptor: Acceptor::of(mail, hostname),
+            mail: Arc::clone(mail),
+            hostname: hostname.to_owned(),
+            https_port: https_port.unwrap_or(HTTPS_PORT),
+            received: parking_lot::Mutex::default(),
+        })
+    }
+
+    /// Returns the URL of an absolute path of the manager, under the domain's own host name if it
+    /// has one. It must not be called under the directory's lock.
+    pub fn url(&self, domain: Option<DomainId>, path: &str) -> String {
+        let own =
+            domain.and_then(|domain| Some(self.mail.directory().read().manager_host(domain)?.to_ascii()));
+        let host = own.as_deref().unwrap_or(&self.hostname);
+        match self.https_port {
+            HTTPS_PORT => format!("https://{host}{path}"),
+            port => format!("https://{host}:{port}{path}"),
+        }
+    }
+
+    /// Delivers a notice, or queues it durably.
+    ///
+    /// # Errors
+    /// [`Error::Deferred`] without a quorum or free space; [`Error::Rejected`].
+    pub async fn send(&self, notice: Notice) -> Result<(), Error> {
+        let (language, domain, shard) = {
+            let directory = self.mail.directory().read();
+            let domain =
+                notice.domain.and_then(|id| directory.domain(id)).map(|domain| domain.name.to_ascii());
+            let shard = notice.about.and_then(|id| directory.account(id)?.shard);
+            let shard = shard.or(directory.shards().first().copied()).ok_or(Error::Deferred)?;
+            (language(&directory, notice.about, notice.domain), domain, shard)
+        };
+        let id = EntryId(queue_id()?);
+        let text = text::compose(&notice, language, domain.as_deref().unwrap_or(&self.hostname), id);
+        let recipient = Recipient::new(ForwardPath::Address(notice.to.clone()));
+        let smtputf8 = notice.to.needs_smtputf8();
+        let envelope = Envelope { smtputf8, ..Envelope::new(ReversePath::Null, vec![recipient]) };
+        let blob = NewBlob::of(vec![compose::return_path(&ReversePath::Null), text.into()]);
+        match Box::pin(self.acceptor.accept_generated(id, shard, Incoming::own(envelope, blob))).await.pop() {
+            Some(Outcome::Failed(problem)) if problem.is_transient() => Err(Error::Deferred),
+            Some(Outcome::Failed(_)) => Err(Error::Rejected(notice.to)),
+            _ => {
+                tracing::info!(queue_id = %id, template = notice.template, "notice sent");
+                Ok(())
+            }
+        }
+    }
+}
+
+/// Returns the language that an account prefers, or else that of the domain.
+fn language(directory: &Directory, account: Option<AccountId>, domain: Option<DomainId>) -> Language {
+    let of_domain = || Some(directory.sending_of(&directory.domain(domain?)?.name)?.language);
+    account.and_then(|account| directory.preferences(account).language).or_else(of_domain).unwrap_or_default()
+}
+
+/// Makes a queue ID for the current time.
+fn queue_id() -> Result<[u8; 16], Error> {
+    let mut random = [0; 10];
+    getrandom::fill(&mut random).map_err(|_| Error::Deferred)?;
+    Ok(QueueId::new(now_ms(), random).0)
+}

@@ -1,0 +1,106 @@
+//! Warns the owner of a mailbox that is nearly full.
+//!
+//! The node that receives mail for an account checks its storage use shortly afterwards, so the
+//! delivery never waits, and a mailbox that receives nothing gets no warnings. The account's shard
+//! allows one warning in 24 hours, whichever nodes ask.
+
+use crate::notices::{Notice, Notifier, language, queue_id};
+use estafette_directory::Language;
+use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response};
+use estafette_types::AccountId;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// The interval between checks.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// The most accounts in one check. Others are checked after their next message.
+const ACCOUNTS_MAX: usize = 100_000;
+/// How long a node does not ask the shard again about an account that is over its threshold.
+const ASK_INTERVAL: Duration = Duration::from_secs(3600);
+/// The name under which the shard limits the warnings, as it does the replies of a responder.
+const RESPONDER: [u8; 16] = *b"quota warning\0\0\0";
+const LIMITS: AutoReplyLimits = AutoReplyLimits { per_day: 1, interval_ms: 24 * 3600 * 1000, remembered: 1 };
+
+impl Notifier {
+    /// Notes that accounts have received mail.
+    pub fn received(&self, accounts: impl IntoIterator<Item = AccountId>) {
+        let mut received = self.received.lock();
+        if received.len() < ACCOUNTS_MAX {
+            received.extend(accounts);
+        }
+    }
+
+    /// Sends quota warnings until the task is aborted.
+    pub async fn run(self: Arc<Self>) {
+        let mut asked: HashMap<AccountId, Instant> = HashMap::new();
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            asked.retain(|_, when| when.elapsed() < ASK_INTERVAL);
+            let received = std::mem::take(&mut *self.received.lock());
+            let due = received.into_iter().filter(|account| !asked.contains_key(account));
+            let (accounts, limits): (Vec<AccountRef>, Vec<(u64, u64)>) = due
+                .filter_map(|account| Some((self.mail.account_ref(account)?, self.limits(account)?)))
+                .unzip();
+            let usage = self.mail.usage(&accounts).await;
+            for ((at, (threshold, quota)), usage) in accounts.into_iter().zip(limits).zip(usage) {
+                if let Some((used, _)) = usage.filter(|(used, _)| *used >= threshold)
+                    && self.warn(at, used, quota).await
+                {
+                    asked.insert(at.account, Instant::now());
+                }
+            }
+        }
+    }
+
+    /// Returns the warning threshold and the quota in bytes; `None` if the account gets no warnings.
+    fn limits(&self, account: AccountId) -> Option<(u64, u64)> {
+        let directory = self.mail.directory().read();
+        let quota = directory.account(account)?.quota_bytes.filter(|quota| *quota > 0)?;
+        let percent = u128::from(directory.quota_warning_percent(account));
+        let threshold = u64::try_from(u128::from(quota) * percent / 100).ok()?;
+        (percent > 0).then_some((threshold, quota))
+    }
+
+    /// Sends a warning unless one was sent within 24 hours. Returns false if the shard did not answer.
+    async fn warn(&self, at: AccountRef, used: u64, quota: u64) -> bool {
+        let Ok(reply_id) = queue_id() else { return false };
+        let name = AutoReplyKey { by: RESPONDER, to: [0; 16], reply_id };
+        match self.mail.execute(at, Action::AutoReply { name, limits: LIMITS }, Vec::new()).await {
+            Ok((_, Response::Done)) => {}
+            Ok(_) => return true,
+            Err(_) => return false,
+        }
+        if let Some(notice) = self.warning(at.account, used, quota)
+            && let Err(error) = self.send(notice).await
+        {
+            tracing::warn!(account = %at.account, %error, "cannot send the quota warning");
+        }
+        true
+    }
+
+    fn warning(&self, id: AccountId, used: u64, quota: u64) -> Option<Notice> {
+        let (to, account, language) = {
+            let directory = self.mail.directory().read();
+            let account = Arc::clone(directory.account(id)?);
+            let language = language(&directory, Some(id), account.domain);
+            (directory.primary_address(&account)?, account, language)
+        };
+        let values = vec![
+            ("address", to.to_string()),
+            ("percent", (u128::from(used) * 100 / u128::from(quota)).to_string()),
+            ("used", size(used, language)),
+            ("quota", size(quota, language)),
+            ("url", self.url(account.domain, &format!("/accounts/{}/storage", account.username))),
+        ];
+        Some(Notice { to, about: Some(id), domain: account.domain, template: "quota-warning", values })
+    }
+}
+
+fn size(bytes: u64, language: Language) -> String {
+    let text = bytesize::ByteSize(bytes).display().iec().to_string();
+    match language {
+        Language::En => text,
+        Language::Fr => text.replace('.', ",").replace('B', "o"),
+    }
+}

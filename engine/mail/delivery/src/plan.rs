@@ -1,0 +1,346 @@
+//! The delivery plan of a message: local mailboxes grouped by shard, and remote addresses.
+//!
+//! A mailbox or address gets the message once, even if several recipients resolve to it.
+
+use crate::accept::{Place, Problem};
+use crate::edits::Edits;
+use crate::log::party_via;
+use crate::user_rules::PendingReply;
+use estafette_directory::{Directory, Targets};
+use estafette_mailbox::SeenId;
+use estafette_mailstore::NewRecipient;
+use estafette_message_log::Party;
+use estafette_queue::{FileTarget, LocalAction};
+use estafette_types::{
+    AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId,
+};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+/// The indexes of the envelope recipients that resolve to a target.
+pub(crate) type Owners = Vec<usize>;
+
+/// A mailbox that gets the message.
+#[derive(Clone, Debug)]
+pub(crate) struct Mailbox {
+    pub(crate) account: AccountId,
+    pub(crate) quota: Option<u64>,
+    pub(crate) owners: Owners,
+    pub(crate) filing: FileTarget,
+}
+
+/// The targets of a message, and the outcome of each recipient so far.
+#[derive(Debug, Default)]
+pub(crate) struct Plan {
+    pub(crate) mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
+    pub(crate) outside: Vec<(NewRecipient, Owners)>,
+    /// The failure of each envelope recipient, if any.
+    pub(crate) problems: Vec<Option<Problem>>,
+    /// A description of the Sieve actions for each envelope recipient.
+    pub(crate) descriptions: Vec<Option<String>>,
+    /// Recipients with the accounts that own their addresses. These accounts may auto-reply.
+    pub(crate) addressees: Vec<(usize, AccountId)>,
+    /// Target accounts whose Sieve scripts have not run yet.
+    pub(crate) sieve_pending: Vec<AccountId>,
+    /// Recipients that resolved to an account after its Sieve script had run.
+    pub(crate) late: Vec<(AccountId, usize)>,
+    /// The copies that each account's Sieve script asked for.
+    pub(crate) sieve_copies: HashMap<AccountId, Vec<FileTarget>>,
+    /// The versions of the message that Sieve scripts have edited.
+    pub(crate) edits: Edits,
+    /// The IDs that each account records for the Sieve test `duplicate`, if one of these recipients
+    /// succeeds.
+    pub(crate) seen: Vec<(AccountId, Owners, Vec<SeenId>)>,
+    /// Auto-replies and notifications to queue.
+    pub(crate) auto_replies: Vec<PendingReply>,
+    /// Accounts that get the message only through Bcc or a redirect.
+    pub(crate) indirect: BTreeSet<AccountId>,
+    /// The remote addresses that only the submitter's own rules have added.
+    pub(crate) redirected: Vec<Address>,
+    /// Recipients with the accounts whose Sieve scripts discarded the message.
+    pub(crate) discarded: Vec<(usize, AccountId)>,
+    /// Who has the message forwarded to each remote address.
+    pub(crate) forwarders: HashMap<Address, Party>,
+    known_mailboxes: HashMap<AccountId, (ShardId, usize)>,
+    known_addresses: HashMap<Address, usize>,
+}
+
+impl Plan {
+    pub(crate) fn new(recipients: usize) -> Plan {
+        Plan { problems: vec![None; recipients], descriptions: vec![None; recipients], ..Plan::default() }
+    }
+
+    /// Appends `what` to the description of the Sieve actions for these recipients.
+    pub(crate) fn describe(&mut self, owners: &[usize], what: &str) {
+        for owner in owners {
+            if let Some(descriptions) = self.descriptions.get_mut(*owner) {
+                let before = descriptions.take().map(|before| format!("{before}; ")).unwrap_or_default();
+                *descriptions = Some(before + what);
+            }
+        }
+    }
+
+    /// Returns whether any of these recipients has not failed.
+    pub(crate) fn is_wanted(&self, owners: &[usize]) -> bool {
+        owners.iter().any(|owner| self.problems.get(*owner).is_some_and(Option::is_none))
+    }
+
+    /// Removes and returns the auto-replies and notifications of the recipients that have not failed.
+    /// A script that rejects a message may still notify of it.
+    pub(crate) fn take_due_replies(&mut self) -> Vec<PendingReply> {
+        let mut due = std::mem::take(&mut self.auto_replies);
+        due.retain(|due| match self.problems.get(due.owner) {
+            Some(Some(Problem::Rejected(_))) => matches!(due.action, LocalAction::Notify(_)),
+            _ => self.is_wanted(&[due.owner]),
+        });
+        due
+    }
+
+    /// Drops targets whose recipients have all failed. The client's retry would duplicate them.
+    pub(crate) fn drop_failed(&mut self, mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>) {
+        for of_shard in mailboxes.values_mut() {
+            of_shard.retain(|mailbox| self.is_wanted(&mailbox.owners));
+        }
+        mailboxes.retain(|_, of_shard| !of_shard.is_empty());
+        let mut outside = std::mem::take(&mut self.outside);
+        outside.retain(|(_, owners)| self.is_wanted(owners));
+        self.outside = outside;
+    }
+
+    /// Returns the recipients that resolve to an account.
+    pub(crate) fn owners_of(&self, account: AccountId) -> Owners {
+        let known = self.known_mailboxes.get(&account);
+        let mailbox = known.and_then(|(shard, place)| self.mailboxes.get(shard)?.get(*place));
+        mailbox.map(|mailbox| mailbox.owners.clone()).unwrap_or_default()
+    }
+
+    /// Returns whether an account keeps the message. True if its script has not run yet.
+    pub(crate) fn takes(&self, account: AccountId) -> bool {
+        self.sieve_copies.get(&account).is_none_or(|filings| !filings.is_empty())
+    }
+
+    /// Expands each mailbox into the copies that its script asked for. No target may be added
+    /// later.
+    pub(crate) fn expand_copies(&mut self) {
+        let sieve_copies = std::mem::take(&mut self.sieve_copies);
+        for mailboxes in self.mailboxes.values_mut() {
+            *mailboxes = std::mem::take(mailboxes)
+                .into_iter()
+                .flat_map(|mailbox| {
+                    let filings = sieve_copies.get(&mailbox.account).cloned();
+                    let filings = filings.unwrap_or_else(|| vec![FileTarget::default()]);
+                    // Only the first copy is subject to the quota.
+                    filings.into_iter().map(move |filing| Mailbox {
+                        quota: mailbox.quota.filter(|_| filing.copy == 0),
+                        filing,
+                        ..mailbox.clone()
+                    })
+                })
+                .collect();
+        }
+        self.mailboxes.retain(|_, mailboxes| !mailboxes.is_empty());
+        self.known_mailboxes.clear();
+    }
+
+    /// Records a failure for recipients. The first failure of a recipient is kept.
+    pub(crate) fn settle(&mut self, owners: &[usize], problem: Option<Problem>) {
+        let Some(problem) = problem else { return };
+        for owner in owners {
+            if let Some(place) = self.problems.get_mut(*owner) {
+                place.get_or_insert_with(|| problem.clone());
+            }
+        }
+    }
+
+    /// Adds the targets of a recipient. If `strict`, the quota is enforced for a recipient that
+    /// resolves to a single mailbox, not counting Bcc copies.
+    pub(crate) fn place(
+        &mut self,
+        owner: usize,
+        recipient: &Recipient,
+        targets: &Targets,
+        directory: &Directory,
+        strict: bool,
+    ) {
+        let sole = targets.sole().filter(|_| strict);
+        for target in &targets.mailboxes {
+            let of = Some(target.account).filter(|account| sole == Some(*account));
+            let quota = of.and_then(|account| directory.account(account)?.quota_bytes);
+            self.mailbox(target.shard, target.account, quota, owner);
+            if target.is_bcc {
+                self.indirect.insert(target.account);
+            }
+        }
+        for target in &targets.outside {
+            self.address(&target.address, true, recipient, owner);
+            self.forwarders.entry(target.address.clone()).or_insert_with(|| party_via(directory, target.via));
+        }
+        if let (true, ForwardPath::Address(address)) =
+            (targets.mailboxes.is_empty() && targets.outside.is_empty(), &recipient.path)
+        {
+            self.address(address, false, recipient, owner);
+        }
+    }
+
+    fn mailbox(&mut self, shard: ShardId, account: AccountId, quota: Option<u64>, owner: usize) {
+        let known = self.known_mailboxes.get(&account).copied();
+        let found = known.and_then(|(shard, place)| self.mailboxes.get_mut(&shard)?.get_mut(place));
+        if let Some(mailbox) = found {
+            // A rejection would affect both recipients, but can be reported for only one.
+            mailbox.quota = mailbox.quota.filter(|_| quota.is_some());
+            if add(&mut mailbox.owners, owner) && self.sieve_copies.contains_key(&account) {
+                self.late.push((account, owner));
+            }
+            return;
+        }
+        let of_shard = self.mailboxes.entry(shard).or_default();
+        self.known_mailboxes.insert(account, (shard, of_shard.len()));
+        self.sieve_pending.push(account);
+        of_shard.push(Mailbox { account, quota, owners: vec![owner], filing: FileTarget::default() });
+    }
+
+    pub(crate) fn address(
+        &mut self,
+        address: &Address,
+        forwarded: bool,
+        recipient: &Recipient,
+        owner: usize,
+    ) {
+        let known = self.known_addresses.get(address).copied();
+        if let Some((_, owners)) = known.and_then(|place| self.outside.get_mut(place)) {
+            add(owners, owner);
+            return;
+        }
+        self.known_addresses.insert(address.clone(), self.outside.len());
+        // Without ORCPT, the address from RCPT may be used in its place (RFC 3461 §5.2.1).
+        let written = || match &recipient.path {
+            ForwardPath::Address(written) if forwarded => {
+                let kind = if written.to_string().is_ascii() { "rfc822" } else { "utf-8" };
+                Some((kind.to_owned(), written.to_string()))
+            }
+            _ => None,
+        };
+        let local_action = match &recipient.path {
+            ForwardPath::Address(written) if forwarded => Some(LocalAction::Forward(forwarder(written))),
+            _ => None,
+        };
+        let new = NewRecipient {
+            address: address.clone(),
+            local: None,
+            notify: recipient.notify,
+            original: recipient.original.clone().or_else(written),
+            forwarded,
+            local_action,
+        };
+        self.outside.push((new, vec![owner]));
+    }
+}
+
+/// Returns the address on whose behalf mail to `written` is forwarded. Its domain selects the source
+/// address pool and the relay host. The hash of an SRS address does not cover the domain, so anybody
+/// could name another's there, and it is replaced by a reserved one (RFC 2606).
+fn forwarder(written: &Address) -> Address {
+    let neutral = estafette_srs::is_srs(written.local.as_str()).then(|| Domain::parse("srs.invalid").ok());
+    let domain = neutral.flatten().unwrap_or_else(|| written.domain.clone());
+    Address { local: written.local.clone(), domain }
+}
+
+/// Adds `owner` unless it is present, and returns whether it was new. Duplicates would multiply
+/// with every redirect.
+fn add(owners: &mut Owners, owner: usize) -> bool {
+    let is_new = !owners.contains(&owner);
+    if is_new {
+        owners.push(owner);
+    }
+    is_new
+}
+
+/// Turns a mailbox into a queue recipient, because its shard is unavailable or the sender asked for
+/// a success DSN.
+pub(crate) fn queued(
+    mailbox: &Mailbox,
+    owner: usize,
+    envelope: &Envelope,
+    place: &Place,
+    directory: &Directory,
+) -> Option<NewRecipient> {
+    let recipient = envelope.recipients.get(owner)?;
+    let address = match &recipient.path {
+        ForwardPath::Address(address) => address.clone(),
+        ForwardPath::Postmaster => {
+            let own =
+                directory.account(mailbox.account).and_then(|account| directory.primary_address(account));
+            own.or_else(postmaster)?
+        }
+    };
+    let aside = Some(place).filter(|place| **place != Place::Inbox).map(Place::target);
+    let filing = FileTarget { target: mailbox.filing.target.clone().or(aside), ..mailbox.filing.clone() };
+    Some(NewRecipient {
+        address,
+        local: Some(mailbox.account),
+        notify: recipient.notify,
+        original: recipient.original.clone(),
+        forwarded: false,
+        local_action: Some(filing).filter(|filing| *filing != FileTarget::default()).map(LocalAction::File),
+    })
+}
+
+/// Removes and returns the mailboxes that must wait for a quota check on another mailbox of the
+/// same recipient.
+pub(crate) fn waiting(mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>) -> BTreeMap<ShardId, Vec<Mailbox>> {
+    let strict = mailboxes.values().flatten().filter(|mailbox| mailbox.quota.is_some());
+    let asked: HashSet<usize> = strict.flat_map(|mailbox| &mailbox.owners).copied().collect();
+    let waits = |mailbox: &Mailbox| {
+        mailbox.quota.is_none() && mailbox.owners.iter().any(|owner| asked.contains(owner))
+    };
+    let mut waiting = BTreeMap::new();
+    for (shard, of_shard) in mailboxes.iter_mut() {
+        let (later, now): (Vec<_>, Vec<_>) = std::mem::take(of_shard).into_iter().partition(waits);
+        *of_shard = now;
+        if !later.is_empty() {
+            waiting.insert(*shard, later);
+        }
+    }
+    mailboxes.retain(|_, of_shard| !of_shard.is_empty());
+    waiting
+}
+
+fn postmaster() -> Option<Address> {
+    Some(Address { local: LocalPart::parse("postmaster").ok()?, domain: Domain::parse("localhost").ok()? })
+}
+
+/// Returns whether the sender asked for a success DSN for this recipient.
+pub(crate) fn wants_success(envelope: &Envelope, owner: usize) -> bool {
+    let notify = envelope.recipients.get(owner).and_then(|recipient| recipient.notify);
+    envelope.reverse_path != ReversePath::Null && matches!(notify, Some(DsnNotify::On { success: true, .. }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A chain of scripts with five redirects each must not grow the list exponentially.
+    #[test]
+    fn owners_are_deduplicated() {
+        let (mut plan, shard, account) = (Plan::new(2), ShardId(1), AccountId(7));
+        [0, 1, 0, 0, 1].into_iter().for_each(|owner| plan.mailbox(shard, account, Some(5), owner));
+        assert_eq!(plan.owners_of(account), [0, 1]);
+        let quota =
+            |plan: &Plan| plan.mailboxes.values().flatten().map(|mailbox| mailbox.quota).collect::<Vec<_>>();
+        assert_eq!(quota(&plan), [Some(5)]);
+        // A Bcc copy cannot be rejected for its quota.
+        plan.mailbox(shard, account, None, 1);
+        assert_eq!(quota(&plan), [None]);
+    }
+
+    /// The account's redirects must belong to the late recipient too, in case the earlier ones
+    /// fail.
+    #[test]
+    fn late_recipient_of_an_evaluated_account_is_recorded() {
+        let (mut plan, shard, account) = (Plan::new(3), ShardId(1), AccountId(7));
+        plan.mailbox(shard, account, None, 0);
+        assert!(plan.late.is_empty());
+        plan.sieve_copies.insert(account, Vec::new());
+        [0, 2, 2].into_iter().for_each(|owner| plan.mailbox(shard, account, None, owner));
+        assert_eq!(plan.late, [(account, 2)]);
+    }
+}

@@ -1,0 +1,98 @@
+//! Decides, from the origin of a queued message, which domain vouches for it: by a DKIM signature,
+//! and by the envelope sender that SPF checks.
+//!
+//! Invariant: a domain's signature goes only on mail that this server wrote, or that an account
+//! submitted which may use the From address. Mail that merely passes through is never signed,
+//! whatever its From claims.
+
+use crate::signing::{Error, Keyring, is_srs};
+use estafette_directory::Directory;
+use estafette_dkim::Digester;
+use estafette_queue::{Entry, LocalAction};
+use estafette_types::{Address, Domain, ReversePath};
+
+/// The greatest age of the date in an SRS address when it is sent, in seconds. Until then, all
+/// attempts use the same address, as greylisting requires.
+const SRS_BACKDATE_MAX_SECONDS: u64 = 7 * 24 * 60 * 60;
+
+/// The queue entry that a transaction sends.
+#[derive(Clone, Copy)]
+pub(crate) struct Origin<'a> {
+    pub(crate) entry: &'a Entry,
+    /// The index of a recipient of the transaction. All of them have the same forwarding address.
+    pub(crate) recipient_index: u32,
+    pub(crate) keyring: Option<&'a Keyring>,
+}
+
+impl Origin<'_> {
+    /// Returns whether the message may get a signature, depending on its From.
+    pub(crate) fn may_sign(&self) -> bool {
+        self.keyring.is_some_and(Keyring::signs)
+            && (self.entry.control.generated || self.entry.submitter.is_some())
+    }
+
+    /// Returns the `DKIM-Signature` fields, or `None` if no hosted domain vouches for the message.
+    pub(crate) async fn signatures(&self, digester: Digester) -> Result<Option<String>, Error> {
+        let Some(keyring) = self.keyring else { return Ok(None) };
+        let digest = digester.finish()?;
+        let domain = self.signing_domain(&keyring.directory().read(), digest.header());
+        let Some(domain) = domain else { return Ok(None) };
+        keyring.sign(&domain, digest).await.map(Some)
+    }
+
+    fn signing_domain(&self, directory: &Directory, header: &[u8]) -> Option<Domain> {
+        let authors = estafette_message::originators(estafette_mime::field_values(header, "From").next()?)?;
+        let mut authors = authors.iter().filter_map(|author| Address::parse(author).ok());
+        if self.entry.control.generated {
+            // A DSN comes from the host name, and a parent domain is aligned with that for DMARC.
+            let author = authors.next()?;
+            let names =
+                std::iter::successors(Some(author.domain.as_str()), |name| Some(name.split_once('.')?.1));
+            return names
+                .filter_map(|name| Domain::parse(name).ok())
+                .find(|name| directory.is_local_domain(name));
+        }
+        // Submission has checked the address, but its domain may have changed hands since.
+        let account = self.entry.submitter?;
+        let is_entitled = |author: &Address| {
+            directory.is_local_domain(&author.domain) && directory.may_send_as(account, author)
+        };
+        authors.find(is_entitled).map(|author| author.domain)
+    }
+
+    /// Returns whether the message arrived for an SRS address, and so must leave with the null sender.
+    /// The hash does not cover the domain of that address. Whoever has one could otherwise send to its
+    /// target with the SPF record of any hosted domain.
+    pub(crate) fn is_returned_bounce(&self) -> bool {
+        crate::job::forwarder(self.entry, self.recipient_index).is_some_and(|to| is_srs(to.local.as_str()))
+    }
+
+    /// Returns the SRS address that replaces the envelope sender, if the message needs one.
+    pub(crate) async fn rewritten_sender(&self) -> Result<Option<Address>, Error> {
+        let (Some(keyring), ReversePath::Address(sender)) = (self.keyring, &self.entry.reverse_path) else {
+            return Ok(None);
+        };
+        let domain = self.srs_domain(&keyring.directory().read(), sender);
+        let Some(domain) = domain else { return Ok(None) };
+        let earliest = (estafette_storage::now_ms() / 1000).saturating_sub(SRS_BACKDATE_MAX_SECONDS);
+        Box::pin(keyring.srs_address(sender, domain, earliest.max(self.entry.created_ms / 1000))).await
+    }
+
+    fn srs_domain(&self, directory: &Directory, sender: &Address) -> Option<Domain> {
+        let recipient = self.entry.recipients.get(usize::try_from(self.recipient_index).ok()?)?;
+        // A hosted sender is kept only if it logged in. Otherwise anybody could borrow the SPF
+        // record of one hosted domain through a forward in another.
+        let is_own = self.entry.submitter.is_some() && directory.is_local_domain(&sender.domain);
+        if !recipient.forwarded || is_own || directory.srs().disabled {
+            return None;
+        }
+        let forwarding = match self.entry.local_actions.get(&self.recipient_index) {
+            Some(LocalAction::Forward(address)) => Some(&address.domain),
+            _ => None,
+        };
+        let domain = directory.srs().domain.as_ref();
+        let domain = domain.or(forwarding.filter(|name| directory.is_local_domain(name)));
+        let domain = domain.or_else(|| Some(&directory.postmaster_domain()?.name))?;
+        (*domain != sender.domain).then(|| domain.clone())
+    }
+}

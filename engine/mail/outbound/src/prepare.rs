@@ -1,0 +1,109 @@
+//! Fits a queued message to the server that will receive it, signs it, and rewrites its sender.
+//!
+//! Most messages are streamed from the store as they are. One that the server cannot take is
+//! converted in memory first. The stored message never changes, so each attempt decides anew.
+//!
+//! Signing comes after conversion, which would break the signature. A message that should be signed
+//! or rewritten is deferred if that fails, and never sent without.
+
+use crate::convert::{self, Limits};
+use crate::message_reader::MessageReader;
+use crate::origin::Origin;
+use estafette_smtp::Reply;
+use estafette_smtp::client::{Extensions, Outgoing, Scanned};
+use estafette_types::{BodyType, ReversePath};
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+/// The total size of the messages that may be held in converted form at one time, in KiB. A larger
+/// message waits until it is the only one.
+pub(super) const CONVERTING_KIB_MAX: u32 = 64 * 1024;
+
+/// A message that is ready to be sent.
+pub(super) struct Prepared<'a> {
+    pub(super) message: Outgoing,
+    /// The share of [`CONVERTING_KIB_MAX`] that a converted message holds until it is sent.
+    pub(super) memory: Option<SemaphorePermit<'a>>,
+}
+
+/// Makes `message` ready for `server`.
+///
+/// # Errors
+/// The reply with which its recipients are deferred.
+pub(super) async fn prepare<'a>(
+    message: Outgoing,
+    reader: &MessageReader,
+    server: &Extensions,
+    converting: &'a Semaphore,
+    origin: Origin<'_>,
+) -> Result<Prepared<'a>, Reply> {
+    let unreadable = || Reply::new(451, (4, 3, 0), "Cannot read the queued message");
+    let may_sign = origin.may_sign();
+    let mut prepared = fit(message, reader, server, converting, may_sign).await.ok_or_else(unreadable)?;
+    let message = &mut prepared.message;
+    if may_sign {
+        let digester = reader.digest(message).await.ok_or_else(unreadable)?;
+        // Making a first key is rare, and its future is large.
+        let fields = Box::pin(origin.signatures(digester)).await;
+        if let Some(fields) = fields.map_err(|error| deferral("Cannot sign the message with DKIM", &error))? {
+            message.body.insert(0, fields.into());
+        }
+    }
+    if origin.is_returned_bounce() {
+        message.envelope.reverse_path = ReversePath::Null;
+        return Ok(prepared);
+    }
+    let sender = origin.rewritten_sender().await;
+    if let Some(sender) = sender.map_err(|error| deferral("Cannot rewrite the sender with SRS", &error))? {
+        message.envelope.reverse_path = ReversePath::Address(sender);
+    }
+    Ok(prepared)
+}
+
+fn deferral(text: &'static str, error: &crate::signing::Error) -> Reply {
+    tracing::warn!(%error, "{text}");
+    Reply::new(451, (4, 3, 0), text)
+}
+
+/// Converts `message` if `server` needs that, and declares its body type. Returns `None` if the
+/// message cannot be read.
+async fn fit<'a>(
+    mut message: Outgoing,
+    reader: &MessageReader,
+    server: &Extensions,
+    converting: &'a Semaphore,
+    may_sign: bool,
+) -> Option<Prepared<'a>> {
+    let survey = reader.survey().await?;
+    let is_binary = message.envelope.body_type == BodyType::BinaryMime;
+    // Verifiers disagree about bare CR and LF, and a later hop may have to convert (RFC 6376 §5.3).
+    let sends_binary = is_binary && server.binary_mime && server.chunking && !may_sign;
+    let limits = Limits {
+        seven_bit: !server.eight_bit_mime,
+        ascii_header: message.envelope.smtputf8 && !server.smtputf8,
+    };
+    let must_convert = (limits.ascii_header && survey.scanned.eight_bit_header)
+        || (!sends_binary
+            && (is_binary || survey.is_binary || (limits.seven_bit && survey.scanned.eight_bit)));
+    let (mut scanned, mut memory) = (survey.scanned, None);
+    if must_convert {
+        let kib = u32::try_from(message.size() / 1024 + 1).unwrap_or(u32::MAX);
+        memory = converting.acquire_many(kib.min(CONVERTING_KIB_MAX)).await.ok();
+        let converted = reader.converted(move |whole| convert::message(whole, limits)).await?;
+        let mut scanning = Scanned::begin();
+        scanning.see(&converted);
+        scanned = scanning.end();
+        message = Outgoing::new(message.envelope, vec![converted]);
+    }
+    let declared = message.envelope.body_type;
+    // Clients often send 8-bit data without declaring it. What remains of it after a conversion to
+    // 7 bits has no encoded form, and is sent as it is.
+    message.envelope.body_type = match declared {
+        BodyType::BinaryMime if !must_convert => declared,
+        _ if server.eight_bit_mime && (scanned.eight_bit || declared == BodyType::EightBitMime) => {
+            BodyType::EightBitMime
+        }
+        _ => BodyType::SevenBit,
+    };
+    message.scanned = Some(scanned);
+    Some(Prepared { message, memory })
+}

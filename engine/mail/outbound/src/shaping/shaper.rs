@@ -1,0 +1,375 @@
+//! This node's part of the state behind the limits of direct delivery.
+//!
+//! - A connection is counted from before it is opened until it is closed.
+//! - A node counts its own claim before it asks the others for their counts. Of two nodes that
+//!   claim at once, at least one therefore sees the other, and the limit is never exceeded among
+//!   nodes that answer.
+//! - Each message to a site with a rate limit delays the next one on every node.
+
+use super::cluster::{Request, Response};
+use super::report::{SiteReport, SlowDown};
+use super::settings::{Limits, ShapingError, ShapingSettings};
+use crate::Source;
+use crate::settings::ms;
+use estafette_node::{Peers, Service};
+use estafette_raft::NodeId;
+use estafette_types::TimeSpan;
+use parking_lot::{Mutex, RwLock};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
+
+/// The time for which a refused claim counts as demand.
+const DEMAND: Duration = Duration::from_secs(1);
+
+/// A site as seen from one source address pool.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(crate) struct SiteKey {
+    pub(crate) name: String,
+    /// Empty if the system chooses the source address.
+    pub(crate) pool: String,
+}
+
+/// What this node may do at a site now.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Allowance {
+    /// The number of connections, which is this node's share if other nodes wait for one.
+    pub(crate) connections: usize,
+    pub(crate) messages_per_connection: u32,
+    /// The time between two messages, if the rate is limited.
+    pub(crate) interval: Option<Duration>,
+    /// The earliest time for the next message.
+    pub(crate) not_before: Option<Instant>,
+    /// Whether other nodes wait for a connection.
+    pub(crate) is_contended: bool,
+}
+
+#[derive(Debug, Default)]
+struct Site {
+    claims: u32,
+    not_before: Option<Instant>,
+    /// The end of the slow-down, and the reply that caused it.
+    slow: Option<(Instant, String)>,
+    /// When the claim of each node was last refused. `None` is this node.
+    refused: BTreeMap<Option<NodeId>, Instant>,
+}
+
+impl Site {
+    fn slow_down(&self, now: Instant) -> Option<SlowDown> {
+        let (until, reply) = self.slow.as_ref().filter(|(until, _)| *until > now)?;
+        Some(SlowDown { left_ms: ms(*until - now), reply: reply.clone() })
+    }
+
+    fn spend(&mut self, interval: Duration, now: Instant) {
+        self.not_before = Some(self.not_before.map_or(now, |time| time.max(now)) + interval);
+    }
+}
+
+/// A request for the scheduler's view of its sites.
+pub(crate) type Inquiry = oneshot::Sender<Vec<SiteReport>>;
+
+/// Enforces the limits of destinations together with the other nodes. There is one for each node.
+pub struct Shaper {
+    settings: RwLock<Arc<ShapingSettings>>,
+    sites: Mutex<HashMap<SiteKey, Site>>,
+    pub(super) peers: Option<Arc<Peers>>,
+    scheduler: Mutex<Option<mpsc::Sender<Inquiry>>>,
+    /// Rotates the sources of pools.
+    turn: AtomicUsize,
+    /// The sender's router, which knows whether a relay host takes a domain's mail.
+    pub(crate) router: RwLock<Option<crate::Router>>,
+}
+
+impl std::fmt::Debug for Shaper {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Shaper")
+    }
+}
+
+/// The right to one connection, until it is dropped.
+#[derive(Debug)]
+pub(crate) struct Claim {
+    shaper: Arc<Shaper>,
+    site: SiteKey,
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        self.shaper.with(&self.site, |site| site.claims = site.claims.saturating_sub(1));
+    }
+}
+
+fn interval(limits: Limits) -> Option<Duration> {
+    Duration::from_secs(60).checked_div(limits.messages_per_minute)
+}
+
+impl Shaper {
+    /// Creates the shaper of a node. Without `peers`, the limits apply to this node alone.
+    ///
+    /// # Errors
+    /// [`ShapingError`] if a setting is invalid.
+    pub fn new(settings: &ShapingSettings, peers: Option<Arc<Peers>>) -> Result<Arc<Shaper>, ShapingError> {
+        let shaper = Arc::new(Shaper {
+            settings: RwLock::new(Arc::new(settings.completed()?)),
+            sites: Mutex::default(),
+            peers,
+            scheduler: Mutex::default(),
+            turn: AtomicUsize::new(0),
+            router: RwLock::default(),
+        });
+        if let Some(peers) = &shaper.peers {
+            peers.network().handlers().register(Service::Shaping, &shaper);
+        }
+        Ok(shaper)
+    }
+
+    /// Applies new settings to the deliveries that begin from now on.
+    ///
+    /// # Errors
+    /// [`ShapingError`] if a setting is invalid. The previous settings then stay in use.
+    pub fn reload(&self, settings: &ShapingSettings) -> Result<(), ShapingError> {
+        *self.settings.write() = Arc::new(settings.completed()?);
+        Ok(())
+    }
+
+    /// Lists the sources from which this node sends the mail of `sender` to the internet, including
+    /// forwarded mail. `pool` is the domain's own. The list is empty if a relay host takes that mail.
+    pub fn sources(&self, sender: &estafette_types::Domain, pool: Option<&str>) -> Vec<Source> {
+        // No rule for particular recipients names this domain (RFC 6761 §6.4).
+        let anywhere = estafette_types::Domain::parse("anywhere.invalid").ok();
+        let relay = |router: &crate::Router| router.relay_for(anywhere.as_ref()?, None, Some(sender));
+        if self.router.read().as_ref().and_then(relay).is_some() {
+            return Vec::new();
+        }
+        let settings = self.settings();
+        let pools = [false, true].map(|forwarded| settings.pool_of(pool, forwarded));
+        let members = settings.pools.iter().filter(|member| pools.contains(&member.name.as_str()));
+        members.map(|member| member.source()).chain(pools.contains(&"").then(Source::default)).collect()
+    }
+
+    /// Returns whether this node's settings define the source address pool `name`.
+    pub fn has_pool(&self, name: &str) -> bool {
+        self.settings().pools.iter().any(|member| member.name == name)
+    }
+
+    pub(crate) fn settings(&self) -> Arc<ShapingSettings> {
+        Arc::clone(&self.settings.read())
+    }
+
+    /// Chooses the source of a new connection. Returns `None` if this node lacks the pool.
+    pub(crate) fn source(&self, pool: &str) -> Option<Source> {
+        if pool.is_empty() {
+            return Some(Source::default());
+        }
+        let settings = self.settings();
+        let members: Vec<_> = settings.pools.iter().filter(|member| member.name == pool).collect();
+        let turn = self.turn.fetch_add(1, Ordering::Relaxed).checked_rem(members.len())?;
+        members.get(turn).map(|member| member.source())
+    }
+
+    fn with<T>(&self, key: &SiteKey, work: impl FnOnce(&mut Site) -> T) -> T {
+        let mut sites = self.sites.lock();
+        match sites.get_mut(key) {
+            Some(site) => work(site),
+            None => work(sites.entry(key.clone()).or_default()),
+        }
+    }
+
+    /// Returns the limits in effect, which a slow-down lowers.
+    fn limits(&self, key: &SiteKey) -> Limits {
+        let (settings, now) = (self.settings(), Instant::now());
+        let mut limits = settings.limits(&key.name);
+        let slow = self.sites.lock().get(key).and_then(|site| site.slow.as_ref().map(|(until, _)| *until));
+        if slow.is_some_and(|until| until > now) {
+            let rate = settings.slow_down_messages_per_minute;
+            let usual = Some(limits.messages_per_minute).filter(|usual| *usual > 0);
+            (limits.connections, limits.messages_per_minute) =
+                (1, usual.map_or(rate, |usual| usual.min(rate)));
+        }
+        limits
+    }
+
+    pub(crate) fn allowance(&self, key: &SiteKey, now: Instant) -> Allowance {
+        let limits = self.limits(key);
+        let (others, not_before) = self.sites.lock().get(key).map_or((0, None), |site| {
+            let waiting = site.refused.iter().filter(|(node, time)| node.is_some() && now < **time + DEMAND);
+            (waiting.count(), site.not_before)
+        });
+        Allowance {
+            connections: usize::try_from(limits.connections).unwrap_or(usize::MAX).div_ceil(others + 1),
+            messages_per_connection: limits.messages_per_connection,
+            interval: interval(limits),
+            not_before: not_before.filter(|time| *time > now && limits.messages_per_minute > 0),
+            is_contended: others > 0,
+        }
+    }
+
+    /// Claims a connection. Returns `None` if the cluster has as many as the site allows.
+    pub(crate) async fn claim(self: &Arc<Self>, key: &SiteKey) -> Option<Claim> {
+        let (mut count, is_waiting) = self.with(key, |site| {
+            site.claims += 1;
+            (site.claims, site.refused.get(&None).is_some_and(|time| time.elapsed() < DEMAND))
+        });
+        let claim = Claim { shaper: Arc::clone(self), site: key.clone() };
+        for response in self.ask_others(&Request::Claim { site: key.clone(), is_waiting }).await.0 {
+            if let Response::Claims { count: theirs, slow_down } = response {
+                count = count.saturating_add(theirs);
+                // A node that has restarted learns of a slow-down here.
+                if let Some(slow_down) = slow_down {
+                    self.begin_slow_down(key, slow_down);
+                }
+            }
+        }
+        if count > self.limits(key).connections {
+            self.with(key, |site| site.refused.insert(None, Instant::now()));
+            return None;
+        }
+        Some(claim)
+    }
+
+    /// Counts a message against the rate of a site. Returns false if it is too early for one.
+    pub(crate) async fn spend(&self, key: &SiteKey) -> bool {
+        let Some(interval) = interval(self.limits(key)) else { return true };
+        let is_allowed = self.with(key, |site| {
+            let now = Instant::now();
+            let is_allowed = site.not_before.is_none_or(|time| time <= now);
+            if is_allowed {
+                site.spend(interval, now);
+            }
+            is_allowed
+        });
+        if is_allowed {
+            self.ask_others(&Request::Spent(key.clone())).await;
+        }
+        is_allowed
+    }
+
+    /// Slows a site down on all nodes, because it deferred mail with this `reply`.
+    pub(crate) async fn slow_down(&self, key: &SiteKey, reply: String) {
+        let duration = self.settings().slow_down;
+        if duration == TimeSpan::ZERO {
+            return;
+        }
+        let slow_down = SlowDown { left_ms: ms(duration.get()), reply };
+        if self.begin_slow_down(key, slow_down.clone()) {
+            metrics::counter!("estafette_queue_slow_downs_total").increment(1);
+        }
+        self.ask_others(&Request::SlowDown(key.clone(), slow_down)).await;
+    }
+
+    /// Begins or extends a slow-down on this node. Returns whether it is new.
+    fn begin_slow_down(&self, key: &SiteKey, slow_down: SlowDown) -> bool {
+        let (now, left) = (Instant::now(), Duration::from_millis(slow_down.left_ms).min(TimeSpan::MAX.get()));
+        let is_new = self.with(key, |site| {
+            let before = site.slow.as_ref().map(|(until, _)| *until).filter(|until| *until > now);
+            site.slow = Some((before.unwrap_or(now).max(now + left), slow_down.reply.clone()));
+            before.is_none()
+        });
+        if is_new {
+            let interval = interval(self.limits(key)).unwrap_or_default();
+            self.with(key, |site| site.not_before = Some(now + interval));
+            tracing::warn!(
+                destination = key.name,
+                pool = key.pool,
+                seconds = left.as_secs(),
+                reply = slow_down.reply,
+                "delivery is slowed down after a reputation deferral"
+            );
+        }
+        is_new
+    }
+
+    /// Ends the slow-downs of a site in all pools on this node. Returns whether there was one.
+    pub(super) fn end_slow_down(&self, name: &str) -> bool {
+        let mut found = false;
+        for (key, site) in self.sites.lock().iter_mut().filter(|(key, _)| key.name == name) {
+            if site.slow.take().is_some() {
+                (site.not_before, found) = (None, true);
+                tracing::info!(destination = name, pool = key.pool, "slow-down ended by an operator");
+            }
+        }
+        found
+    }
+
+    /// Serves the request of another node.
+    pub(super) async fn respond(&self, from: NodeId, request: Request) -> Response {
+        let now = Instant::now();
+        match request {
+            Request::Claim { site, is_waiting } => self.with(&site, |site| {
+                if is_waiting {
+                    site.refused.insert(Some(from), now);
+                }
+                Response::Claims { count: site.claims, slow_down: site.slow_down(now) }
+            }),
+            Request::Spent(key) => {
+                let interval = interval(self.limits(&key)).unwrap_or_default();
+                self.with(&key, |site| site.spend(interval, now));
+                Response::Done(true)
+            }
+            Request::SlowDown(key, slow_down) => Response::Done(self.begin_slow_down(&key, slow_down)),
+            Request::Resume(name) => Response::Done(self.end_slow_down(&name)),
+            Request::Report => Response::Report(self.report().await),
+        }
+    }
+
+    /// Forgets the sites about which nothing is left to know, and updates the gauge.
+    pub(crate) fn sweep(&self, now: Instant) {
+        let mut slowed = 0_u32;
+        self.sites.lock().retain(|key, site| {
+            if site.slow.take_if(|(until, _)| *until <= now).is_some() {
+                tracing::info!(destination = key.name, pool = key.pool, "slow-down has ended");
+            }
+            site.refused.retain(|_, time| now < *time + DEMAND);
+            slowed += u32::from(site.slow.is_some());
+            let is_paced = site.not_before.is_some_and(|time| time > now);
+            site.claims > 0 || site.slow.is_some() || is_paced || !site.refused.is_empty()
+        });
+        metrics::gauge!("estafette_queue_slowed_destinations").set(slowed);
+    }
+
+    /// Returns the channel on which the scheduler is asked for its view.
+    pub(crate) fn inquiries(&self) -> mpsc::Receiver<Inquiry> {
+        let (sender, receiver) = mpsc::channel(1);
+        *self.scheduler.lock() = Some(sender);
+        receiver
+    }
+
+    /// Describes a site of direct delivery with the limits in effect.
+    pub(crate) fn describe(&self, key: &SiteKey) -> SiteReport {
+        let limits = self.limits(key);
+        SiteReport {
+            name: key.name.clone(),
+            pool: key.pool.clone(),
+            max_connections: limits.connections,
+            messages_per_connection: limits.messages_per_connection,
+            messages_per_minute: limits.messages_per_minute,
+            slow_down: self.sites.lock().get(key).and_then(|site| site.slow_down(Instant::now())),
+            ..SiteReport::default()
+        }
+    }
+
+    /// Reports on the sites of this node. A site can be listed more than once.
+    pub(super) async fn report(&self) -> Vec<SiteReport> {
+        let (scheduler, (inquiry, answer)) = (self.scheduler.lock().clone(), oneshot::channel());
+        let mut reports = Vec::new();
+        if let Some(scheduler) = scheduler
+            && scheduler.send(inquiry).await.is_ok()
+        {
+            reports = answer.await.unwrap_or_default();
+        }
+        let slowed: Vec<SiteKey> = self
+            .sites
+            .lock()
+            .iter()
+            .filter(|(_, site)| site.slow.is_some())
+            .map(|(key, _)| key.clone())
+            .collect();
+        reports.extend(slowed.iter().map(|key| self.describe(key)).filter(|one| one.slow_down.is_some()));
+        SiteReport::shorten(&mut reports);
+        reports
+    }
+}

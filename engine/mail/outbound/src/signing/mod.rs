@@ -1,0 +1,140 @@
+//! The keys with which outgoing mail is authenticated: DKIM keys and the SRS secret.
+//!
+//! Both live in the directory. The [`Keyring`] makes them, rotates them and uses them.
+//!
+//! Invariants:
+//! - A domain's first key, and the first secret, are made when they are first needed. If several
+//!   nodes make one at the same time, the directory keeps one, and all nodes use that.
+//! - A later key signs only after its record was seen in the DNS, unless a person activates it.
+//! - Keys are generated and used on blocking threads, of which a bounded number run at a time.
+//!
+//! The caller decides which message deserves a signature.
+
+mod keys;
+mod rotation;
+mod srs;
+
+pub use estafette_dkim::RecordProblem;
+pub use estafette_srs::is_srs;
+pub use rotation::{Checked, check_record, is_removable, record_name, record_value, removable_ms};
+
+use estafette_dkim::PrivateKey;
+use estafette_egress::Resolver;
+use estafette_node::Peers;
+use estafette_types::{OutOfRange, TimeSpan, check_range};
+use quick_cache::sync::Cache;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tokio::sync::{Mutex, Semaphore};
+
+/// The number of parsed keys that a node keeps. Each takes about 4 KiB.
+const PARSED_KEYS_MAX: usize = 4096;
+
+/// The `[dkim]` section of the settings file.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    /// Whether outgoing mail is signed. Turn this off only if a relay host signs it.
+    pub sign: bool,
+    /// The interval at which the DNS is searched for the records of pending keys. Minimum: 1s.
+    pub check_interval: TimeSpan,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings { sign: true, check_interval: TimeSpan::minutes(10) }
+    }
+}
+
+impl Settings {
+    /// Checks the ranges of all values.
+    ///
+    /// # Errors
+    /// [`OutOfRange`] for the first setting that is out of range.
+    pub fn validate(&self) -> Result<(), OutOfRange> {
+        check_range("dkim.check_interval", self.check_interval >= TimeSpan::seconds(1), "at least 1s")
+    }
+}
+
+/// The reason why a key or a secret is not available.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The directory refused a change, or could not commit it.
+    #[error(transparent)]
+    Peers(#[from] estafette_node::Error),
+    /// A key cannot be made, read or used.
+    #[error(transparent)]
+    Key(#[from] estafette_dkim::Error),
+    /// The system has no random numbers.
+    #[error("cannot get random numbers for the SRS secret")]
+    Random,
+    /// The work on a blocking thread did not finish.
+    #[error("the signing thread was interrupted")]
+    Interrupted,
+}
+
+impl From<estafette_directory::Refusal> for Error {
+    fn from(refusal: estafette_directory::Refusal) -> Error {
+        Error::Peers(refusal.into())
+    }
+}
+
+/// A node's access to the DKIM keys and the SRS secret.
+pub struct Keyring {
+    settings: Settings,
+    peers: Arc<Peers>,
+    resolver: Resolver,
+    /// Private keys by their public half.
+    parsed: Cache<Vec<u8>, Arc<PrivateKey>>,
+    /// Held while a first key is made, so that a burst of messages makes only one.
+    initializing: Mutex<()>,
+    generating: Arc<Semaphore>,
+    signing: Arc<Semaphore>,
+}
+
+impl Keyring {
+    /// Creates the keyring of a node. [`Keyring::run`] activates published keys.
+    pub fn new(settings: Settings, peers: Arc<Peers>, resolver: &Resolver) -> Arc<Keyring> {
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        Arc::new(Keyring {
+            settings,
+            peers,
+            // A cached absence would hide a record that has just been published.
+            resolver: resolver.uncached(),
+            parsed: Cache::new(PARSED_KEYS_MAX),
+            initializing: Mutex::new(()),
+            generating: Arc::new(Semaphore::new(1)),
+            signing: Arc::new(Semaphore::new(processors)),
+        })
+    }
+
+    /// Whether outgoing mail is to be signed.
+    pub fn signs(&self) -> bool {
+        self.settings.sign
+    }
+
+    /// The local replica of the directory.
+    pub fn directory(&self) -> &estafette_directory::View {
+        self.peers.directory()
+    }
+
+    /// Proposes a first key or secret. Losing the race against another node is no error.
+    async fn initialize(&self, change: estafette_directory::Change) -> Result<(), Error> {
+        match self.peers.system_change(change).await {
+            Ok(_) | Err(estafette_node::Error::Refused(estafette_directory::Refusal::NameTaken { .. })) => {
+                self.barrier().await
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn barrier(&self) -> Result<(), Error> {
+        self.peers.directory_barrier().await.map_err(|error| Error::Peers(error.into()))
+    }
+}
+
+impl std::fmt::Debug for Keyring {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Keyring")
+    }
+}

@@ -1,0 +1,115 @@
+//! Tells the operator of held accounts: by a gauge on every node, and by mail for each hold that
+//! hijack detection has placed.
+//!
+//! The leader of the shared-state group sends the mail. Its queue ID is derived from the hold, so a
+//! new leader does not send a duplicate.
+
+use crate::Limiter;
+use crate::usage::DAY_MS;
+use bytes::Bytes;
+use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
+use estafette_directory::SendingHold;
+use estafette_message_log::QueueId;
+use estafette_queue::EntryId;
+use estafette_raft::NewBlob;
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Sends alerts until the node stops.
+pub(crate) async fn run(limiter: Arc<Limiter>) {
+    let acceptor = Acceptor::of(&limiter.mail, &limiter.hostname);
+    let mut sent = HashSet::new();
+    loop {
+        let (detected, manual): (Vec<_>, Vec<_>) = {
+            let directory = limiter.directory().read();
+            let holds = directory.sending_holds().map(|(account, hold)| (account, hold.clone()));
+            holds.partition(|(_, hold)| hold.by == "system")
+        };
+        for (origin, holds) in [("detection", &detected), ("operator", &manual)] {
+            let count = u32::try_from(holds.len()).unwrap_or(u32::MAX);
+            metrics::gauge!("estafette_held_accounts", "origin" => origin).set(count);
+        }
+        sent.retain(|(_, since_ms): &(AccountId, u64)| is_recent(*since_ms));
+        for (account, hold) in detected {
+            let is_due = is_recent(hold.since_ms) && !sent.contains(&(account, hold.since_ms));
+            if is_due && limiter.shared_state.is_leader() && limiter.alert(&acceptor, account, &hold).await {
+                sent.insert((account, hold.since_ms));
+            }
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Older holds are not reported again, because mailboxes and queues forget IDs eventually.
+fn is_recent(since_ms: u64) -> bool {
+    now_ms().saturating_sub(since_ms) < DAY_MS
+}
+
+/// A queue ID in which the account takes the place of the random bits.
+fn queue_id(account: AccountId, since_ms: u64) -> EntryId {
+    let [_, _, _, _, _, _, rest @ ..] = u128::from(account.0).to_be_bytes();
+    EntryId(QueueId::new(since_ms, rest).0)
+}
+
+impl Limiter {
+    /// Returns false after a transient failure, which should be retried.
+    async fn alert(&self, acceptor: &Acceptor, account: AccountId, hold: &SendingHold) -> bool {
+        let (username, address, shard) = {
+            let directory = self.directory().read();
+            let Some(record) = directory.account(account) else { return true };
+            let Some(shard) = record.shard.or(directory.shards().first().copied()) else { return false };
+            (record.username.to_string(), directory.primary_address(record), shard)
+        };
+        let configured = Address::parse(&self.settings.load().alert_address).ok();
+        let to =
+            configured.as_ref().map_or_else(|| format!("postmaster@{}", self.hostname), Address::to_string);
+        let id = queue_id(account, hold.since_ms);
+        let name = address.map_or_else(|| username.clone(), |address| format!("{username} ({address})"));
+        let text = self.alert_text(id, &to, (&username, &name), hold);
+        let smtputf8 = configured.as_ref().is_some_and(Address::needs_smtputf8);
+        let recipient = Recipient::new(configured.map_or(ForwardPath::Postmaster, ForwardPath::Address));
+        let envelope = Envelope {
+            body_type: if text.is_ascii() { BodyType::SevenBit } else { BodyType::EightBitMime },
+            smtputf8,
+            ..Envelope::new(ReversePath::Null, vec![recipient])
+        };
+        let body = NewBlob::of(vec![compose::return_path(&ReversePath::Null), text]);
+        let outcomes = Box::pin(acceptor.accept_generated(id, shard, Incoming::own(envelope, body))).await;
+        match outcomes.first() {
+            Some(Outcome::Failed(problem)) if problem.is_transient() => return false,
+            Some(Outcome::Failed(problem)) => {
+                tracing::error!(
+                    recipient = to,
+                    ?problem,
+                    "cannot send the alert; check limits.alert_address"
+                );
+            }
+            _ => tracing::info!(recipient = to, account = username, "alert about a held account sent"),
+        }
+        true
+    }
+
+    fn alert_text(&self, id: EntryId, to: &str, (username, name): (&str, &str), hold: &SendingHold) -> Bytes {
+        Bytes::from(format!(
+            "Date: {date}\r\nFrom: Mail System <postmaster@{host}>\r\nTo: <{to}>\r\n\
+             Subject: Outgoing mail of {username} is held\r\nMessage-ID: <{id}@{host}>\r\n\
+             Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n\
+             Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n\
+             The account {name} may have been hijacked:\r\n\r\n    {reasons}\r\n\r\n\
+             Its mail to other servers is accepted, but stays in the queue. To inspect it:\r\n\r\n    \
+             estafette sender show {username}\r\n    estafette queue list --account {username}\r\n\r\n\
+             If the mail is legitimate:\r\n\r\n    estafette sender release {username}\r\n\r\n\
+             Otherwise change the password, delete the mail, and end the hold:\r\n\r\n    \
+             estafette account password {username}\r\n    estafette sender purge {username}\r\n    \
+             estafette sender release {username}\r\n",
+            date = compose::date(hold.since_ms),
+            host = self.hostname,
+            reasons = hold.reason.replace("; ", "\r\n    "),
+        ))
+    }
+}

@@ -1,0 +1,159 @@
+//! Sending limits and hijack detection, which keep one account from ruining the reputation of the
+//! server.
+//!
+//! - `admission` counts each submitted message with remote recipients, and refuses it at a limit.
+//! - `usage` is the history of one account or domain. `machine` replicates it in the shared-state
+//!   group, and `replicate` proposes this node's counts once per second.
+//! - `hijack` decides from that history whether an account's outgoing mail must be held. `signals`
+//!   supplies bounces and spam scores, in the background.
+//! - `holds` makes the queue follow the holds in the directory, and `alert` mails the operator.
+//!
+//! Invariants:
+//! - A submission causes no proposal here, unless it triggers a hold.
+//! - A limit is exact on one node. In a cluster, each node learns of the others' mail with a delay
+//!   of about one second.
+//! - A hold loses no mail: only an operator deletes held messages.
+//!
+//! ```no_run
+//! use estafette_sending_limits::{Limiter, Subject};
+//! use estafette_types::AccountId;
+//!
+//! fn sent_today(limiter: &Limiter, account: AccountId) -> u32 {
+//!     limiter.activity(Subject::Account(account)).day.messages
+//! }
+//! ```
+#![forbid(unsafe_code)]
+
+mod admission;
+mod alert;
+mod dsn;
+mod hijack;
+mod holds;
+mod machine;
+mod replicate;
+mod settings;
+mod signals;
+mod usage;
+
+pub use admission::{Admission, Exceeded};
+pub use dsn::failed_recipients;
+pub use holds::QueueUpdate;
+pub use machine::{UsageMachine, UsageView};
+pub use settings::Settings;
+pub use usage::{Activity, Counts, Subject};
+
+use arc_swap::ArcSwap;
+use estafette_directory::View;
+use estafette_mailstore::MailStore;
+use estafette_raft::Group;
+use estafette_spam_checks::state::ContactHash;
+use estafette_spam_filter::Antispam;
+use estafette_storage::now_ms;
+use parking_lot::Mutex;
+use quick_cache::sync::Cache;
+use replicate::Unreplicated;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+/// The most pairs of account and recipient that a node remembers as recently counted.
+const RECENT_CONTACTS_MAX: usize = 100_000;
+/// The most messages that wait to be examined. Further messages are skipped.
+const WAITING_MESSAGES_MAX: usize = 32;
+
+/// The sending limits and the hijack detection of one node.
+pub struct Limiter {
+    settings: ArcSwap<Settings>,
+    hostname: String,
+    mail: Arc<MailStore>,
+    antispam: Arc<Antispam>,
+    shared_state: Group,
+    replicated: UsageView,
+    /// Locked before `replicated`, and never while the directory is locked.
+    unreplicated: Mutex<Unreplicated>,
+    /// Held while a batch is proposed.
+    flushing: tokio::sync::Mutex<()>,
+    /// Held while a hold is proposed, so that concurrent sessions propose only one.
+    holding: tokio::sync::Mutex<()>,
+    /// When a recipient was counted as new, in ms since 1970. The filter's auto-allowlist learns of
+    /// a recipient only when a delivery succeeds.
+    counted: Cache<ContactHash, u64>,
+    /// The recipients whose DSN was counted as a bounce.
+    bounced: Cache<ContactHash, ()>,
+    samples: mpsc::Sender<signals::Sample>,
+    /// Taken by [`Limiter::start`].
+    waiting: Mutex<Option<mpsc::Receiver<signals::Sample>>>,
+}
+
+impl Limiter {
+    /// Creates the limiter. `replicated` is the view of the [`UsageMachine`] in `shared_state`.
+    pub fn new(
+        settings: &Settings,
+        hostname: &str,
+        mail: &Arc<MailStore>,
+        antispam: &Arc<Antispam>,
+        (shared_state, replicated): (Group, UsageView),
+    ) -> Arc<Limiter> {
+        let (samples, waiting) = mpsc::channel(WAITING_MESSAGES_MAX);
+        Arc::new(Limiter {
+            settings: ArcSwap::from_pointee(settings.clone()),
+            hostname: hostname.to_owned(),
+            mail: Arc::clone(mail),
+            antispam: Arc::clone(antispam),
+            shared_state,
+            replicated,
+            unreplicated: Mutex::default(),
+            flushing: tokio::sync::Mutex::default(),
+            holding: tokio::sync::Mutex::default(),
+            counted: Cache::new(RECENT_CONTACTS_MAX),
+            bounced: Cache::new(RECENT_CONTACTS_MAX),
+            samples,
+            waiting: Mutex::new(Some(waiting)),
+        })
+    }
+
+    /// Starts the background tasks. They run until `tasks` is aborted.
+    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        tasks.spawn(replicate::run(Arc::clone(self)));
+        tasks.spawn(holds::run(Arc::clone(self)));
+        tasks.spawn(alert::run(Arc::clone(self)));
+        if let Some(waiting) = self.waiting.lock().take() {
+            tasks.spawn(signals::run(Arc::clone(self), waiting));
+        }
+    }
+
+    /// The `[limits]` settings.
+    pub fn settings(&self) -> Arc<Settings> {
+        self.settings.load_full()
+    }
+
+    /// Applies new settings.
+    pub fn reload(&self, settings: Settings) {
+        self.settings.store(Arc::new(settings));
+    }
+
+    /// What an account or a domain has sent, in the whole cluster.
+    pub fn activity(&self, subject: Subject) -> Activity {
+        self.activity_since(&self.unreplicated.lock(), subject, 0)
+    }
+
+    /// The accounts and domains that have sent mail in the last months, in arbitrary order.
+    pub fn subjects(&self) -> Vec<Subject> {
+        let mut subjects: Vec<Subject> = self.unreplicated.lock().subjects().collect();
+        subjects.extend(self.replicated.read().subjects());
+        subjects.sort_unstable();
+        subjects.dedup();
+        subjects
+    }
+
+    /// Mail before `from_ms` counts only as history.
+    fn activity_since(&self, unreplicated: &Unreplicated, subject: Subject, from_ms: u64) -> Activity {
+        let replicated = self.replicated.read();
+        let shared = replicated.usage(subject).map(|usage| usage.activity(now_ms(), from_ms));
+        shared.unwrap_or_default().plus(unreplicated.counts(subject, &replicated))
+    }
+
+    fn directory(&self) -> &View {
+        self.mail.directory()
+    }
+}

@@ -1,0 +1,118 @@
+//! Clawback (retroactive junking): moves delivered copies of a campaign that turned out to be spam.
+//!
+//! Only the leader of the shared-state group runs it, and a new leader resumes the work. The
+//! mailbox state machine skips copies that were read, answered, flagged or moved in the meantime.
+
+use super::{Disposition, PolicyOwner};
+use crate::Antispam;
+use estafette_delivery::{Place, delivery_id};
+use estafette_mailbox::{Action, Response};
+use estafette_mailstore::Error;
+use estafette_message_log::{Event as LogEvent, QueueId, Record, Status};
+use estafette_spam_checks::state::{Clawback, Event};
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use futures_util::future::try_join_all;
+use futures_util::{StreamExt, stream};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The interval between polls for pending clawbacks.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The most copies of one message that a Sieve script can create in an account.
+#[allow(clippy::cast_possible_truncation)] // Some dozens.
+const COPIES_MAX: u32 = estafette_sieve::MAILBOXES_MAX as u32 + 1;
+/// The number of copies of one campaign that are moved concurrently.
+const AT_ONCE: usize = 32;
+/// The number of moves that one proposal records in the message log.
+const LOGGED_AT_ONCE: usize = 1000;
+/// The number of campaigns that are processed concurrently.
+const CAMPAIGNS_AT_ONCE: usize = 8;
+
+/// Processes pending clawbacks until the node stops.
+pub(crate) async fn run(antispam: Arc<Antispam>) {
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if !antispam.shared_state.is_leader() {
+            continue;
+        }
+        let clawbacks = antispam.state().read().campaigns().clawbacks();
+        if clawbacks.is_empty() {
+            continue;
+        }
+        stream::iter(clawbacks)
+            .for_each_concurrent(CAMPAIGNS_AT_ONCE, |campaign| antispam.move_copies(campaign))
+            .await;
+        // Give the `ClawbackDone` events time to commit before the next poll.
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+impl Antispam {
+    async fn move_copies(&self, clawbacks: Clawback) {
+        let Clawback { campaign, copies } = clawbacks.clone();
+        let count = copies.len();
+        let moves = stream::iter(copies).map(|(account, message)| async move {
+            let is_moved = self.move_copy(AccountId(account), message).await?;
+            Ok::<_, Error>(is_moved.then_some((account, message)))
+        });
+        let outcomes: Vec<_> = moves.buffer_unordered(AT_ONCE).collect().await;
+        let (moved, errors): (Vec<_>, Vec<_>) = outcomes.into_iter().partition(Result::is_ok);
+        let moved: Vec<_> = moved.into_iter().flatten().flatten().collect();
+        let moved_count = moved.len();
+        metrics::counter!("estafette_filter_clawback_messages_total").increment(moved_count as u64);
+        self.log_moved(moved).await;
+        if let Some(error) = errors.into_iter().filter_map(Result::err).find(Error::is_transient) {
+            tracing::warn!(%error, "retroactive junking failed, will retry");
+            return;
+        }
+        tracing::info!(
+            campaign = format!("{campaign:016x}"),
+            copies = count,
+            moved = moved_count,
+            "retroactive junking completed"
+        );
+        self.publish(Event::ClawbackDone(clawbacks));
+    }
+
+    /// Records moved copies in the message log of their accounts' shards.
+    async fn log_moved(&self, moved: Vec<(u64, [u8; 16])>) {
+        let event = LogEvent::new(now_ms(), Status::Junk, "moved to Junk or quarantine");
+        let mut by_shard = BTreeMap::<_, Vec<Record>>::new();
+        for (account, message) in moved {
+            let Some(at) = self.mail.account_ref(AccountId(account)) else { continue };
+            by_shard.entry(at.shard).or_default().push(Record::moved(
+                QueueId(message),
+                at.account,
+                event.clone(),
+            ));
+        }
+        for (shard, records) in by_shard {
+            for part in records.chunks(LOGGED_AT_ONCE) {
+                self.mail.shards().record_now(Some(shard), part.to_vec()).await;
+            }
+        }
+    }
+
+    async fn move_copy(&self, account: AccountId, message: [u8; 16]) -> Result<bool, Error> {
+        let Some(at) = self.mail.account_ref(account) else { return Ok(false) };
+        let target = match self.spam_disposition(PolicyOwner::Account(account)) {
+            Disposition::Deliver | Disposition::Tag => return Ok(false),
+            disposition => match disposition.place() {
+                Place::Spam(target) => target,
+                Place::Inbox => return Ok(false),
+            },
+        };
+        let has_rules = self.directory.read().user_rules(account).is_some_and(|user| user.rules.is_some());
+        // Concurrent proposals can share a log entry.
+        let moves = (0..if has_rules { COPIES_MAX } else { 1 }).map(|copy| {
+            let action = Action::Withdraw { id: delivery_id(message, account, copy), target: target.clone() };
+            self.mail.execute(at, action, Vec::new())
+        });
+        let answers = try_join_all(moves).await?;
+        let is_moved =
+            |answer: &(_, Response)| matches!(&answer.1, Response::Copied { from, .. } if !from.is_empty());
+        Ok(answers.iter().any(is_moved))
+    }
+}

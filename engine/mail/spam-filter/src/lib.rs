@@ -1,0 +1,325 @@
+//! The spam filter's runtime: gathers evidence for the stages of `estafette-spam-checks`, and acts on
+//! the result.
+//!
+//! - `envelope_checks`, `greylist` and `spamtrap` decide at connect and at RCPT.
+//! - `scan` runs all stages on a message, on the threads of `pool`. `rescan` completes the scan of
+//!   a large message, and `antivirus` calls clamd and the OCR program.
+//! - `phishing` gives the phishing checks the names of the recipients' domains and colleagues.
+//! - `outgoing` scores the content of submitted mail, for hijack detection.
+//! - `policy` turns the result into a disposition for each recipient.
+//! - `feedback` trains the filter from users' spam and ham reports, and `implicit_ham` from the
+//!   mail that they send, answer and keep. `refit` rebuilds the classifier in the background.
+//! - `journal` and `replicate` carry events to the shared-state group, whose machine is `state`.
+//! - `logged` encodes results and verdicts for the message log.
+//! - `clawback`, `challenge` and `expiry` are background tasks on stored spam.
+//!
+//! Invariant: no failure here loses a message, or delays it beyond the stage's timeout.
+//!
+//! ```no_run
+//! use estafette_spam_filter::{Antispam, ScanInput};
+//!
+//! async fn count_results(antispam: std::sync::Arc<Antispam>, input: ScanInput) -> usize {
+//!     antispam.scan_message(input).await.results.len()
+//! }
+//! ```
+#![forbid(unsafe_code)]
+
+mod antivirus;
+mod challenge;
+mod clawback;
+mod envelope_checks;
+mod expiry;
+mod feedback;
+mod greylist;
+mod implicit_ham;
+mod journal;
+mod logged;
+mod options;
+mod outgoing;
+mod phishing;
+mod policy;
+mod pool;
+mod record;
+mod refit;
+mod replicate;
+mod rescan;
+mod scan;
+mod settings;
+mod spamtrap;
+mod state;
+mod stats;
+
+pub use antivirus::Unscanned;
+pub use challenge::link_name;
+pub use envelope_checks::{Caller, Refusal};
+pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, Report};
+pub use greylist::MailTransaction;
+pub use logged::{decode_results, decode_verdict, encode_results, encode_verdict};
+pub use options::{Marking, TAG_HEADER};
+pub use phishing::read_phishing;
+pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
+pub use record::Record;
+pub use scan::{ScanInput, ScanResult};
+pub use settings::Settings;
+pub use state::{StateMachine, StateView};
+pub use stats::stage_seconds;
+
+use arc_swap::ArcSwap;
+use estafette_delivery::{Acceptor, SentObserver};
+use estafette_directory::View;
+use estafette_mailstore::MailStore;
+use estafette_spam_checks::network::Network;
+use estafette_spam_checks::ocr::Ocr;
+use estafette_spam_checks::phishing::{Phishing, PhishingError};
+use estafette_spam_checks::rules::{RuleError, Rules};
+use estafette_spam_checks::state::{ContactHash, Event, Limits};
+use estafette_types::{AccountId, Address, DomainId};
+use journal::Journal;
+use parking_lot::Mutex;
+use pool::WorkerPool;
+use quick_cache::sync::Cache;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant, SystemTime};
+use tokio::runtime::Handle;
+use tokio::task::JoinSet;
+
+/// The interval between checks of the rules file and the phishing file for changes.
+const RULES_POLL_INTERVAL: Duration = Duration::from_secs(5);
+const HOUR_MS: u64 = 3600 * 1000;
+
+/// The spam filter of one node.
+pub struct Antispam {
+    config: ArcSwap<Settings>,
+    hostname: String,
+    mail: Arc<MailStore>,
+    directory: View,
+    shared_state: estafette_raft::Group,
+    state: StateView,
+    journal: Journal,
+    pool: WorkerPool,
+    /// Held while events are proposed.
+    sharing: tokio::sync::Mutex<()>,
+    /// Since when the oldest journal segment has been waiting for its commit.
+    pending_since: Mutex<Option<Instant>>,
+    /// The last spamtrap hit of each client on this node, in ms since 1970.
+    spamtrap_hits: Cache<IpAddr, u64>,
+    ham_budget: Mutex<implicit_ham::Budget>,
+    rules: ArcSwap<Rules>,
+    phishing: ArcSwap<Phishing>,
+    organizations: Cache<DomainId, phishing::CachedOrganization>,
+    /// The DNS resolver, started on first use; `None` if the system has no name servers.
+    network: ArcSwap<OnceLock<Option<Arc<Network>>>>,
+    reader: Option<Ocr>,
+}
+
+impl Antispam {
+    /// Opens the event journal and starts `threads` scan threads. Blocks, and needs a tokio runtime.
+    ///
+    /// `state` is the view of the [`StateMachine`] that runs in `shared_state`.
+    ///
+    /// # Errors
+    /// If a thread cannot be started.
+    pub fn new(
+        config: &Settings,
+        hostname: &str,
+        threads: usize,
+        mail: Arc<MailStore>,
+        shared_state: estafette_raft::Group,
+        state: StateView,
+    ) -> std::io::Result<Arc<Antispam>> {
+        let rules = read_rules(&config.rules).unwrap_or_else(|error| {
+            tracing::error!(%error, "cannot load the filter rules, using the built-in rules");
+            Rules::shipped().unwrap_or_default()
+        });
+        let phishing = read_phishing(&config.phishing).unwrap_or_else(|error| {
+            tracing::error!(%error, "cannot load the phishing file, using the built-in data");
+            Phishing::shipped().unwrap_or_default()
+        });
+        let antispam = Arc::new(Antispam {
+            config: ArcSwap::from_pointee(config.clone()),
+            hostname: hostname.to_owned(),
+            directory: mail.directory().clone(),
+            // Inside the store's folder, so that events are removed with the accounts that they name.
+            journal: Journal::open(mail.store().dir().join("notes")),
+            mail,
+            shared_state,
+            state,
+            pool: WorkerPool::start(threads, &Handle::current())?,
+            sharing: tokio::sync::Mutex::default(),
+            pending_since: Mutex::default(),
+            spamtrap_hits: Cache::new(spamtrap::HITS_MAX),
+            ham_budget: Mutex::default(),
+            rules: ArcSwap::from_pointee(rules),
+            phishing: ArcSwap::from_pointee(phishing),
+            organizations: Cache::new(phishing::CACHED_MAX),
+            network: ArcSwap::default(),
+            reader: Ocr::find(&config.ocr),
+        });
+        antispam.mail.observe(&antispam);
+        Ok(antispam)
+    }
+
+    /// Starts the background tasks. They run until `tasks` is aborted.
+    pub fn start(self: &Arc<Self>, acceptor: Acceptor, tasks: &mut JoinSet<()>) {
+        tasks.spawn(replicate::run(Arc::clone(self)));
+        tasks.spawn(clawback::run(Arc::clone(self)));
+        tasks.spawn(challenge::run(Arc::clone(self), acceptor));
+        let (settings, one, other) = (self.settings(), Arc::clone(self), Arc::clone(self));
+        tasks.spawn(watch(settings.rules.clone(), read_rules, move |new| one.rules.store(new)));
+        tasks.spawn(watch(settings.phishing.clone(), read_phishing, move |new| other.phishing.store(new)));
+        tasks.spawn(refit::run(Arc::clone(&self.state)));
+        tasks.spawn(implicit_ham::run(Arc::clone(self)));
+        tasks.spawn(expiry::run(Arc::clone(self)));
+    }
+
+    /// The `[filter]` settings.
+    pub fn settings(&self) -> Arc<Settings> {
+        self.config.load_full()
+    }
+
+    /// Applies new settings, except for `ocr` and the paths of `rules` and `phishing`. The DNS caches
+    /// are dropped.
+    pub fn reload(&self, settings: Settings) {
+        self.config.store(Arc::new(settings));
+        self.network.store(Arc::default());
+    }
+
+    /// The local replica of the shared state.
+    pub fn state(&self) -> StateView {
+        Arc::clone(&self.state)
+    }
+
+    /// Updates the gauges of the shared state.
+    #[expect(clippy::cast_precision_loss, reason = "metrics are floating point")]
+    pub fn record_metrics(&self) {
+        let state = self.state.read();
+        let (waiting, trusted) = state.triplets();
+        let (spam, ham) = state.training().learned();
+        metrics::gauge!("estafette_filter_campaigns").set(state.campaigns().len() as f64);
+        metrics::gauge!("estafette_greylist_entries", "state" => "pending").set(waiting as f64);
+        metrics::gauge!("estafette_greylist_entries", "state" => "trusted").set(trusted as f64);
+        metrics::gauge!("estafette_filter_bayes_training_messages", "class" => "spam").set(f64::from(spam));
+        metrics::gauge!("estafette_filter_bayes_training_messages", "class" => "ham").set(f64::from(ham));
+        let is_ready = state.training().census().is_ready_for_html();
+        metrics::gauge!("estafette_filter_bayes_ready").set(f64::from(u8::from(is_ready)));
+    }
+
+    /// Queues an event for replication to all nodes.
+    pub fn publish(&self, event: Event) {
+        self.publish_all(vec![event]);
+    }
+
+    /// Queues several events for replication, as one journal record.
+    pub fn publish_all(&self, events: Vec<Event>) {
+        self.journal.write(events);
+    }
+
+    /// Queues an event about a rejected client, unless the journal is backlogged.
+    fn publish_rejection(&self, event: Event) {
+        if self.journal.is_backlogged() {
+            return stats::count_lost(1);
+        }
+        self.publish(event);
+    }
+
+    fn limits(&self) -> Limits {
+        Limits {
+            bulk_recipients: self.settings().bulk_recipients,
+            bulk_window_ms: self.settings().bulk_window.millis(),
+            campaigns_max: self.settings().max_campaigns,
+            grey_trusted_ms: self.settings().greylist_lifetime.millis(),
+            ..Limits::default()
+        }
+    }
+
+    fn network(&self) -> Option<Arc<Network>> {
+        let start = || {
+            let settings = estafette_spam_checks::network::Settings {
+                servers: self.settings().resolvers().to_vec(),
+                hostname: self.hostname.clone(),
+                dnsbl: self.settings().dnsbl.clone(),
+                uribl: self.settings().uribl.clone(),
+                within: self.settings().dns_timeout.get(),
+                waited: stats::waited,
+            };
+            let started = Network::new(settings).map(Arc::new);
+            started.map_err(|error| tracing::warn!(%error, "DNS checks are disabled")).ok()
+        };
+        self.network.load().get_or_init(start).clone()
+    }
+}
+
+/// Reads a rules file. An empty path selects the built-in rules.
+///
+/// # Errors
+/// Fails if the file is unreadable or a rule is invalid.
+pub fn read_rules(path: &Path) -> Result<Rules, RulesError> {
+    if path.as_os_str().is_empty() {
+        return Ok(Rules::shipped()?);
+    }
+    Ok(Rules::parse(&std::fs::read_to_string(path)?)?)
+}
+
+/// The reason why a rules file cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum RulesError {
+    /// The file cannot be read.
+    #[error("cannot read the rules file: {0}")]
+    File(#[from] std::io::Error),
+    /// A rule is invalid.
+    #[error(transparent)]
+    Rule(#[from] RuleError),
+    /// An entry of the phishing file is invalid.
+    #[error(transparent)]
+    Phishing(#[from] PhishingError),
+}
+
+/// Reads a file whenever it changes, and passes its content to `store`, until the node stops.
+async fn watch<T: Send + 'static>(
+    path: PathBuf,
+    read: fn(&Path) -> Result<T, RulesError>,
+    store: impl Fn(Arc<T>),
+) {
+    if path.as_os_str().is_empty() {
+        return;
+    }
+    let changed = |path: &Path| {
+        std::fs::metadata(path).and_then(|file| file.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
+    };
+    let mut last = changed(&path);
+    loop {
+        tokio::time::sleep(RULES_POLL_INTERVAL).await;
+        let now = changed(&path);
+        if now == last {
+            continue;
+        }
+        last = now;
+        let (file, copy) = (path.display(), path.clone());
+        match tokio::task::spawn_blocking(move || read(&copy)).await {
+            Ok(Ok(rules)) => {
+                store(Arc::new(rules));
+                tracing::info!(%file, "filter rules reloaded");
+            }
+            Ok(Err(error)) => {
+                tracing::error!(%error, %file, "cannot reload the filter rules, keeping the previous rules")
+            }
+            Err(_) => return,
+        }
+    }
+}
+
+/// Adds remote recipients to the sender's auto-allowlist, except those of the sender's own domain.
+impl SentObserver for Antispam {
+    fn sent(&self, account: AccountId, to: &Address) {
+        let is_own = {
+            let directory = self.directory.read();
+            let domain = directory.account(account).and_then(|account| account.domain);
+            domain.is_some() && directory.domain_named(&to.domain).map(|domain| domain.id) == domain
+        };
+        if !is_own {
+            self.publish(Event::MailSent(ContactHash::new(account.0, &to.to_string())));
+        }
+    }
+}

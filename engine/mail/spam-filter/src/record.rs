@@ -1,0 +1,86 @@
+//! Records a delivered message in the shared state: its campaign and its sender's reputation.
+
+use crate::scan::CampaignRefs;
+use crate::stats::{count_result, count_verdict};
+use crate::{Antispam, Caller, ScanResult};
+use estafette_spam_checks::stages::{self, Prospect};
+use estafette_spam_checks::state::{CampaignCopy, CampaignRef, DomainUpdate, Event, Trigger};
+use estafette_spam_checks::verdict::{Class, EffectivePolicy, Verdict, class_of};
+use estafette_types::AccountId;
+use std::collections::BTreeSet;
+
+/// What happened to a scanned message.
+pub struct Record<'a> {
+    /// The id of its delivery.
+    pub message: [u8; 16],
+    /// The accounts that count as its recipients; empty if nobody accepted it.
+    pub accounts: Vec<u64>,
+    /// Other accounts that received it through Bcc or a Sieve redirect.
+    pub indirect: Vec<u64>,
+    /// The verdict for each recipient, with the local accounts that its address resolved to.
+    pub recipients: Vec<(&'a Verdict, &'a [u64])>,
+}
+
+impl Antispam {
+    /// Counts a message in the metrics, and queues the events about it for replication.
+    pub fn record(&self, caller: &Caller<'_>, mut scan: ScanResult, record: Record<'_>) {
+        let Record { message, accounts, indirect, recipients } = record;
+        let sender = caller.sender.to_string();
+        scan.results.iter().for_each(count_result);
+        recipients.iter().for_each(|(verdict, _)| count_verdict(verdict));
+        let is_ham = |(verdict, _): &&(&Verdict, &[u64])| verdict.class == Class::Ham;
+        let mut events = Vec::new();
+        if !accounts.is_empty() {
+            if let Some(domain) =
+                scan.authenticated.clone().filter(|_| recipients.iter().all(|one| is_ham(&one)))
+            {
+                let ham = u32::try_from(accounts.len()).unwrap_or(u32::MAX);
+                events.push(Event::Domain(DomainUpdate { domain, ham, complained: None }));
+            }
+            // A copy that was filed as spam at once needs no clawback.
+            let in_inbox = recipients.iter().filter(is_ham).flat_map(|(_, accounts)| *accounts);
+            let in_inbox: BTreeSet<u64> = in_inbox.chain(&indirect).copied().collect();
+            events.extend(self.campaign_events(&mut scan, &sender, message, &accounts, in_inbox));
+        }
+        if !events.is_empty() {
+            self.publish_all(events);
+        }
+    }
+
+    /// Returns an event for each campaign of a message. It tells, for each account with a copy in
+    /// its inbox, which development of the campaign makes that copy spam under the account's policy.
+    fn campaign_events(
+        &self,
+        scan: &mut ScanResult,
+        sender: &str,
+        message: [u8; 16],
+        accounts: &[u64],
+        in_inbox: BTreeSet<u64>,
+    ) -> Vec<Event> {
+        let CampaignRefs { content, picture } = std::mem::take(&mut scan.campaign_refs);
+        let policy_of = |account| Some((account, self.clawback_policy(scan, sender, AccountId(account))?));
+        let policies: Vec<_> = in_inbox.into_iter().filter_map(policy_of).collect();
+        let default = EffectivePolicy { off: stages::off_by_default(), ..EffectivePolicy::default() };
+        let trigger = |prospects: &[Prospect], policy: &EffectivePolicy| {
+            let is_spam = |prospect: &&Prospect| {
+                let others = scan.results.iter().filter(|result| !stages::is_bulk_result(result));
+                class_of(others.chain(&prospect.results), policy) != Class::Ham
+            };
+            prospects.iter().find(is_spam).map(|prospect| prospect.trigger)
+        };
+        let event = |(of, prospects): (CampaignRef, &[Prospect])| {
+            let movable =
+                policies.iter().filter_map(|(account, policy)| Some((*account, trigger(prospects, policy)?)));
+            Event::Counted(CampaignCopy {
+                of,
+                accounts: accounts.to_vec(),
+                message,
+                is_suspect: trigger(prospects, &default) == Some(Trigger::Count),
+                source: scan.suspicion.source,
+                movable: movable.collect(),
+            })
+        };
+        let content = content.into_iter().map(|of| (of, scan.suspicion.content.as_slice()));
+        content.chain(picture.map(|of| (of, scan.suspicion.picture.as_slice()))).map(event).collect()
+    }
+}

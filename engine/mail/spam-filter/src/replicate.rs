@@ -1,0 +1,97 @@
+//! Replicates the journal: proposes its segments to the shared-state group in order, and retries
+//! each one until it is committed.
+
+use super::journal::Segment;
+use super::stats::count_lost;
+use crate::Antispam;
+use crate::state::encode_command;
+use estafette_raft::{Error, Proposal};
+use estafette_spam_checks::state::{Batch, CampaignCopy, CampaignHit, CampaignRef, Event};
+use estafette_storage::now_ms;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::task::spawn_blocking;
+
+/// The interval over which events are batched into one proposal.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
+/// The age at which a segment's new campaigns are looked up again. Other nodes may have created
+/// them by then, outside the window in which the state machine merges duplicates.
+const LATE: Duration = Duration::from_millis(500);
+/// The replication delay at which the group counts as unavailable. It exceeds an election.
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Flushes the journal periodically until the node stops.
+pub(crate) async fn run(antispam: Arc<Antispam>) {
+    loop {
+        tokio::time::sleep(FLUSH_INTERVAL).await;
+        antispam.flush().await;
+    }
+}
+
+async fn share(antispam: &Antispam, segment: &mut Segment) -> Result<(), Error> {
+    if segment.begun.is_none_or(|begun| begun.elapsed() >= LATE) {
+        antispam.shared_state.read_barrier().await?;
+        antispam.rematch_campaigns(&mut segment.events);
+    }
+    let count = segment.events.len();
+    let mut events = vec![Event::Segment { node: antispam.mail.peers().id().0, name: segment.name }];
+    events.append(&mut segment.events);
+    let mut batch = Batch { limits: antispam.limits(), events };
+    // Encode on a blocking thread, because deliveries need the runtime's threads.
+    let encoded = spawn_blocking(move || {
+        let command = encode_command(&batch);
+        // A command that cannot be decoded would halt the group on every node.
+        Batch::decode(command.get(1..)?).ok().map(|_| (command, batch.events.split_off(1)))
+    });
+    let Ok(Some((command, events))) = encoded.await else { return lost(count) };
+    segment.events = events;
+    match antispam.shared_state.propose(Proposal { command: command.into(), blobs: Vec::new() }).await {
+        Err(Error::TooLarge { .. }) => lost(count),
+        outcome => outcome.map(drop),
+    }
+}
+
+/// Drops a segment that can never be committed, so that it does not block later ones.
+fn lost(events: usize) -> Result<(), Error> {
+    tracing::error!("filter events dropped: the batch is too large or cannot be encoded");
+    count_lost(events);
+    Ok(())
+}
+
+impl Antispam {
+    /// Proposes all queued events, after any flush in progress. Stops at the first failure, and
+    /// leaves the remaining events in the journal.
+    pub async fn flush(&self) {
+        let journal = &self.journal;
+        let _turn = self.sharing.lock().await;
+        for _ in 0..journal.waiting() {
+            let Some(mut segment) = journal.take() else { return };
+            self.pending_since.lock().get_or_insert_with(Instant::now);
+            if let Err(error) = share(self, &mut segment).await {
+                tracing::debug!(%error, "cannot replicate filter events, will retry");
+                return journal.put_back(segment);
+            }
+            *self.pending_since.lock() = None;
+            let _ = spawn_blocking(|| segment.remove()).await;
+        }
+    }
+
+    /// Returns whether the shared-state group has been unable to commit for [`STALL_TIMEOUT`].
+    pub(crate) fn is_replication_stalled(&self) -> bool {
+        self.pending_since.lock().is_some_and(|since| since.elapsed() >= STALL_TIMEOUT)
+    }
+
+    /// Reassigns hits on new campaigns to matching campaigns that have appeared since the scan.
+    fn rematch_campaigns(&self, events: &mut [Event]) {
+        let limits = self.limits();
+        for event in events {
+            if let Event::Counted(CampaignCopy { of, .. }) | Event::Delivered(CampaignHit { of, .. }) = event
+                && let CampaignRef::New(checksums) = of
+                && let Some((campaign, _)) =
+                    self.state.read().campaigns().find(checksums, &[], now_ms(), &limits)
+            {
+                *of = CampaignRef::Known(campaign);
+            }
+        }
+    }
+}

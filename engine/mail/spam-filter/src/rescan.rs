@@ -1,0 +1,172 @@
+//! The second pass over a large message: DKIM body hashes, the virus scan and attachment hashes.
+//!
+//! The first pass scans a prefix while the rest is still arriving, and assumes that the body
+//! matches its signatures. This pass reads the spooled message in chunks. The message must not be
+//! delivered or recorded before it has finished.
+
+use super::Caller;
+use super::scan::{PrefixScan, ScanResult, suspicion};
+use crate::Antispam;
+use bytes::Bytes;
+use estafette_raft::NewBlob;
+use estafette_spam_checks::attachment_hashes::denied_files;
+use estafette_spam_checks::evidence::{Answer, Authentication, History, Lookups};
+use estafette_spam_checks::network::{Query, SignedInput};
+use estafette_spam_checks::signed::{BodyHashes, BodyHashing};
+use estafette_spam_checks::{Evidence, Message, backscatter, stages};
+use futures_util::{Stream, StreamExt, stream};
+use std::io;
+use std::ops::Range;
+
+/// The chunk size. If the header section does not end in the first chunk, no signature verifies.
+const READ_BYTES: usize = 1024 * 1024;
+
+impl Antispam {
+    /// Completes a prefix scan with the stages that need the whole message. Does nothing if the
+    /// whole message was scanned already.
+    pub async fn rescan(
+        &self,
+        scan: &mut ScanResult,
+        caller: &Caller<'_>,
+        recipients: &[String],
+        body: &NewBlob,
+    ) {
+        let Some(PrefixScan { header, history, hits, phishing, authentication }) = scan.beginning.take()
+        else {
+            return;
+        };
+        let sender = &caller.sender.to_string();
+        let (authentication, (virus, unscanned), denied_files) = tokio::join!(
+            self.authenticate(caller, &header, body, authentication),
+            self.scan(pieces_of(body), body.len()),
+            denied_files_of(body, self.denied_hashes())
+        );
+        let lookups = Lookups { authentication, virus, ..Lookups::default() };
+        let message = Message::read(&header, false);
+        scan.set_authentication(sender, &message, lookups.authentication.got(), &self.settings().arc_sealers);
+        scan.unscanned = unscanned;
+        let reputation = scan.authenticated.as_deref().and_then(|domain| self.reputation(domain));
+        let history = History { reputation, denied_files, ..history };
+        let evidence = Evidence {
+            client: caller.client.to_canonical(),
+            hello: caller.hello,
+            sender,
+            recipients,
+            message: &message,
+            hits: &hits,
+            phishing: &phishing,
+            lookups: &lookups,
+            history: &history,
+            sealers: &self.settings().arc_sealers,
+        };
+        stages::reevaluate(&evidence, &mut scan.results);
+        scan.phishing = stages::phishing_findings(&evidence).cloned().collect();
+        scan.self_spoof_result = stages::self_spoof_result(&evidence);
+        scan.suspicion = suspicion(&evidence, &scan.results);
+    }
+}
+
+impl Antispam {
+    /// Repeats authentication only if the body hashes differ from those in the signatures.
+    async fn authenticate(
+        &self,
+        caller: &Caller<'_>,
+        header: &[u8],
+        body: &NewBlob,
+        as_claimed: Answer<Authentication>,
+    ) -> Answer<Authentication> {
+        let (client, hello) = (caller.client.to_canonical(), caller.hello);
+        let Some(network) = self.network_for(self.settings().allow_clients.contain(client)) else {
+            return Answer::NotAsked;
+        };
+        match hashes_of(body, BodyHashing::of_header(header)).await {
+            Ok(hashes) if hashes == BodyHashes::claimed(header) => as_claimed,
+            Ok(hashes) => {
+                let (sender, message) = (&caller.sender.to_string(), SignedInput::Header(header, &hashes));
+                network.authenticate(Query { client, hello, sender, message, links: &[] }).await
+            }
+            Err(error) => Answer::Failed(error.to_string()),
+        }
+    }
+}
+
+impl ScanResult {
+    /// Replaces all fields that derive from sender authentication.
+    pub(crate) fn set_authentication(
+        &mut self,
+        sender: &str,
+        message: &Message<'_>,
+        found: Option<&Authentication>,
+        sealers: &[String],
+    ) {
+        self.authenticated = found.and_then(Authentication::domain).map(str::to_owned);
+        self.auth_results = found.map(|found| found.auth_results.clone());
+        self.is_forged = found.is_some_and(|found| found.is_author_forged(&self.author, sealers));
+        self.is_author_authenticated = found.is_some_and(|found| found.is_of_author(&self.author));
+        self.dmarc_evaluation = found.and_then(|found| found.dmarc_evaluation.clone());
+        self.trusted_sealer = found.and_then(|found| found.trusted_sealer(sealers)).map(str::to_owned);
+        self.is_sender_forged = found.is_some_and(Authentication::is_sender_forged);
+        self.may_challenge = found.is_some_and(|found| backscatter::may_challenge(sender, message, found));
+    }
+}
+
+/// Computes the DKIM body hashes of a spooled message.
+async fn hashes_of(body: &NewBlob, mut hashing: BodyHashing) -> io::Result<BodyHashes> {
+    if hashing.is_needless() {
+        return Ok(hashing.finish());
+    }
+    let body = body.clone();
+    let hashed = tokio::task::spawn_blocking(move || {
+        let mut is_header = true;
+        for start in (0..body.len()).step_by(READ_BYTES) {
+            let piece = read(&body, start)?;
+            let mut rest = &piece[..];
+            if std::mem::take(&mut is_header) {
+                // If the header section has no end, hash it too, so that verification fails.
+                rest = after_header(rest).unwrap_or(rest);
+            }
+            hashing.push(rest);
+        }
+        Ok(hashing.finish())
+    });
+    hashed.await.map_err(io::Error::other)?
+}
+
+/// Returns the body as mail clients delimit it, so that no displayed text escapes the hash.
+fn after_header(message: &[u8]) -> Option<&[u8]> {
+    let rest = message.get(estafette_mime::fields(message).last()?.raw.end..)?;
+    rest.strip_prefix(b"\r\n").or_else(|| rest.strip_prefix(b"\n"))
+}
+
+/// Returns the names of the attachments whose hashes are on the denylist.
+async fn denied_files_of(body: &NewBlob, denied: Vec<String>) -> Answer<Vec<String>> {
+    if denied.is_empty() {
+        return Answer::NotAsked;
+    }
+    let body = body.clone();
+    let found = tokio::task::spawn_blocking(move || {
+        denied_files(body.len(), |range| read_range(&body, range), &denied)
+    });
+    match found.await.map_err(io::Error::other).flatten() {
+        Ok(found) => Answer::Got(found),
+        Err(error) => Answer::Failed(error.to_string()),
+    }
+}
+
+fn read(body: &NewBlob, start: u64) -> io::Result<Bytes> {
+    read_range(body, start..start + READ_BYTES as u64)
+}
+
+fn read_range(body: &NewBlob, range: Range<u64>) -> io::Result<Bytes> {
+    let pieces = body.read(range).map_err(io::Error::other)?;
+    Ok(Bytes::from(pieces.concat()))
+}
+
+/// Streams a spooled message in chunks.
+fn pieces_of(body: &NewBlob) -> impl Stream<Item = io::Result<Bytes>> {
+    let body = body.clone();
+    stream::iter((0..body.len()).step_by(READ_BYTES)).then(move |start| {
+        let body = body.clone();
+        async move { tokio::task::spawn_blocking(move || read(&body, start)).await.map_err(io::Error::other)? }
+    })
+}

@@ -1,0 +1,436 @@
+//! Gathers the evidence on a message and runs all stages, once for all recipients.
+//!
+//! A scan runs on the worker pool and yields between its steps. No lock is held across a yield.
+
+use super::antivirus::Unscanned;
+use super::spamtrap;
+use super::stats::{self, Run};
+use crate::Antispam;
+use bytes::Bytes;
+use estafette_directory::{FILE_ENTRY, FilterScope};
+use estafette_spam_checks::attachment_hashes::denied_files;
+use estafette_spam_checks::bayes::{Prediction, Sample};
+use estafette_spam_checks::builtin_rules::matching_builtins;
+use estafette_spam_checks::evidence::{Answer, Authentication, Bulk, DmarcEvaluation, History, Lookups};
+use estafette_spam_checks::network::{LINKS_MAX, Query, SignedInput, is_domain};
+use estafette_spam_checks::phishing::Finding;
+use estafette_spam_checks::rules::{Hit, Rules};
+use estafette_spam_checks::signed::BodyHashes;
+use estafette_spam_checks::sketch::{Checksum, Checksums, counted_files};
+use estafette_spam_checks::stages::Prospect;
+use estafette_spam_checks::state::CampaignRef;
+use estafette_spam_checks::verdict::StageResult;
+use estafette_spam_checks::{Attachment, Evidence, Link, Message, READ_MAX_BYTES, stages};
+use estafette_storage::now_ms;
+use estafette_types::client_network;
+use futures_util::stream;
+use std::convert::Infallible;
+use std::net::IpAddr;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Instant;
+use tokio::task::yield_now;
+use tracing::Instrument;
+
+const SUBJECT_MAX_CHARS: usize = 200;
+
+/// A received message and its SMTP envelope.
+pub struct ScanInput {
+    /// The client's IP address.
+    pub client: IpAddr,
+    /// The argument of its HELO or EHLO.
+    pub hello: String,
+    /// The envelope sender, or an empty string for the null sender.
+    pub sender: String,
+    /// The envelope recipients.
+    pub recipients: Vec<String>,
+    /// The IDs that count as recipients for bulk detection.
+    pub accounts: Vec<u64>,
+    /// The message, or a prefix of it.
+    pub pieces: Vec<Bytes>,
+    /// Whether `pieces` holds the whole message.
+    pub is_whole: bool,
+}
+
+/// The outcome of scanning a message, before any recipient's policy is applied.
+pub struct ScanResult {
+    /// The result of each stage.
+    pub results: Vec<StageResult>,
+    /// The result of [`stages::self_spoof_result`].
+    pub(crate) self_spoof_result: Option<StageResult>,
+    /// The phishing findings that count, for all recipients together.
+    pub(crate) phishing: Vec<Finding>,
+    /// `None` if the Bayes classifier has too little training data.
+    pub(crate) bayes: Option<(Sample, Prediction)>,
+    pub(crate) campaign_refs: CampaignRefs,
+    pub(crate) suspicion: Suspicion,
+    /// The domain that was authenticated by DKIM or SPF.
+    pub authenticated: Option<String>,
+    /// The entry of the cluster's allowlist that matches the client's IP address.
+    pub allowlisted_client: Option<String>,
+    /// Whether the From address appears to be forged. No allowlist entry applies then.
+    pub is_forged: bool,
+    /// Whether the envelope sender appears to be forged. It then matches no allowlist entry.
+    pub is_sender_forged: bool,
+    /// Whether SPF or DKIM authenticates the domain of the From address.
+    pub is_author_authenticated: bool,
+    /// The details of the DMARC evaluation, if the record asks for aggregate reports.
+    pub dmarc_evaluation: Option<Box<DmarcEvaluation>>,
+    /// The trusted ARC sealer that saw DMARC pass.
+    pub trusted_sealer: Option<String>,
+    /// The value of the `Authentication-Results` header (RFC 8601).
+    pub auth_results: Option<String>,
+    /// The first From address, in lower case.
+    pub author: String,
+    /// The decoded subject, shortened for the trace.
+    pub subject: String,
+    /// The Message-ID, shortened for the trace.
+    pub message_id: String,
+    /// Set if the virus scan was inconclusive.
+    pub unscanned: Option<Unscanned>,
+    /// Whether the sender passes the backscatter check, and so may receive a quarantine challenge.
+    pub may_challenge: bool,
+    /// Set while only a prefix of the message has been scanned.
+    pub(crate) beginning: Option<PrefixScan>,
+}
+
+/// The campaigns to which a message and its attachments belong.
+#[derive(Default)]
+pub(crate) struct CampaignRefs {
+    pub(crate) content: Vec<CampaignRef>,
+    /// The campaign of an image that accompanies text. It is weaker evidence.
+    pub(crate) picture: Option<CampaignRef>,
+}
+
+/// What the campaigns of a message need to know for a later clawback.
+pub(crate) struct Suspicion {
+    /// The prospects of the message in the campaigns of its content, and in that of its image.
+    pub(crate) content: Vec<Prospect>,
+    pub(crate) picture: Vec<Prospect>,
+    /// The client's network, if the message is unauthenticated.
+    pub(crate) source: Option<IpAddr>,
+}
+
+impl ScanResult {
+    /// Discards the results that depend on an SMTP session, for a message from a file. A valid DKIM
+    /// signature still counts, but authentication failures do not.
+    pub fn forget_session(&mut self) {
+        const OF_SESSION: [&str; 5] = ["envelope_sender", "rdns", "helo", spamtrap::STAGE, "dmarc"];
+        self.results.retain(|result| !OF_SESSION.contains(&result.stage.as_str()));
+        self.results.retain(|result| result.stage != "spf_dkim" || self.authenticated.is_some());
+        (self.allowlisted_client, self.is_forged, self.is_sender_forged) = (None, false, false);
+    }
+}
+
+/// The state that a prefix scan keeps for the rescan.
+pub(crate) struct PrefixScan {
+    /// The header section as received.
+    pub(crate) header: Vec<u8>,
+    pub(crate) history: History,
+    /// The matching rules, some of whose scores depend on a valid signature.
+    pub(crate) hits: Vec<Hit>,
+    /// All phishing findings, including those that authentication would waive.
+    pub(crate) phishing: Vec<Finding>,
+    /// The authentication result, assuming that the body matches its signatures.
+    pub(crate) authentication: Answer<Authentication>,
+}
+
+/// The evidence that needs no network access.
+struct Examined {
+    hits: Vec<Hit>,
+    checksums: Checksums,
+    sample: Option<Sample>,
+    bayes: Option<Prediction>,
+}
+
+/// The keys under which a message is looked up in the shared state.
+#[derive(Clone, Copy)]
+struct Known<'a> {
+    input: &'a ScanInput,
+    message: &'a Message<'a>,
+    author: &'a str,
+    checksums: &'a Checksums,
+}
+
+impl Antispam {
+    /// Runs all stages on a message. Waiting is bounded by the longest of the DNS, antivirus and
+    /// OCR timeouts.
+    pub async fn scan_message(self: &Arc<Self>, input: ScanInput) -> Box<ScanResult> {
+        let (antispam, began) = (Arc::clone(self), Instant::now());
+        // Box the large future at once, so that the enclosing futures do not copy it.
+        let work = Box::pin(async move { Box::new(antispam.run_checks(&input).await) });
+        let scan = self.pool.run(work.in_current_span()).await;
+        stats::record_scan_duration(began.elapsed());
+        scan
+    }
+
+    async fn run_checks(&self, input: &ScanInput) -> ScanResult {
+        let bytes = joined(&input.pieces);
+        let message = Message::read(&bytes, input.is_whole);
+        let (rules, mut run) = (self.rules.load_full(), Run::default());
+        let Examined { hits, checksums, sample, bayes } = self.examine(&message, &rules, &mut run).await;
+        let phishing = run.timed(stages::PHISHING, || self.find_phishing(&message, &input.recipients));
+        let (lookups, (virus, unscanned), ocr) = tokio::join!(
+            self.look(input, &message, &bytes),
+            self.scan_whole(input),
+            self.read_picture(&message, &rules)
+        );
+        let lookups = Lookups { virus, ocr, ..lookups };
+        let authenticated = lookups.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
+        let author = author_of(&message);
+        let known = Known { input, message: &message, author: &author, checksums: &checksums };
+        yield_now().await;
+        let (mut history, campaign_refs) = self.read_history(known, authenticated.as_deref(), &mut run);
+        history.bayes = bayes;
+        if input.is_whole {
+            history.denied_files = Answer::Got(run.timed("attachment_hash", || self.denied_files(&bytes)));
+        }
+        yield_now().await;
+        let evidence = Evidence {
+            client: input.client,
+            hello: &input.hello,
+            sender: &input.sender,
+            recipients: &input.recipients,
+            message: &message,
+            hits: &hits,
+            phishing: &phishing,
+            lookups: &lookups,
+            history: &history,
+            sealers: &self.settings().arc_sealers,
+        };
+        let results = run.evaluate(&evidence);
+        let (suspicion, self_spoof_result) =
+            (suspicion(&evidence, &results), stages::self_spoof_result(&evidence));
+        yield_now().await;
+        let mut scan = ScanResult {
+            results,
+            self_spoof_result,
+            phishing: stages::phishing_findings(&evidence).cloned().collect(),
+            bayes: sample.zip(bayes),
+            campaign_refs,
+            suspicion,
+            allowlisted_client: self.allowlisted_client(input.client),
+            is_forged: false,
+            is_sender_forged: false,
+            is_author_authenticated: false,
+            dmarc_evaluation: None,
+            trusted_sealer: None,
+            auth_results: None,
+            author,
+            subject: cut(message.subject()),
+            message_id: cut(&message.field("message-id").unwrap_or_default()),
+            may_challenge: false,
+            unscanned,
+            authenticated,
+            beginning: None,
+        };
+        let Lookups { authentication, .. } = lookups;
+        scan.set_authentication(&input.sender, &message, authentication.got(), &self.settings().arc_sealers);
+        if !input.is_whole {
+            let header = message.header().to_vec();
+            scan.beginning = Some(PrefixScan { header, history, hits, phishing, authentication });
+        }
+        scan
+    }
+}
+
+impl Antispam {
+    /// Returns the attachment hashes on the cluster's denylist.
+    pub(crate) fn denied_hashes(&self) -> Vec<String> {
+        let directory = self.directory.read();
+        let denied =
+            directory.filter_policy(FilterScope::Cluster).into_iter().flat_map(|policy| &policy.deny);
+        denied.filter_map(|entry| entry.strip_prefix(FILE_ENTRY)).map(str::to_owned).collect()
+    }
+
+    fn denied_files(&self, message: &Bytes) -> Vec<String> {
+        let at = |offset| usize::try_from(offset).unwrap_or(message.len()).min(message.len());
+        let read = |range: Range<u64>| Ok::<_, Infallible>(message.slice(at(range.start)..at(range.end)));
+        let Ok(found) = denied_files(message.len() as u64, read, &self.denied_hashes());
+        found
+    }
+}
+
+impl Antispam {
+    async fn examine(&self, message: &Message<'_>, rules: &Rules, run: &mut Run) -> Examined {
+        yield_now().await;
+        let hits = run.timed("rules", || rules.hits(message, &matching_builtins(message)));
+        yield_now().await;
+        let checksums = run.timed(stages::BULK, || Checksums::of(message));
+        yield_now().await;
+        let is_taught = self.state.read().training().census().is_usable();
+        let sample = is_taught.then(|| run.timed("bayes", || Sample::of(message)));
+        yield_now().await;
+        let bayes = run.timed("bayes", || self.state.read().training().classify(sample.as_ref()?));
+        yield_now().await;
+        Examined { hits, checksums, sample, bayes }
+    }
+
+    fn find_phishing(&self, message: &Message<'_>, recipients: &[String]) -> Vec<Finding> {
+        self.phishing.load().examine(message, &self.organizations(recipients))
+    }
+
+    /// Scans for viruses, unless only a prefix is available. `rescan` handles that case.
+    async fn scan_whole(&self, input: &ScanInput) -> (Answer<Option<String>>, Option<Unscanned>) {
+        if !input.is_whole {
+            return (Answer::NotAsked, None);
+        }
+        let size = input.pieces.iter().map(|piece| piece.len() as u64).sum();
+        self.scan(stream::iter(input.pieces.iter().map(Ok)), size).await
+    }
+
+    async fn look(&self, input: &ScanInput, message: &Message<'_>, bytes: &[u8]) -> Lookups {
+        let is_inside = self.settings().allow_clients.contain(input.client);
+        let Some(network) = self.network_for(is_inside) else { return Lookups::default() };
+        let links = sites_of(message);
+        let claimed = (!input.is_whole).then(|| BodyHashes::claimed(message.header()));
+        let query = Query {
+            client: input.client,
+            hello: &input.hello,
+            sender: &input.sender,
+            message: match &claimed {
+                Some(claimed) => SignedInput::Header(message.header(), claimed),
+                None => SignedInput::of(message, bytes),
+            },
+            links: &links,
+        };
+        network.look(query).await
+    }
+
+    pub(crate) fn network_for(
+        &self,
+        is_inside: bool,
+    ) -> Option<Arc<estafette_spam_checks::network::Network>> {
+        if is_inside && self.settings().dns.is_empty() { None } else { self.network() }
+    }
+
+    fn bulk_threshold(&self) -> usize {
+        usize::try_from(self.settings().bulk_recipients).unwrap_or(usize::MAX)
+    }
+
+    /// Finds the campaigns of a message and its attachments, with their recipient counts.
+    fn copies(
+        &self,
+        input: &ScanInput,
+        message: &Message<'_>,
+        checksums: &Checksums,
+    ) -> (History, CampaignRefs) {
+        let counted: Vec<_> = counted_files(message, checksums).collect();
+        let now_ms = now_ms();
+        let state = self.state.read();
+        let find = |checksums: &Checksums| {
+            state.campaigns().find(checksums, &input.accounts, now_ms, &self.limits())
+        };
+        let first_of = |checksums: &Checksums, found: Option<(u64, Bulk)>| {
+            found.map_or_else(
+                || CampaignRef::New(Box::new(checksums.clone())),
+                |(campaign, _)| CampaignRef::Known(campaign),
+            )
+        };
+        // A first copy can reach the threshold by its own recipients.
+        let first =
+            Bulk { recipients: input.accounts.len(), threshold: self.bulk_threshold(), ..Bulk::default() };
+        let found = find(checksums);
+        let mut campaign_refs = CampaignRefs { content: vec![first_of(checksums, found)], picture: None };
+        let mut bulk_picture = None;
+        let mut bulk_file: Option<(String, Bulk)> = None;
+        for (file, checksums) in counted {
+            let found = find(&checksums);
+            if file.is_image() {
+                campaign_refs.picture = Some(first_of(&checksums, found));
+                bulk_picture = Some((name_of(file), found.map_or(first, |(_, bulk)| bulk)));
+                continue;
+            }
+            campaign_refs.content.push(first_of(&checksums, found));
+            let most = bulk_file.as_ref().map_or(0, |(_, bulk)| bulk.recipients);
+            if let Some((_, bulk)) = found.filter(|(_, bulk)| bulk.recipients > most) {
+                bulk_file = Some((name_of(file), bulk));
+            }
+        }
+        stats::count_lookup(found.is_some());
+        (
+            History {
+                bulk: Some(found.map_or(first, |(_, bulk)| bulk)),
+                bulk_file,
+                bulk_picture,
+                ..History::default()
+            },
+            campaign_refs,
+        )
+    }
+
+    /// Reads the shared state. This is the last step, so that the counts are as recent as possible.
+    fn read_history(
+        &self,
+        known: Known<'_>,
+        authenticated: Option<&str>,
+        run: &mut Run,
+    ) -> (History, CampaignRefs) {
+        let Known { input, message, author, checksums } = known;
+        let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(input, message, checksums));
+        history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
+        history.is_allowed_client = self.settings().allow_clients.contain(input.client);
+        let (state, now_ms) = (self.state.read(), now_ms());
+        let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
+        history.was_authenticated =
+            state.reputation(&claimed, now_ms).is_some_and(|reputation| !reputation.is_bad());
+        let bad =
+            message.files().iter().filter(|file| state.is_reported_hash(&Checksum::of_attachment(file)));
+        history.reported_files = run.timed("reported_hash", || bad.map(name_of).collect());
+        history.is_reported =
+            run.timed("reported_hash", || state.is_reported_hash(&checksums.of_author(author)));
+        history.reputation = run.timed("reputation", || state.reputation(authenticated?, now_ms));
+        (history, campaign_refs)
+    }
+}
+
+/// Returns up to [`LINKS_MAX`] registrable domains: those of the body's links, then those of HTML
+/// attachments.
+fn sites_of(message: &Message<'_>) -> Vec<String> {
+    let links = message.links().iter().chain(message.pages().flat_map(|page| &page.links));
+    let mut sites: Vec<String> = Vec::new();
+    for site in links.map(Link::site) {
+        if !sites.iter().any(|known| known == site) && is_domain(site) {
+            sites.push(site.to_owned());
+        }
+        if sites.len() == LINKS_MAX {
+            break;
+        }
+    }
+    sites
+}
+
+/// Truncates a header value for the trace.
+fn cut(field: &str) -> String {
+    let end = field.char_indices().nth(SUBJECT_MAX_CHARS).map_or(field.len(), |(at, _)| at);
+    field.get(..end).unwrap_or(field).to_owned()
+}
+
+fn name_of(file: &Attachment<'_>) -> String {
+    file.names.first().unwrap_or(&file.media_type).clone()
+}
+
+pub(crate) fn suspicion(evidence: &Evidence<'_>, results: &[StageResult]) -> Suspicion {
+    let picture = evidence.history.bulk_picture.as_ref().map(|_| stages::prospects(evidence, results, true));
+    Suspicion {
+        content: stages::prospects(evidence, results, false),
+        picture: picture.unwrap_or_default(),
+        source: stages::is_unauthenticated_source(evidence).then(|| client_network(evidence.client)),
+    }
+}
+
+fn joined(pieces: &[Bytes]) -> Bytes {
+    if let [whole] = pieces {
+        return whole.clone();
+    }
+    let mut bytes = Vec::with_capacity(pieces.iter().map(Bytes::len).sum::<usize>().min(READ_MAX_BYTES));
+    for piece in pieces {
+        bytes.extend_from_slice(piece);
+    }
+    bytes.into()
+}
+
+/// Returns the first From address in lower case, or an empty string.
+pub(crate) fn author_of(message: &Message<'_>) -> String {
+    message.authors().first().cloned().unwrap_or_default()
+}

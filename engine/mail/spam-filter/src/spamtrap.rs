@@ -1,0 +1,57 @@
+//! Spamtraps: addresses that receive no legitimate mail. A client that sends to one is deferred for
+//! a day.
+//!
+//! The receiving node caches the hit, so that it already applies to the same transaction. Other
+//! nodes learn of it by replication.
+
+use super::envelope_checks::Rejection;
+use crate::Antispam;
+use estafette_smtp::Reply;
+use estafette_spam_checks::state::{DAY_MS, Event};
+use estafette_spam_checks::verdict::Class;
+use estafette_storage::now_ms;
+use estafette_types::client_network;
+use std::net::IpAddr;
+
+pub(crate) const STAGE: &str = "spamtrap";
+/// The capacity of the local cache of hits.
+pub(crate) const HITS_MAX: usize = 4096;
+/// The time for which a client is deferred after a hit.
+const BLOCK_MS: u64 = DAY_MS;
+/// The shortest interval between two recorded hits of one client.
+const RENEWED_MS: u64 = 10 * 60 * 1000;
+
+impl Antispam {
+    /// Records a hit if `recipient` is a spamtrap. The address need not exist.
+    pub fn check_spamtrap(&self, client: IpAddr, recipient: &str) {
+        let client = client_network(client);
+        let is_spamtrap = self.settings().spamtraps.iter().any(|trap| trap.eq_ignore_ascii_case(recipient));
+        if self.settings().enabled && is_spamtrap && !self.has_local_hit(client, RENEWED_MS) {
+            self.spamtrap_hits.insert(client, now_ms());
+            self.publish(Event::SpamtrapHit(client));
+        }
+    }
+}
+
+impl Antispam {
+    /// Returns whether the client has a current hit. Takes the read lock of the shared state.
+    pub(crate) fn has_spamtrap_hit(&self, client: IpAddr) -> bool {
+        let client = client_network(client);
+        self.has_local_hit(client, BLOCK_MS) || self.state.read().has_spamtrap_hit(client, now_ms(), BLOCK_MS)
+    }
+
+    fn has_local_hit(&self, client: IpAddr, within_ms: u64) -> bool {
+        self.spamtrap_hits.get(&client).is_some_and(|time_ms| now_ms().saturating_sub(time_ms) < within_ms)
+    }
+}
+
+/// The reply is temporary, because legitimate senders may share the client's server.
+pub(crate) fn defer(client: IpAddr) -> Rejection {
+    let text = "Client host temporarily blocked after a spamtrap hit, try again later";
+    Rejection {
+        stage: STAGE,
+        description: format!("the client {client} hit a spamtrap within the last 24 hours"),
+        reply: Reply::new(451, (4, 7, 1), text),
+        class: Class::Spam,
+    }
+}

@@ -1,0 +1,38 @@
+//! The parts of `estafette backup` that work without a server.
+
+use crate::config::Config;
+use estafette_backup::{Offline, Rebuild};
+use estafette_cli::{BackupOutcome, CliError, OfflineRequest};
+use std::path::{Path, PathBuf};
+
+pub(super) fn offline(
+    data: &Path,
+    config: Option<PathBuf>,
+    request: OfflineRequest,
+) -> Result<BackupOutcome, CliError> {
+    let failed = |error: estafette_backup::Error| CliError::Refused {
+        code: error.code().to_owned(),
+        message: error.to_string(),
+    };
+    let config = config.as_deref().map_or_else(|| Ok(Config::default()), Config::read);
+    let config = config.map_err(|error| CliError::argument("--config", error))?;
+    let net = estafette_egress::Net::new(&config.dns, &config.egress);
+    let net = net.map_err(|error| CliError::argument("--config", error))?;
+    let offline = Offline::new(config.backup, net).map_err(failed)?;
+    Ok(BackupOutcome::Job(Box::new(match request {
+        OfflineRequest::Key(file) => {
+            return estafette_backup::generate_key(&file).map(|()| BackupOutcome::Key(file)).map_err(failed);
+        }
+        OfflineRequest::List(location) => {
+            return offline.list(&location).map(BackupOutcome::List).map_err(failed);
+        }
+        OfflineRequest::Verify(request) => offline.verify(&request),
+        OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing } => {
+            let storage = config.storage.database(crate::descriptors::Descriptors::of_system().store_files);
+            offline.rebuild(
+                &location,
+                &Rebuild { data: data.to_owned(), backup, new_uid_validity, allow_missing, storage },
+            )
+        }
+    })))
+}

@@ -1,0 +1,240 @@
+//! Binds the listeners of a node, and passes each one to the service for its protocol.
+
+#[cfg(test)]
+mod tests;
+
+use crate::config::Config;
+use crate::node::StartError;
+use estafette_api::{PublicServer, Services, Startup};
+use estafette_api_types::socket::socket_path;
+use estafette_delivery::Acceptor;
+use estafette_imap_pop3::Access;
+use estafette_reactor::tls::Certificates;
+use estafette_reactor::{Current, Listener, Sessions, Threads, bind};
+use estafette_smtp_server::{Inbound, Kind, Retries};
+use estafette_types::{Endpoint, Networks};
+use futures_util::future::BoxFuture;
+use std::collections::BTreeMap;
+use std::net::{SocketAddr, TcpListener};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+/// How long a client of a starting node may leave a response unread.
+const PROVISIONAL_WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The running listeners.
+#[derive(Default)]
+pub(crate) struct Bound {
+    addresses: BTreeMap<String, SocketAddr>,
+    tasks: JoinSet<()>,
+    /// Dropped last, which ends any session that is still running after the drain timeout.
+    threads: Option<Arc<Threads>>,
+}
+
+impl Bound {
+    /// Returns the first bound address of each listener, by listener name.
+    pub(crate) fn addresses(&self) -> BTreeMap<String, String> {
+        self.addresses.iter().map(|(name, address)| (name.clone(), address.to_string())).collect()
+    }
+
+    /// Waits until all sessions have ended. Shutdown must already have been signalled.
+    pub(crate) async fn drained(&mut self) {
+        while self.tasks.join_next().await.is_some() {}
+        self.threads = None;
+    }
+}
+
+/// The services behind the mail listeners. A reload replaces them for new sessions.
+pub(crate) struct Protocols {
+    inbound: Current<Inbound>,
+    access: Current<Access>,
+}
+
+impl Protocols {
+    pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
+        Protocols {
+            inbound: Current::new(inbound(
+                services,
+                config,
+                Default::default(),
+                Retries::new(&services.mail),
+            )),
+            access: Current::new(access(services, config)),
+        }
+    }
+
+    pub(crate) fn reload(&self, services: &Services, config: &Config) {
+        let old = self.inbound.get();
+        self.inbound.set(inbound(services, config, Arc::clone(&old.observer), Arc::clone(&old.retries)));
+        self.access.set(access(services, config));
+    }
+}
+
+fn inbound(
+    services: &Services,
+    config: &Config,
+    observer: estafette_smtp_server::Observer,
+    retries: Arc<Retries>,
+) -> Inbound {
+    Inbound {
+        settings: config.smtp.clone(),
+        hostname: Arc::clone(&services.hostname),
+        spool_threshold: config.storage.spool_threshold.as_usize(),
+        mail: Arc::clone(&services.mail),
+        auth: Arc::clone(&services.auth),
+        antispam: Arc::clone(&services.antispam),
+        reports: Arc::clone(&services.reports),
+        notifier: Arc::clone(&services.notifier),
+        limiter: Arc::clone(&services.limiter),
+        acceptor: Acceptor::of(&services.mail, &services.hostname),
+        observer,
+        retries,
+    }
+}
+
+fn access(services: &Services, config: &Config) -> Access {
+    Access {
+        imap: config.imap.clone(),
+        pop3: config.pop3.clone(),
+        managesieve: config.managesieve.clone(),
+        jmap_url: services.public.url("/.well-known/jmap").filter(|_| !config.listen.https.is_empty()),
+        hostname: Arc::clone(&services.hostname),
+        spool_threshold: config.storage.spool_threshold.as_usize(),
+        mail: Arc::clone(&services.mail),
+        auth: Arc::clone(&services.auth),
+    }
+}
+
+struct Opener<'a> {
+    bound: Bound,
+    sessions: &'a Sessions,
+    proxy_from: Arc<Networks>,
+    certificates: &'a Arc<Certificates>,
+}
+
+impl Opener<'_> {
+    fn open(
+        &mut self,
+        name: &str,
+        endpoints: &[Endpoint],
+        implicit_tls: bool,
+        serve: impl Fn(Listener) -> BoxFuture<'static, ()>,
+    ) -> Result<(), StartError> {
+        let limits = self.sessions.limits;
+        for endpoint in endpoints {
+            let sockets = bind_first(*endpoint, self.sessions.threads.count(), limits.write_timeout)?;
+            self.note(name, &sockets)?;
+            let (acceptor, proxy_from) = (Some(self.certificates.acceptor()), Arc::clone(&self.proxy_from));
+            self.bound.tasks.spawn(serve(Listener { sockets, acceptor, implicit_tls, limits, proxy_from }));
+        }
+        Ok(())
+    }
+
+    fn open_http(
+        &mut self,
+        name: &str,
+        endpoints: &[Endpoint],
+        mut serve: impl FnMut(tokio::net::TcpListener),
+    ) -> Result<(), StartError> {
+        for endpoint in endpoints {
+            let sockets = bind_first(*endpoint, 1, self.sessions.limits.write_timeout)?;
+            self.note(name, &sockets)?;
+            for socket in sockets {
+                serve(tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?);
+            }
+        }
+        Ok(())
+    }
+
+    fn note(&mut self, name: &str, sockets: &[TcpListener]) -> Result<(), StartError> {
+        if let Some(socket) = sockets.first() {
+            let address = socket.local_addr().map_err(estafette_reactor::Error::from)?;
+            self.bound.addresses.entry(name.to_owned()).or_insert(address);
+        }
+        Ok(())
+    }
+}
+
+/// Binds the first candidate address of `endpoint` that works.
+fn bind_first(
+    endpoint: Endpoint,
+    count: usize,
+    write_timeout: Duration,
+) -> Result<Vec<TcpListener>, StartError> {
+    let mut last = None;
+    for address in endpoint.candidates() {
+        match bind(address, count, write_timeout) {
+            Ok(sockets) => return Ok(sockets),
+            Err(error) => last = last.or(Some(error)),
+        }
+    }
+    Err(last.map_or(StartError::NoAddress, StartError::from))
+}
+
+/// Answers on the control socket and on `listen.http` until the node has started.
+pub(crate) fn start_provisional(config: &Config, data: &Path) -> Result<Startup, StartError> {
+    let mut listeners = Vec::new();
+    // Nobody could know a port that the system chooses.
+    for endpoint in config.listen.http.iter().filter(|endpoint| endpoint.port != 0) {
+        for socket in bind_first(*endpoint, 1, PROVISIONAL_WRITE_TIMEOUT)? {
+            listeners
+                .push(tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?);
+        }
+    }
+    Startup::serve(data, listeners).map_err(|source| StartError::File { path: socket_path(data), source })
+}
+
+/// Binds all listeners and the control socket, and starts serving them.
+pub(crate) fn start(
+    services: &Arc<Services>,
+    config: &Config,
+    protocols: &Protocols,
+    certificates: &Arc<Certificates>,
+    sessions: Sessions,
+    data: &Path,
+    tasks: &mut JoinSet<()>,
+) -> Result<Bound, StartError> {
+    let (listen, sessions) = (&config.listen, &sessions);
+    let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
+    let mut opener =
+        Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
+    let Protocols { inbound, access } = protocols;
+    inbound.get().retries.start(tasks);
+    for (name, kind, endpoints, implicit_tls) in [
+        ("smtp", Kind::Mx, &listen.smtp, false),
+        ("submission", Kind::Submission, &listen.submission, false),
+        ("submissions", Kind::Submission, &listen.submissions, true),
+        ("lmtp", Kind::Lmtp, &listen.lmtp, false),
+    ] {
+        opener.open(name, endpoints, implicit_tls, |listener| {
+            Inbound::serve(inbound, kind, listener, sessions)
+        })?;
+    }
+    opener.open("imap", &listen.imap, false, |listener| Access::serve_imap(access, listener, sessions))?;
+    opener.open("imaps", &listen.imaps, true, |listener| Access::serve_imap(access, listener, sessions))?;
+    opener.open("pop3", &listen.pop3, false, |listener| Access::serve_pop3(access, listener, sessions))?;
+    opener.open("pop3s", &listen.pop3s, true, |listener| Access::serve_pop3(access, listener, sessions))?;
+    let managesieve = |listener| Access::serve_managesieve(access, listener, sessions);
+    opener.open("managesieve", &listen.managesieve, false, managesieve)?;
+    opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
+    let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, tasks);
+    let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
+    opener.open_http("http", &listen.http, |socket| {
+        estafette_api::serve_network(services, &web, socket, tasks)
+    })?;
+    let public = PublicServer::new(services, &web, certificates, sessions, Arc::clone(&opener.proxy_from));
+    opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, tasks))?;
+    match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, tasks)) {
+        // A web server on the same host must not keep mail from being served.
+        Err(error) if listen.https_is_default && !config.acme.enabled => {
+            tracing::warn!(%error, "starting without HTTPS; set listen.https to a free address, or to []");
+        }
+        result => result?,
+    }
+    estafette_api::serve_proxied(services, tasks);
+    let socket_error = |source| StartError::File { path: socket_path(data), source };
+    estafette_api::serve_local(services, data, tasks).map_err(socket_error)?;
+    Ok(opener.bound)
+}

@@ -1,0 +1,321 @@
+//! The lifecycle of a node.
+//!
+//! Startup order: data directory, store, groups and services, initial contents, listeners, background tasks.
+//! Shutdown order: drain the sessions, wait for other nodes that are stopping too, transfer leadership,
+//! stop the groups, close the store.
+
+use crate::bootstrap;
+use crate::config::{Config, ConfigError};
+use crate::descriptors::{Descriptors, SessionLimits};
+use crate::listeners::{self, Bound, Protocols};
+use crate::ready::Ready;
+use crate::reload::{Reloader, Source};
+use crate::signals::Signals;
+use crate::{background, services};
+use estafette_api::Services;
+use estafette_controller::{ConnectionCounts, Shutdown, StoreFailure, is_dispensable};
+use estafette_node::{FIRST_NODE, MeshNetwork, NodeIdentity};
+use estafette_reactor::{Io, Threads, tls};
+use estafette_storage::Store;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+
+/// The timeout for transferring Raft leadership at shutdown.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How much longer than the drain timeout a node waits for other stopping nodes, which may have
+/// received their signal later.
+const SHUTDOWN_SKEW: Duration = Duration::from_secs(2);
+
+/// The timeout for replicating pending login failures, filter events or report counts at shutdown.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The command-line options that affect startup.
+#[derive(Clone, Debug)]
+pub(crate) struct StartOptions {
+    /// The data directory.
+    pub(crate) data: PathBuf,
+    /// The number of demo accounts, or `None` for no demo domain.
+    pub(crate) demo_accounts: Option<usize>,
+    /// The file to write once all listeners accept connections.
+    pub(crate) ready_file: Option<PathBuf>,
+}
+
+/// The reason why a node cannot start, or had to stop.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum StartError {
+    /// A file or directory cannot be accessed.
+    #[error("{path}: {source}", path = path.display())]
+    File { path: PathBuf, source: std::io::Error },
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    Storage(#[from] estafette_storage::Error),
+    #[error(transparent)]
+    Raft(#[from] estafette_raft::Error),
+    #[error(transparent)]
+    Reactor(#[from] estafette_reactor::Error),
+    #[error(transparent)]
+    Peers(#[from] estafette_node::Error),
+    #[error(transparent)]
+    Net(#[from] estafette_egress::Error),
+    #[error(transparent)]
+    Shaping(#[from] estafette_outbound::ShapingError),
+    #[error(transparent)]
+    Cluster(#[from] estafette_controller::Error),
+    #[error("cannot install the signal handlers: {0}")]
+    Signals(std::io::Error),
+    #[error("cannot start the threads of the spam filter: {0}")]
+    ScanThreads(std::io::Error),
+    #[error(transparent)]
+    Hash(#[from] estafette_directory::password::HashError),
+    #[error(transparent)]
+    Outbound(#[from] estafette_outbound::Error),
+    #[error(transparent)]
+    Username(#[from] estafette_types::UsernameError),
+    #[error(transparent)]
+    Address(#[from] estafette_types::AddressError),
+    #[error("unexpected reply from the directory")]
+    UnexpectedReply,
+    #[error("a listener has no address")]
+    NoAddress,
+    #[error("a startup task failed: {0}")]
+    Task(#[from] tokio::task::JoinError),
+    /// A write or an fsync failed, after which the store accepts no writes.
+    #[error(
+        "the node stopped because its disk failed a write or an fsync, which is never retried; see the log"
+    )]
+    DiskFailed,
+    /// The store has lost or corrupted data.
+    #[error(
+        "the database of this node is damaged ({0}): if other nodes have replicas, remove it from the cluster, \
+         empty its data directory, and join it again; otherwise save the directory and restore a backup"
+    )]
+    Damaged(Arc<str>),
+}
+
+impl StartError {
+    /// Whether the data is damaged, so that a restart cannot help.
+    pub(crate) fn is_damage(&self) -> bool {
+        use estafette_raft::Error::{Hole, LogBehind, VoteBehind};
+        use estafette_storage::Error::{Behind, Damaged};
+        matches!(
+            self,
+            StartError::Damaged(_)
+                | StartError::Peers(estafette_node::Error::StoreLost(_))
+                | StartError::Storage(Damaged { .. } | Behind { .. })
+                | StartError::Raft(LogBehind { .. } | VoteBehind { .. } | Hole { .. })
+        )
+    }
+}
+
+/// A running node.
+pub(crate) struct Node {
+    services: Arc<Services>,
+    network: Arc<MeshNetwork>,
+    shutdown: Arc<Shutdown>,
+    data: PathBuf,
+    drain_timeout: Duration,
+    bound: Bound,
+    stop: watch::Sender<bool>,
+    tasks: tokio::task::JoinSet<()>,
+    sender: tokio::task::JoinHandle<()>,
+    reloader: Option<Reloader>,
+}
+
+impl Node {
+    /// Starts the node. On return, all listeners accept connections.
+    pub(crate) async fn start(config: Config, options: &StartOptions) -> Result<(Node, Ready), StartError> {
+        let descriptors = Descriptors::of_system();
+        let joined = NodeIdentity::read(&options.data)?.is_some();
+        estafette_node::may_start(&options.data)?;
+        let limits = |io| descriptors.limits(io, config.node.threads(), config.sessions.max, joined);
+        let runtime = tokio::runtime::Handle::current();
+        let connections = |io| limits(io).connections;
+        let (threads, choice) =
+            config.node.io.wanted().start(config.node.threads(), connections, &runtime)?;
+        tracing::info!(io = choice.io.name(), reason = choice.reason, "I/O driver selected");
+        let limits = limits(choice.io);
+        if config.sessions.max > limits.sessions {
+            tracing::warn!(sessions = limits.sessions, "sessions.max lowered to fit the limit on open files");
+        }
+        let data = &options.data;
+        let file = |path: &Path| {
+            let path = path.to_owned();
+            move |source| StartError::File { path, source }
+        };
+        create_data_directory(data).map_err(file(data))?;
+        let store = open_store(&config, data, descriptors.store_files).await?;
+        let started = Node::start_on(store.clone(), config, (threads, choice.io), limits, options).await;
+        started.map_err(|error| attribute_to_damage(&store, error))
+    }
+
+    /// Continues the startup once the store is open.
+    async fn start_on(
+        store: Store,
+        config: Config,
+        (threads, io): (Threads, Io),
+        limits: SessionLimits,
+        options: &StartOptions,
+    ) -> Result<(Node, Ready), StartError> {
+        let data = &options.data;
+        let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, limits.streams)?);
+        let startup = listeners::start_provisional(&config, data)?;
+        let enter = |phase: estafette_api::Phase| {
+            crate::systemd::notify(&format!("STATUS=Waiting for {}", phase.describe()));
+            startup.enter(phase);
+        };
+        let services = Arc::new(services::open(&config, data, store, &network, enter).await?);
+        let peers = &services.peers;
+        let unattended = options.ready_file.is_some() || options.demo_accounts.is_some();
+        // A cluster member receives the directory by replication.
+        let first_operator = if peers.is_joined() {
+            None
+        } else {
+            bootstrap::initialize(&services, &config, unattended).await?
+        };
+        services::open_shards(&services.cluster, &services.mail).await?;
+        let demo = match options.demo_accounts {
+            Some(accounts) if peers.id() == FIRST_NODE => {
+                Some(bootstrap::demo(&services, data, accounts, first_operator.as_ref()).await?)
+            }
+            _ => None,
+        };
+        let (files, authority) = certificates(&config, &services.hostname, data)?;
+        let certificates = tls::Certificates::load(files)?;
+        let (stop, stopping) = watch::channel(false);
+        let mut tasks = tokio::task::JoinSet::new();
+        services.certificates.attach(&certificates);
+        let mut session_settings = config.sessions.clone();
+        session_settings.max = session_settings.max.min(limits.sessions);
+        let sessions = session_settings.share(threads, stopping.clone());
+        ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut tasks);
+        let protocols = Protocols::new(&services, &config);
+        startup.end().await;
+        let bound =
+            listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks)?;
+        services.certificates.start_renewal(&mut tasks);
+        let sender = background::start(&services, &config, data, Arc::clone(&certificates), &mut tasks)?;
+        let (queue, sender) = (sender.handle(), tokio::spawn(sender.run(stopping)));
+        let shutdown = Shutdown::new(Arc::clone(peers));
+        let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
+        ready.setup_link = estafette_api::first_setup_link(&services).await;
+        let drain_timeout = config.sessions.drain_timeout.get();
+        let data = data.clone();
+        let reloader = Some(Reloader {
+            config,
+            data: data.clone(),
+            services: Arc::clone(&services),
+            protocols,
+            certificates,
+            queue,
+        });
+        Ok((
+            Node { services, network, shutdown, data, drain_timeout, bound, stop, tasks, sender, reloader },
+            ready,
+        ))
+    }
+
+    /// Runs until a signal arrives, the node is removed from the cluster, or its store fails while
+    /// other nodes can take over. Then shuts down.
+    pub(crate) async fn run(mut self, mut signals: Signals, source: Source) -> Result<(), StartError> {
+        if let Some((reloader, hangup)) = self.reloader.take().zip(signals.hangup.take()) {
+            self.tasks.spawn(reloader.run(source, hangup));
+        }
+        let failure = self.wait_for_stop(&mut signals).await;
+        tracing::info!("shutting down; draining sessions");
+        crate::systemd::notify("STOPPING=1");
+        self.shutdown.begin();
+        let _ = self.stop.send(true);
+        self.bound.drained().await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.auth.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.sign_ins.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.limiter.flush()).await;
+        // The sender applies its own shutdown timeout.
+        let _ = self.sender.await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.antispam.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.reports.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.mail.shards().flush_log()).await;
+        self.shutdown.wait_for_others(self.drain_timeout + SHUTDOWN_SKEW).await;
+        self.tasks.shutdown().await;
+        self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;
+        self.network.shutdown().await;
+        self.services.peers.raft().shutdown().await;
+        match failure {
+            Some(StoreFailure::Damaged(reason)) => Err(StartError::Damaged(reason)),
+            Some(StoreFailure::Disk) => Err(StartError::DiskFailed),
+            None => Ok(()),
+        }
+    }
+
+    /// Waits for a reason to shut down, and returns the store failure if that is the reason.
+    async fn wait_for_stop(&self, signals: &mut Signals) -> Option<StoreFailure> {
+        let mut poll = tokio::time::interval(Duration::from_secs(1));
+        let (Services { peers, mail, cluster, .. }, mut reported) = (&*self.services, None);
+        loop {
+            tokio::select! {
+                () = signals.stop() => return None,
+                _ = poll.tick() => {
+                    if cluster.is_removed() {
+                        tracing::error!("this node was removed from the cluster and is shutting down; its data directory can be deleted");
+                        if let Err(error) = estafette_node::mark_removed(&self.data) {
+                            tracing::error!(%error, "cannot record the removal in the data directory");
+                        }
+                        return None;
+                    }
+                    let failure = StoreFailure::of(mail.store());
+                    if let Some(failure) = failure.as_ref().filter(|failure| reported.as_ref() != Some(*failure)) {
+                        failure.log(peers.id(), peers.is_joined());
+                    }
+                    if failure.is_some() && is_dispensable(mail).await {
+                        tracing::error!("shutting down after a store failure; the other nodes keep serving");
+                        return failure;
+                    }
+                    reported = failure;
+                }
+            }
+        }
+    }
+}
+
+/// Attributes a failed start to damage, if the store has detected any.
+fn attribute_to_damage(store: &Store, error: StartError) -> StartError {
+    let Some(reason) = store.damage() else { return error };
+    tracing::error!(%error, "startup failed");
+    StartError::Damaged(reason)
+}
+
+fn create_data_directory(path: &Path) -> std::io::Result<()> {
+    use std::os::unix::fs::DirBuilderExt;
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+async fn open_store(config: &Config, data: &Path, open_files: i32) -> Result<Store, StartError> {
+    let settings = config.storage.database(open_files);
+    let folder = data.join("store");
+    let opened = tokio::task::spawn_blocking(move || Store::open(&folder, settings)).await;
+    opened?.map_err(|error| match error {
+        damage @ estafette_storage::Error::Damaged { .. } => StartError::Damaged(damage.to_string().into()),
+        error => error.into(),
+    })
+}
+
+/// Returns the certificate files to load, and the CA certificate if they are self-signed.
+pub(crate) fn certificates(
+    config: &Config,
+    hostname: &str,
+    data: &Path,
+) -> Result<(Vec<tls::CertificateFiles>, Option<PathBuf>), StartError> {
+    if config.tls.certificates.is_empty() {
+        let mut names = vec![hostname.to_owned()];
+        names.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
+        names.extend(config.listen.addresses().iter().map(ToString::to_string));
+        let mut known = std::collections::HashSet::new();
+        names.retain(|name| known.insert(name.clone()));
+        let (files, authority) = tls::self_signed(&data.join("tls"), &names)?;
+        return Ok((vec![files], Some(authority)));
+    }
+    Ok((config.tls.files(), None))
+}

@@ -1,0 +1,174 @@
+//! Opens the Raft groups of a node and constructs its services, from the lowest layer up.
+
+use crate::config::Config;
+use crate::node::StartError;
+use crate::shared_state::SharedStateMachine;
+use estafette_acme::CertificateService;
+use estafette_api::{Phase, Services};
+use estafette_auth::{Authenticator, CredentialCache};
+use estafette_controller::{ClusterController, Membership};
+use estafette_directory::DirectoryMachine;
+use estafette_dmarc_tlsrpt::Reports;
+use estafette_import_export::Importer;
+use estafette_mailstore::MailStore;
+use estafette_node::{FIRST_NODE, MeshNetwork, Network, Peers};
+use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
+use estafette_sending_limits::Limiter;
+use estafette_spam_filter::Antispam;
+use estafette_storage::Store;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::spawn_blocking;
+
+/// How long a cluster member waits for a leader of the control group before it starts without one.
+const CONTROL_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a cluster member waits for the leader of any other group.
+const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long one attempt of a proposal waits for a leader. [`GroupClient`] retries it.
+const ATTEMPT_TIMEOUT_MS: u64 = 250;
+
+/// Connects to the cluster and constructs the services. No shard is open and no task runs yet.
+pub(crate) async fn open(
+    config: &Config,
+    data: &Path,
+    store: Store,
+    network: &Arc<MeshNetwork>,
+    enter: impl Fn(Phase),
+) -> Result<Services, StartError> {
+    let (id, joined) = (network.local_node().unwrap_or(FIRST_NODE), network.local_node().is_some());
+    let raft = RaftNode::connected(store.clone(), id, Arc::clone(network) as _, raft_settings(config, data))?;
+    let cache = Arc::new(CredentialCache::new(&config.login)?);
+    let machine = DirectoryMachine::new().observed_by(Arc::clone(&cache) as _);
+    let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
+    let machine = SharedStateMachine::default();
+    let (failures, filter_state) = (machine.auth.view(), machine.antispam.view());
+    let (usage, web) = (machine.limits.view(), machine.web.view());
+    let shared_state = open_group(&raft, GroupId::SHARED_STATE, machine, joined).await?;
+
+    let timeouts = config.cluster.timeouts();
+    let control = GroupClient::new(control, timeouts);
+    let peers = Peers::new(Arc::clone(network) as _, Arc::new(raft), control, directory);
+    let membership = Membership::new(Arc::clone(&peers), Arc::clone(network), config.cluster.clone());
+    peers.configure(&config.cluster);
+    membership.connect().await?;
+    enter(Phase::Quorum(Arc::clone(&peers)));
+    wait_for_leader(peers.control().group(), joined.then_some(CONTROL_TIMEOUT)).await?;
+    wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT)).await?;
+
+    enter(Phase::Shards(Arc::clone(&peers)));
+    let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
+    let auth = {
+        let (login, peers, group) = (config.login.clone(), Arc::clone(&peers), shared_state.clone());
+        spawn_blocking(move || Authenticator::new(&login, cache, peers, group, failures)).await??
+    };
+    let hostname: Arc<str> = hostname(config).into();
+    let antispam = {
+        let (filter, hostname, threads) =
+            (config.filter.clone(), Arc::clone(&hostname), config.node.threads());
+        let (mail, group) = (Arc::clone(&mail), shared_state.clone());
+        let antispam =
+            spawn_blocking(move || Antispam::new(&filter, &hostname, threads, mail, group, filter_state));
+        antispam.await?.map_err(StartError::ScanThreads)?
+    };
+    let shaper = estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?;
+    let net = estafette_egress::Net::new(&config.dns, &config.egress)?;
+    let public =
+        estafette_domain_setup::autoconfig::Public::new(&config.public, &hostname, peers.directory().clone());
+    let names = public.configured_names();
+    let message_max_bytes = config.smtp.max_message_size.bytes();
+    Ok(Services {
+        certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
+        notifier: estafette_delivery::notices::Notifier::new(&mail, public.hostname(), public.ports().https),
+        importer: Importer::new(&mail, net.clone(), data.join("import-keys"), message_max_bytes),
+        public,
+        backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
+        lists: estafette_api::Lists::new(peers.directory().clone()),
+        keyring: estafette_outbound::signing::Keyring::new(
+            config.dkim.clone(),
+            Arc::clone(&peers),
+            net.resolver(),
+        ),
+        reports: Reports::new(
+            &config.reports,
+            &hostname,
+            Arc::clone(&mail),
+            net.clone(),
+            shared_state.clone(),
+        ),
+        limiter: Limiter::new(&config.limits, &hostname, &mail, &antispam, (shared_state.clone(), usage)),
+        sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
+        cluster: ClusterController::new(cluster_settings(config), Arc::clone(&mail)),
+        peers,
+        mail,
+        auth,
+        net,
+        shaper,
+        antispam,
+        membership,
+        shared_state,
+        hostname,
+        message_max_bytes,
+        min_free_bytes: config.storage.min_free_space.bytes(),
+    })
+}
+
+/// Opens the shards of this node, and waits for their leaders.
+pub(crate) async fn open_shards(cluster: &ClusterController, mail: &MailStore) -> Result<(), StartError> {
+    cluster.open_shards().await?;
+    let (shards, timeout) = (mail.shards(), mail.peers().is_joined().then_some(GROUP_TIMEOUT));
+    let mut groups: Vec<Group> =
+        shards.all().into_iter().filter_map(|shard| shards.group(shard).ok()).collect();
+    groups.extend(shards.learned().into_iter().map(|(_, group)| group));
+    futures_util::future::try_join_all(groups.iter().map(|group| wait_for_leader(group, timeout))).await?;
+    cluster.serve_caught_up_shards().await;
+    Ok(())
+}
+
+fn cluster_settings(config: &Config) -> estafette_controller::Settings {
+    estafette_controller::Settings {
+        shards_per_node: config.node.shards(),
+        repair_bytes_per_second: config.cluster.repair_rate.bytes(),
+        scrub_bytes_per_second: config.storage.scrub_rate.bytes(),
+    }
+}
+
+fn raft_settings(config: &Config, data: &Path) -> estafette_raft::Settings {
+    let mut settings = estafette_raft::Settings::new(data.join("snapshots"));
+    settings.compact_entries = config.raft.snapshot_after_entries;
+    settings.batch_delay_ms = config.raft.batch_delay.millis();
+    settings.commit_notify_delay_ms = config.raft.commit_notify_delay.millis();
+    settings.row_cache_bytes = config.raft.row_cache_size.as_usize();
+    settings.propose_wait_ms = ATTEMPT_TIMEOUT_MS.min(config.cluster.write_timeout.millis());
+    settings.read_index_timeout_ms = config.cluster.read_index_timeout.millis();
+    settings
+}
+
+/// A standalone node bootstraps the group; a cluster member waits to be added to it.
+async fn open_group(
+    raft: &RaftNode,
+    group: GroupId,
+    machine: impl Machine,
+    joined: bool,
+) -> Result<Group, estafette_raft::Error> {
+    if joined { raft.join(group, Box::new(machine)).await } else { raft.open(group, Box::new(machine)).await }
+}
+
+/// A cluster member waits only for `timeout`, because the other nodes may be down.
+async fn wait_for_leader(group: &Group, timeout: Option<Duration>) -> Result<(), estafette_raft::Error> {
+    let Some(timeout) = timeout else { return group.ready().await };
+    tokio::time::timeout(timeout, group.ready()).await.unwrap_or_else(|_| {
+        tracing::warn!(group = %group.id(), "Raft group has no leader yet; continuing startup");
+        Ok(())
+    })
+}
+
+/// Returns `node.hostname`, or else the name of the system if that is a valid domain name.
+fn hostname(config: &Config) -> String {
+    if !config.node.hostname.is_empty() {
+        return config.node.hostname.clone();
+    }
+    let own = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let own = own.trim();
+    if estafette_types::Domain::parse(own).is_ok() { own.to_owned() } else { "localhost".to_owned() }
+}

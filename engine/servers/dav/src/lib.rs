@@ -1,0 +1,100 @@
+//! The CardDAV and CalDAV server (RFC 6352, RFC 4791, RFC 6578), with invitations by mail (RFC 6047).
+//!
+//! The API crate authenticates a request and passes it to [`Dav::serve`]. A node without the account's
+//! shard sends it to a node that has it. There it runs on a blocking thread, after one read barrier.
+//!
+//! Invariants:
+//! - A login reaches only its own account, and the directory of its own domain.
+//! - An object is served as its client wrote it, unless the server has sent or received mail for it.
+//! - A write names the version that it has read, and is repeated if that has changed.
+//! - Mail is sent only after the change is durable, and passes the checks and limits of submission.
+#![forbid(unsafe_code)]
+
+mod collection;
+mod context;
+mod http;
+mod imip;
+mod manage;
+mod objects;
+mod properties;
+mod proxy;
+mod replies;
+mod report;
+mod target;
+
+use estafette_mailstore::MailStore;
+use estafette_node::StreamService;
+use estafette_reactor::Current;
+use estafette_smtp_server::Inbound;
+use estafette_types::AccountId;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Weak};
+use tokio::sync::Semaphore;
+
+/// The path of the root collection, below which all resources lie.
+pub const ROOT: &str = "/dav/";
+
+/// The most requests that run at once on a node. Each occupies a blocking thread.
+const WORKERS_MAX: usize = 16;
+/// The most workers that apply replies, which anyone can send, and which often compete for one event.
+const REPLY_WORKERS_MAX: usize = 2;
+/// The memory for all large responses that are being sent, in bytes.
+const RESPONSES_MAX_BYTES: usize = 512 << 20;
+/// The most delivered messages that wait to be searched for a reply.
+const REPLIES_MAX: usize = 256;
+
+/// The CardDAV and CalDAV service of a node.
+pub struct Dav {
+    mail: Arc<MailStore>,
+    inbound: Current<Inbound>,
+    runtime: tokio::runtime::Handle,
+    workers: Arc<Semaphore>,
+    reply_workers: Semaphore,
+    responses: Arc<Semaphore>,
+    replies: Arc<Semaphore>,
+    /// The turns of the accounts that have requests in progress.
+    turns: Mutex<HashMap<AccountId, Weak<Semaphore>>>,
+}
+
+/// The author of a request.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct User {
+    /// The account.
+    pub account: AccountId,
+    /// The client's address, for the message log.
+    pub client: IpAddr,
+    /// Whether the credential allows no changes.
+    pub is_read_only: bool,
+}
+
+impl Dav {
+    /// Starts serving the requests that other nodes proxy here, and applying the replies to invitations,
+    /// until the result is dropped. Must be called within the tokio runtime.
+    pub fn start(inbound: &Current<Inbound>) -> Arc<Dav> {
+        let dav = Arc::new(Dav {
+            mail: Arc::clone(&inbound.get().mail),
+            inbound: inbound.clone(),
+            runtime: tokio::runtime::Handle::current(),
+            workers: Arc::new(Semaphore::new(WORKERS_MAX)),
+            reply_workers: Semaphore::new(REPLY_WORKERS_MAX),
+            responses: Arc::new(Semaphore::new(RESPONSES_MAX_BYTES)),
+            replies: Arc::new(Semaphore::new(REPLIES_MAX)),
+            turns: Mutex::default(),
+        });
+        dav.mail.peers().network().handlers().register_stream(StreamService::Dav, &dav);
+        let _ = inbound.get().observer.set(Arc::downgrade(&dav) as _);
+        dav
+    }
+}
+
+fn digest(bytes: &[u8]) -> [u8; 16] {
+    blake3::hash(bytes).as_bytes().first_chunk().copied().unwrap_or_default()
+}
+
+/// The time in seconds since 1970.
+fn now() -> i64 {
+    (estafette_storage::now_ms() / 1000).cast_signed()
+}

@@ -1,0 +1,92 @@
+//! The backend side of the session proxy: accepts sessions that other nodes have authenticated.
+//!
+//! The session is created before the other node gets its response, so an accepted stream always has
+//! a session. This node checks only that it serves the account and is below its connection limit.
+
+use super::{Handshake, HandshakeReply, Protocol, VERSION, encoded, relay};
+use crate::Access;
+use crate::imap::ImapProtocol;
+use crate::pop3::Pop3Protocol;
+use bytes::Bytes;
+use estafette_mailbox::AccountRef;
+use estafette_mesh::{AcceptedStream, BoxFuture, Stream};
+use estafette_node::StreamHandler;
+use estafette_raft::NodeId;
+use estafette_reactor::{Current, Error, Injector, Reloading};
+use estafette_types::AccountId;
+use std::os::unix::net::UnixStream;
+use std::sync::Arc;
+
+/// Relays between a mesh stream and the new session until both have closed.
+type Relay = Box<dyn FnOnce(Stream) -> BoxFuture<'static, ()> + Send>;
+
+/// Handles the mesh streams of proxied sessions.
+pub(crate) struct ProxyAcceptor {
+    pub(crate) access: Current<Access>,
+    /// One per IMAP listener on which a session may have started.
+    pub(crate) imap: Vec<Arc<Injector<Reloading<Access, ImapProtocol>>>>,
+    /// One per POP3 listener on which a session may have started.
+    pub(crate) pop3: Vec<Arc<Injector<Reloading<Access, Pop3Protocol>>>>,
+}
+
+impl StreamHandler for ProxyAcceptor {
+    fn accept(
+        self: Arc<Self>,
+        from: NodeId,
+        head: Bytes,
+    ) -> BoxFuture<'static, Result<AcceptedStream, String>> {
+        Box::pin(async move {
+            let head = Handshake::decode(&head).ok_or("unsupported session proxy version")?;
+            let access = self.access.get();
+            let at = access.mail.accept_proxy(AccountId(head.account)).await?;
+            let answer = encoded(&HandshakeReply {
+                version: VERSION,
+                append_max_bytes: access.imap.max_append_size.bytes(),
+            });
+            let hold = self.start_session(&head, at).await?;
+            tracing::debug!(node = %from, client = %head.remote, account = head.account, "proxied session accepted");
+            Ok(AcceptedStream { response: answer, hold })
+        })
+    }
+}
+
+impl ProxyAcceptor {
+    /// Starts the session and returns its relay, or the reason for rejecting it.
+    async fn start_session(&self, head: &Handshake, at: AccountRef) -> Result<Relay, String> {
+        let (ours, theirs) = UnixStream::pair().map_err(|error| error.to_string())?;
+        let ends = (head.remote, head.local);
+        let begun = match head.protocol {
+            Protocol::Imap { jmap_access } => {
+                let injector = named(&self.imap, &head.listener, |injector| injector.name())?;
+                let protocol = Arc::clone(&injector);
+                injector
+                    .inject(theirs, ends, move |peer| {
+                        protocol.protocol().current().proxied(peer, at, jmap_access)
+                    })
+                    .await
+            }
+            Protocol::Pop3 => {
+                let injector = named(&self.pop3, &head.listener, |injector| injector.name())?;
+                let (protocol, account) = (Arc::clone(&injector), at.account);
+                injector
+                    .inject(theirs, ends, move |peer| protocol.protocol().current().proxied(peer, account))
+                    .await
+            }
+        };
+        begun.map_err(|error| match error {
+            Error::Full | Error::Stopping => error.to_string(),
+            error => {
+                tracing::warn!(%error, "cannot accept proxied session");
+                error.to_string()
+            }
+        })?;
+        let session = ours.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(ours));
+        let session = session.map_err(|error| error.to_string())?;
+        Ok(Box::new(move |stream| Box::pin(relay::run(session, stream))))
+    }
+}
+
+fn named<T>(all: &[Arc<T>], name: &str, of: impl Fn(&T) -> &'static str) -> Result<Arc<T>, String> {
+    let found = all.iter().find(|one| of(one) == name);
+    found.cloned().ok_or_else(|| format!("unknown listener '{name}'"))
+}

@@ -1,0 +1,129 @@
+//! The JMAP server (RFC 8620, RFC 8621, RFC 9425): the methods, blobs and push.
+//!
+//! The API crate authenticates a request and passes it to [`Jmap::serve`]. A node without the
+//! account's shard streams the request to a node that has it. The method calls of one request run in
+//! order on a blocking thread, after one read barrier.
+//!
+//! Invariants:
+//! - A login reaches only its own account. Every ID, also that of a blob, is looked up in it.
+//! - Nothing but the account's rows and the directory outlives a request, so any node can serve the
+//!   next one.
+//! - Submitted mail passes the same checks and limits as that of SMTP submission.
+//!
+//! ```no_run
+//! use estafette_smtp_server::Inbound;
+//! use estafette_jmap_server::Jmap;
+//! use estafette_egress::Net;
+//! use estafette_reactor::Current;
+//! use tokio::task::JoinSet;
+//!
+//! fn start(inbound: &Current<Inbound>, net: &Net, tasks: &mut JoinSet<()>) -> std::sync::Arc<Jmap> {
+//!     Jmap::start(inbound, net, tasks)
+//! }
+//! ```
+#![forbid(unsafe_code)]
+
+mod blob;
+mod context;
+mod email;
+mod error;
+mod http;
+mod identity;
+mod mailbox;
+mod methods;
+mod quota;
+mod settings;
+mod snooze;
+mod submission;
+mod unsubscribe;
+mod vacation;
+
+pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
+
+use estafette_egress::Net;
+use estafette_jmap::Pool;
+use estafette_mailstore::MailStore;
+use estafette_node::StreamService;
+use estafette_reactor::Current;
+use estafette_smtp_server::Inbound;
+use estafette_types::AccountId;
+use serde::{Deserialize, Serialize};
+use std::net::IpAddr;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+
+/// The most requests whose methods run at once on a node. Each occupies a blocking thread.
+const WORKERS_MAX: usize = 32;
+/// The memory for the bodies of all API requests that are arriving or waiting, in bytes.
+const BODIES_MAX_BYTES: usize = 256 << 20;
+/// The memory for all large responses that are being built or sent, in bytes.
+const RESPONSES_MAX_BYTES: usize = 1 << 30;
+
+/// The JMAP service of a node.
+pub struct Jmap {
+    mail: Arc<MailStore>,
+    inbound: Current<Inbound>,
+    net: Net,
+    workers: Arc<Semaphore>,
+    bodies: Arc<Semaphore>,
+    responses: Arc<Pool>,
+    slots: Arc<http::Slots>,
+}
+
+/// The author of a request.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct User {
+    /// The account.
+    pub account: AccountId,
+    /// The client's address, for the audit log and the message log.
+    pub client: IpAddr,
+    /// Whether the credential allows no changes.
+    pub is_read_only: bool,
+}
+
+/// An authenticated request, as the node that has the client's connection sees it.
+pub struct Login {
+    /// Its author.
+    pub user: User,
+    /// Whether the client uses HTTPS, which decides the URLs in the session object.
+    pub is_secure: bool,
+    /// Tells whether the credential is still valid. It is called after a body has arrived, and while
+    /// events or a blob are sent.
+    pub is_valid: Arc<dyn Fn() -> bool + Send + Sync>,
+}
+
+impl Jmap {
+    /// Starts serving the requests that other nodes proxy here, sending delayed mail and waking snoozed
+    /// mail, until `tasks` is aborted.
+    pub fn start(inbound: &Current<Inbound>, net: &Net, tasks: &mut JoinSet<()>) -> Arc<Jmap> {
+        let jmap = Arc::new(Jmap {
+            mail: Arc::clone(&inbound.get().mail),
+            inbound: inbound.clone(),
+            net: net.clone(),
+            workers: Arc::new(Semaphore::new(WORKERS_MAX)),
+            bodies: Arc::new(Semaphore::new(BODIES_MAX_BYTES)),
+            responses: Pool::new(RESPONSES_MAX_BYTES),
+            slots: Arc::default(),
+        });
+        jmap.mail.peers().network().handlers().register_stream(StreamService::Jmap, &jmap);
+        tasks.spawn(submission::run_schedule(Arc::clone(&jmap)));
+        jmap
+    }
+
+    /// The size limit of a new message and of an upload, in bytes.
+    fn message_max_bytes(&self) -> u64 {
+        self.inbound.get().settings.max_message_size.bytes().min(estafette_mailbox::OBJECT_BLOBS_MAX_BYTES)
+    }
+}
+
+/// A number that changes whenever `text` does, for states and IDs that are derived from data.
+fn digest(text: &str) -> u64 {
+    u64::from_be_bytes(blake3::hash(text.as_bytes()).as_bytes().first_chunk().copied().unwrap_or_default())
+}
+
+fn random<const N: usize>() -> Result<[u8; N], estafette_jmap::Error> {
+    let mut bytes = [0; N];
+    getrandom::fill(&mut bytes).map_err(|_| error::failure(estafette_mailstore::Error::Random))?;
+    Ok(bytes)
+}

@@ -1,0 +1,293 @@
+//! Creates submissions, and passes their messages to the submission pipeline.
+
+use super::{ATTEMPTS_MAX, Record, SUBMISSIONS, Stage, all, step};
+use crate::blob::Content;
+use crate::context::Context;
+use crate::error::{OrFail, unavailable};
+use crate::{identity, random};
+use estafette_jmap::email::{chunks, header_block};
+use estafette_jmap::submission::{Envelope, addresses_in};
+use estafette_jmap::{Capability, Error, Fields, Id, Object};
+use estafette_mailbox::{
+    AccountView, DeliveryId, Edit, Flags, HeldBlob, MailboxName, OBJECT_MAX_BYTES, ObjectKind,
+};
+use estafette_mailstore::ImportedMessage;
+use estafette_smtp_server::{Rejected, StoredMessage};
+use estafette_storage::now_ms;
+use estafette_types::{Address, BodyType, EmailId};
+
+/// How long a claim lasts, in ms. It is also the interval between attempts.
+const LEASE_MS: u64 = 120 * 1000;
+/// How long after its time a message is still tried, in ms.
+const RETRY_MAX_MS: u64 = 24 * 3600 * 1000;
+/// The room in a record for what is not its envelope, in bytes.
+const RECORD_MARGIN_BYTES: usize = 4096;
+/// The memory that a recipient takes in a response besides its address, in bytes.
+const RECIPIENT_RESPONSE_BYTES: usize = 2048;
+
+fn claim(queue_id: Option<[u8; 16]>) -> Result<Stage, Error> {
+    let now_ms = now_ms();
+    let queue_id =
+        queue_id.map_or_else(|| random().map(|random| StoredMessage::queue_id(now_ms, random)), Ok)?;
+    Ok(Stage::Sending { queue_id, retry_ms: now_ms + LEASE_MS })
+}
+
+/// Submits the message of a record, or only checks its envelope if the record is not claimed.
+fn submit(context: &Context, record: &Record) -> Result<Result<String, Rejected>, Error> {
+    let held = record.blob.ok_or(estafette_mailstore::Error::Unexpected).or_fail()?;
+    let blob = context.blob(&held.hash)?;
+    let (content, structure) = context.message(Content::stored(blob.clone()))?;
+    let mut envelope = record.envelope.to_smtp()?;
+    envelope.declared_size = Some(blob.len());
+    envelope.smtputf8 |= !header_block(&structure, &content, 0)?.is_ascii();
+    envelope.body_type = BodyType::SevenBit;
+    for chunk in chunks(&content, 0..blob.len()) {
+        if !chunk?.is_ascii() {
+            envelope.body_type = BodyType::EightBitMime;
+            break;
+        }
+    }
+    let message = StoredMessage { account: context.user.account, client: record.client, envelope, blob };
+    let (inbound, stage) = (context.jmap.inbound.get(), record.stage.clone());
+    context.wait(|_| async move {
+        match stage {
+            Stage::Sending { queue_id, .. } => inbound.submit(message, queue_id).await,
+            _ => inbound.check(&message).await.map(|()| String::new()),
+        }
+    })
+}
+
+fn set_error(rejected: &Rejected, context: &Context) -> Error {
+    let reply = rejected.reply();
+    match rejected {
+        _ if rejected.is_rate_limit() => Error::new("rateLimit", reply),
+        _ if reply.code == 552 => {
+            Error::new("tooLarge", reply).with("maxSize", context.jmap.message_max_bytes())
+        }
+        Rejected::Recipients(_, addresses) => {
+            Error::new("invalidRecipients", reply).with("invalidRecipients", addresses.clone())
+        }
+        _ if reply.code < 500 => unavailable(reply),
+        Rejected::Sender(_) => Error::new("forbiddenMailFrom", reply),
+        Rejected::Message(_) if reply.text.contains("not owned") => Error::new("forbiddenFrom", reply),
+        Rejected::Message(_) => Error::new("invalidEmail", reply),
+    }
+}
+
+/// Checks the properties of a new submission.
+fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
+    let (view, mut fields) = (context.view()?, Fields::properties(properties));
+    let identity = identity::find(context, &view, &fields.require::<String>("identityId")?)?;
+    let (identity_id, identity) =
+        identity.ok_or_else(|| Error::property("identityId", "no such identity"))?;
+    let number = context.created.number(Id::Email, &fields.require::<String>("emailId")?);
+    let email = number.map_or(Ok(None), |number| view.email(EmailId(number)).or_fail())?;
+    let email = email.ok_or_else(|| Error::property("emailId", "no such email"))?;
+    let envelope: Option<Envelope> = fields.take("envelope")?;
+    fields.finish()?;
+    let (content, structure) = context.message(Content::stored(context.blob(&email.blob)?))?;
+    let header = header_block(&structure, &content, 0)?;
+    // The pipeline makes the binding check. This one tells the user now, and not when a delay ends.
+    let originators = addresses_in(&header, &["Sender", "From"]);
+    let is_own =
+        |address: &Address| context.mail().directory().read().may_send_as(context.user.account, address);
+    if let Some(foreign) =
+        originators.iter().find(|text| !Address::parse(text).is_ok_and(|address| is_own(&address)))
+    {
+        return Err(Error::new("forbiddenFrom", format!("the account may not send as {foreign}")));
+    }
+    let sender = originators.into_iter().next().unwrap_or(identity.email);
+    let envelope = envelope.unwrap_or_else(|| Envelope::of_header(&header, sender));
+    let max = context.jmap.inbound.get().settings.max_recipients;
+    let envelope_bytes = serde_json::json!(envelope).to_string().len();
+    if envelope.rcpt_to.len() > max || envelope_bytes > OBJECT_MAX_BYTES - RECORD_MARGIN_BYTES {
+        let error = Error::new("tooManyRecipients", "send the message to fewer recipients at a time");
+        return Err(error.with("maxRecipients", max.min(envelope.rcpt_to.len().saturating_sub(1))));
+    }
+    // The response names each recipient up to twice. It is charged before the message is sent.
+    context.budget.spend(2 * envelope_bytes + envelope.rcpt_to.len() * RECIPIENT_RESPONSE_BYTES)?;
+    envelope.to_smtp()?;
+    let now_ms = now_ms();
+    let send_ms = envelope.release_ms(now_ms)?;
+    Ok(Record {
+        identity: identity_id,
+        email: email.id.0,
+        thread: email.thread.0,
+        envelope,
+        send_ms,
+        client: context.user.client,
+        stage: if send_ms > now_ms { Stage::Pending } else { claim(None)? },
+        queue_id: None,
+        blob: Some(HeldBlob { hash: email.blob, size: email.size }),
+    })
+}
+
+/// Records the outcome of a claimed submission. The first outcome stays, unless it is a failure.
+fn finish(context: &mut Context, id: u64, stage: &Stage) -> Result<Record, Error> {
+    step(context, id, &|record| {
+        if matches!(record.stage, Stage::Sent(_)) {
+            return Ok(None);
+        }
+        if let Stage::Sending { queue_id, .. } = record.stage {
+            record.queue_id = Some(queue_id);
+        }
+        record.stage = stage.clone();
+        Ok(Some(record.put(id)))
+    })
+}
+
+/// Removes `idempotencyKey` from the properties, and returns the ID that it stands for.
+fn keyed_id(context: &Context, properties: &mut Object) -> Result<Option<u64>, Error> {
+    const NAME: &str = "idempotencyKey";
+    match context.using.contains(&Capability::Webmail).then(|| properties.remove(NAME)).flatten() {
+        None | Some(serde_json::Value::Null) => Ok(None),
+        Some(serde_json::Value::String(key)) if !key.is_empty() => Ok(Some(crate::digest(&key))),
+        Some(_) => Err(Error::property(NAME, "expected a text that is not empty")),
+    }
+}
+
+/// Finds the submission that an earlier request with the same key has made. One that was cancelled or
+/// has failed is an error, so that its email is not filed as sent.
+fn earlier(view: &AccountView, id: u64) -> Result<Option<Record>, Error> {
+    let stored = view.object(ObjectKind::Submission, id).or_fail()?;
+    let Some(record) = stored.as_ref().map(Record::of).transpose()? else { return Ok(None) };
+    let reason = match &record.stage {
+        Stage::Cancelled => "the submission was cancelled",
+        Stage::Failed(reply) => reply.as_str(),
+        Stage::Pending | Stage::Sending { .. } | Stage::Sent(_) => return Ok(Some(record)),
+    };
+    Err(Error::new("alreadyExists", reason).with("existingId", Id::Submission.of(id)))
+}
+
+/// Stores a new submission, or returns the one that a concurrent request with the same key has stored.
+fn insert(context: &mut Context, id: u64, record: &Record) -> Result<Option<Record>, Error> {
+    for _ in 0..ATTEMPTS_MAX {
+        let view = context.view()?;
+        if let Some(first) = earlier(&view, id)? {
+            return Ok(Some(first));
+        }
+        let is_guarded = context.writes.is_guarded();
+        match context.edit_one(Some(view.states().of(SUBMISSIONS)), record.put(id)) {
+            Err(error) if error.kind == "stateMismatch" && !is_guarded => {}
+            result => return result.map(|_| None),
+        }
+    }
+    Err(unavailable("the submissions are changing too fast"))
+}
+
+/// Creates a submission, and sends its message unless it is delayed.
+pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u64, Record), Error> {
+    let keyed = keyed_id(context, &mut properties)?;
+    if let Some(id) = keyed
+        && let Some(first) = earlier(&context.view()?, id)?
+    {
+        return Ok((id, first));
+    }
+    let (id, record) = (keyed.unwrap_or(u64::from_be_bytes(random()?)), prepare(context, properties)?);
+    // A recipient may have room again, and a limit may have passed, when the time comes.
+    if record.stage == Stage::Pending
+        && let Err(rejected) = submit(context, &record)?
+        && rejected.reply().code >= 500
+    {
+        return Err(set_error(&rejected, context));
+    }
+    if keyed.is_none() {
+        context.edit_one(None, record.put(id))?;
+    } else if let Some(first) = insert(context, id, &record)? {
+        return Ok((id, first));
+    }
+    if record.stage == Stage::Pending {
+        return Ok((id, record));
+    }
+    // From here on, a failure of the server leaves the message to the schedule. Reporting it would make
+    // the client send the message a second time.
+    match submit(context, &record) {
+        Ok(Ok(reply)) => Ok((id, finish(context, id, &Stage::Sent(reply)).unwrap_or(record))),
+        Ok(Err(rejected)) if !rejected.may_be_delivered() => {
+            if keyed.is_some() {
+                // A repeated request may have seen the claim, and must be able to learn the outcome.
+                finish(context, id, &Stage::Failed(rejected.reply().to_string()))?;
+            } else {
+                context.edit_one(None, Edit::DestroyObject { kind: ObjectKind::Submission, id })?;
+            }
+            Err(set_error(&rejected, context))
+        }
+        Ok(Err(_)) | Err(_) => Ok((id, record)),
+    }
+}
+
+/// Tells the user that a delayed message was not sent, since no client may be watching.
+fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -> Result<(), Error> {
+    let recipients: String =
+        record.envelope.rcpt_to.iter().map(|path| format!("  {}\n", path.email)).collect();
+    let text = format!(
+        "Your message for {} was not sent to these recipients:\n\n{recipients}\nThe reason: {reply}\n",
+        estafette_jmap::date::utc(record.send_ms)
+    );
+    let hostname = context.jmap.inbound.get().hostname.to_string();
+    let properties = estafette_jmap::object(serde_json::json!({
+        "from": [{"name": "Mail Delivery System", "email": format!("MAILER-DAEMON@{hostname}")}],
+        "subject": "Your message was not sent", "header:Auto-Submitted": " auto-generated",
+        "bodyValues": {"1": {"value": text}},
+        "bodyStructure": {"partId": "1"},
+    }));
+    let draft = estafette_jmap::email::Draft {
+        now_ms: now_ms(),
+        random: u128::from_be_bytes(queue_id),
+        hostname: &hostname,
+    };
+    let texts = draft.compose(Fields::properties(properties))?.into_iter().flat_map(|piece| match piece {
+        estafette_jmap::email::Piece::Text(text) => text,
+        estafette_jmap::email::Piece::Blob { .. } => Vec::new(),
+    });
+    let id = DeliveryId { message: queue_id, recipient: u32::MAX };
+    let (at, message) =
+        (context.at, ImportedMessage { id, flags: Flags::default(), date_ms: None, body: texts.collect() });
+    context
+        .wait(|mail| async move { mail.import(at, MailboxName::inbox(), vec![message]).await })?
+        .or_fail()
+        .map(drop)
+}
+
+fn send_one(context: &mut Context, id: u64) -> Result<(), Error> {
+    let record = step(context, id, &|record| {
+        if record.due_ms().is_none_or(|due_ms| due_ms > now_ms()) {
+            return Err(Error::not_found());
+        }
+        let earlier = if let Stage::Sending { queue_id, .. } = record.stage { Some(queue_id) } else { None };
+        record.stage = claim(earlier)?;
+        Ok(Some(record.put(id)))
+    })?;
+    let Stage::Sending { queue_id, .. } = record.stage else { return Ok(()) };
+    let is_last = now_ms() > record.send_ms.saturating_add(RETRY_MAX_MS);
+    let reason = match submit(context, &record) {
+        Ok(Ok(reply)) => return finish(context, id, &Stage::Sent(reply)).map(drop),
+        Ok(Err(rejected)) if is_last || rejected.reply().code >= 500 => rejected.reply().to_string(),
+        Err(error) if is_last => format!("554 5.3.0 {}", error.description),
+        Ok(Err(_)) => return Ok(()),
+        Err(error) => return Err(error),
+    };
+    tracing::info!(account = %context.user.account, reason, "delayed message not sent");
+    match notify(context, &record, queue_id, &reason) {
+        Err(error) if error.ends_call() => Err(error),
+        _ => finish(context, id, &Stage::Failed(reason)).map(drop),
+    }
+}
+
+/// Sends the account's submissions whose time has come.
+pub(super) fn send_due(context: &mut Context) -> Result<(), Error> {
+    let view = context.view()?;
+    context.begin(&view, SUBMISSIONS, false);
+    let mut due = all(&view)?;
+    due.retain(|(_, record)| record.due_ms().is_some_and(|due_ms| due_ms <= now_ms()));
+    due.sort_by_key(|(_, record)| record.send_ms);
+    for (id, _) in due {
+        context.check_time()?;
+        match send_one(context, id) {
+            // It was cancelled, or another node has claimed it.
+            Err(error) if error.kind == "notFound" => {}
+            result => result?,
+        }
+    }
+    Ok(())
+}

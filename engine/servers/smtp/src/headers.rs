@@ -1,0 +1,169 @@
+//! The pipeline's step `add_headers`: Return-Path, Received, and the filter's result headers.
+//!
+//! Only this server may write its result headers, so copies that arrive with a message are removed.
+
+use crate::deliver::Variant;
+use crate::pipeline::{Content, Pipeline};
+use bytes::Bytes;
+use estafette_delivery::compose::{self, Text, Trace};
+use estafette_raft::NewBlob;
+use estafette_smtp::Reply;
+use estafette_spam_checks::explain::tag_notice;
+use estafette_spam_checks::network::has_authserv_id;
+use estafette_spam_checks::phishing::IMPERSONATION_HEADER;
+use estafette_spam_checks::verdict::{Class, DENYLIST, status_header};
+use estafette_spam_filter::{AUTHENTICATED_DOMAIN_HEADER, Group, ScanResult, TAG_HEADER, Unscanned};
+use estafette_storage::now_ms;
+
+/// The headers that only this server may add.
+const OWN_FIELDS: [&str; 14] = [
+    IMPERSONATION_HEADER,
+    TAG_HEADER,
+    AUTHENTICATED_DOMAIN_HEADER,
+    "X-Spam-Status",
+    "X-Spam-Flag",
+    "X-Virus-Status",
+    "X-Envelope-From",
+    "X-Envelope-To",
+    "X-Client-Address",
+    "X-Client-HELO",
+    "X-Allowlist-Reason",
+    "X-Denylist-Reason",
+    "X-Queue-ID",
+    "Return-Path",
+];
+
+/// The initial buffer size for the result headers.
+const FIELDS_USUAL_BYTES: usize = 1024;
+
+impl Pipeline<'_> {
+    /// Builds the variant of the message for each group of recipients.
+    pub(crate) async fn add_headers<'a>(
+        &self,
+        content: Content,
+        scan: Option<&ScanResult>,
+        groups: &'a [Group],
+    ) -> Result<Vec<Variant<'a>>, Reply> {
+        let unfiltered = |blob| Ok(vec![Variant { group: None, blob }]);
+        let blobs = match (content, scan) {
+            (Content::Memory(text), None) => {
+                return unfiltered(NewBlob::of(text.under(self.trace_headers())));
+            }
+            (Content::Memory(text), Some(scan)) => {
+                groups.iter().map(|group| self.with_results(text.clone(), scan, group)).collect()
+            }
+            (Content::Spooled(blob, Some(prefix)), Some(scan)) => {
+                self.rewrite_headers(&blob, &prefix, scan, groups).await?
+            }
+            (Content::Spooled(blob, _), _) => return unfiltered(blob),
+        };
+        Ok(groups.iter().zip(blobs).map(|(group, blob)| Variant { group: Some(group), blob }).collect())
+    }
+
+    fn with_results(&self, mut text: Text, scan: &ScanResult, group: &Group) -> NewBlob {
+        let tag = group.marking.as_ref().map(|marking| marking.tag.as_str());
+        if let Some(marking) = &group.marking {
+            text.tag_subject(&marking.tag);
+            if let Some(warning) = warning(&marking.warning, marking.adds_reason.then_some(group)) {
+                text.prepend_warning(&warning, self.queue_id);
+            }
+        }
+        let results = self.result_headers(scan, group, tag, group.impersonation.as_deref(), true);
+        NewBlob::of(text.under(self.trace_headers().into_iter().chain([results])))
+    }
+
+    /// Return-Path and Received (RFC 5321 §4.4).
+    pub(crate) fn trace_headers(&self) -> [Bytes; 2] {
+        let received = compose::received(&Trace {
+            hello: &self.client.hello,
+            remote: self.remote.to_canonical(),
+            hostname: &self.inbound.hostname,
+            protocol: self.client.protocol(self.envelope.smtputf8),
+            tls: self.client.tls.as_ref(),
+            id: self.queue_id,
+            envelope: self.envelope,
+            time_ms: now_ms(),
+        });
+        [compose::return_path(&self.envelope.reverse_path), received]
+    }
+
+    /// Removes incoming copies of the headers that only this server may write.
+    pub(crate) fn remove_forged(&self, text: &mut Text) {
+        if self.is_filtered() || self.client.identity.is_some() {
+            text.remove_fields(|field| {
+                OWN_FIELDS.iter().any(|own| field.is(own))
+                    || (field.is("Authentication-Results")
+                        && has_authserv_id(field.value(), &self.inbound.hostname))
+            });
+        } else {
+            // Otherwise a sender could choose the domain that spam reports are charged to, or write
+            // the webmail's warning.
+            let takes_reports = self.inbound.antispam.settings().enabled;
+            text.remove_fields(|field| {
+                field.is(IMPERSONATION_HEADER) || (takes_reports && field.is(AUTHENTICATED_DOMAIN_HEADER))
+            });
+        }
+    }
+
+    /// Builds the filter's result headers. `is_private` means that only this group gets them, so
+    /// they may reveal its lists. `tag` is the prefix that the subject got.
+    pub(crate) fn result_headers(
+        &self,
+        scan: &ScanResult,
+        group: &Group,
+        tag: Option<&str>,
+        impersonation: Option<&str>,
+        is_private: bool,
+    ) -> Bytes {
+        let mut fields = Vec::with_capacity(FIELDS_USUAL_BYTES);
+        let mut add = |name, text: &str| compose::add_field(&mut fields, name, text);
+        if let Some(results) = &scan.auth_results {
+            add("Authentication-Results", results);
+        }
+        add("X-Spam-Status", &status_header(&group.results, &group.policy, &group.verdict));
+        if group.verdict.class != Class::Ham {
+            add("X-Spam-Flag", "YES");
+        }
+        if let Some(warning) = impersonation {
+            add(IMPERSONATION_HEADER, warning);
+        }
+        if let Some(tag) = tag {
+            add(TAG_HEADER, tag);
+        }
+        match scan.unscanned {
+            Some(Unscanned::NoAnswer) => {
+                add("X-Virus-Status", "not scanned: the virus scanner did not respond")
+            }
+            Some(Unscanned::TooLarge) => {
+                add("X-Virus-Status", "not scanned completely: the message is too large")
+            }
+            None => {}
+        }
+        if let Some(domain) = &scan.authenticated {
+            add(AUTHENTICATED_DOMAIN_HEADER, domain);
+        }
+        if is_private && group.verdict.class == Class::Ham && group.verdict.decided_by.is_some() {
+            add("X-Allowlist-Reason", &group.verdict.reason);
+        }
+        if is_private && group.verdict.decided_by.as_deref() == Some(DENYLIST) {
+            add("X-Denylist-Reason", &group.verdict.reason);
+        }
+        add("X-Envelope-From", &format!("<{}>", self.envelope.reverse_path));
+        // With several recipients, the header would disclose them to each other.
+        if let [only] = self.envelope.recipients.as_slice() {
+            add("X-Envelope-To", &format!("<{}>", only.path));
+        }
+        add("X-Client-Address", &self.remote.to_canonical().to_string());
+        add("X-Client-HELO", &self.client.hello);
+        add("X-Queue-ID", self.queue_id);
+        fields.into()
+    }
+}
+
+/// Returns `text`, followed by the reason for the verdict of `explained`. An empty text gives `None`.
+pub(crate) fn warning(text: &str, explained: Option<&Group>) -> Option<String> {
+    (!text.is_empty()).then(|| match explained {
+        Some(group) => format!("{text}\r\n\r\n{}", tag_notice(&group.verdict, &group.results)),
+        None => text.to_owned(),
+    })
+}

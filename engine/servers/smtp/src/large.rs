@@ -1,0 +1,200 @@
+//! Large messages, which are spooled to disk while they arrive.
+//!
+//! The header must be written before the filter has seen the whole message, so it is based on a
+//! scan of the beginning. If the rescan changes the result, or the results differ between
+//! recipients, the message is copied under another header. A warning text is added by the same
+//! copy. This happens at most four times, regardless of the number of recipients (decision 027).
+
+use crate::headers::warning;
+use crate::pipeline::{Content, Pipeline, Transaction};
+use crate::replies;
+use bytes::Bytes;
+use estafette_delivery::compose::{Text, encoded_words};
+use estafette_mailstore::{Error, Spool};
+use estafette_raft::NewBlob;
+use estafette_smtp::Reply;
+use estafette_spam_filter::{Disposition, Group, ScanResult};
+
+/// Bytes that are copied at once.
+const COPY_BYTES: usize = 1024 * 1024;
+
+/// A message that is still arriving. Dropping it removes what was written.
+pub(crate) enum Partial {
+    /// Nothing is written before the header is complete.
+    Header(Vec<Bytes>),
+    Spooling(Box<Spool>, Option<Box<Prefix>>),
+}
+
+/// What is kept of the beginning of a filtered message.
+pub(crate) struct Prefix {
+    /// Taken by the rescan.
+    pub(crate) scan: Option<Box<ScanResult>>,
+    /// The header as it was received.
+    received: Text,
+    /// Return-Path and Received.
+    trace_headers: [Bytes; 2],
+    /// The whole header as it was spooled.
+    written: Bytes,
+}
+
+/// What surrounds the spooled body, which begins with its empty line.
+struct Frame {
+    /// The header, and the part with the warning if there is one.
+    head: Bytes,
+    /// The closing boundary if there is a warning.
+    tail: Bytes,
+}
+
+impl Pipeline<'_> {
+    /// Adds the next pieces of a message.
+    pub(crate) async fn spool(
+        &self,
+        partial: Partial,
+        pieces: Vec<Bytes>,
+        transaction: &Transaction,
+    ) -> Result<Partial, Reply> {
+        let (mut spool, prefix, pieces) = match partial {
+            Partial::Spooling(spool, prefix) => (spool, prefix, pieces),
+            Partial::Header(mut before) => {
+                before.extend(pieces);
+                let text = Text::split(before);
+                if text.is_open() {
+                    return Ok(Partial::Header(text.into_pieces()));
+                }
+                let text = self.check_header(text).await?;
+                let spool = Spool::new(self.inbound.mail.store()).map_err(replies::of_error)?;
+                let (prefix, pieces) = self.begin(text, transaction).await?;
+                (Box::new(spool), prefix, pieces)
+            }
+        };
+        let spool = blocking(move || spool.push(&pieces).map(|()| spool)).await?;
+        Ok(Partial::Spooling(spool, prefix))
+    }
+
+    pub(crate) async fn finish_spooling(
+        &self,
+        partial: Partial,
+        rest: Vec<Bytes>,
+        transaction: &Transaction,
+    ) -> Result<Content, Reply> {
+        match self.spool(partial, rest, transaction).await? {
+            Partial::Spooling(spool, prefix) => {
+                Ok(Content::Spooled(blocking(move || spool.finish()).await?, prefix))
+            }
+            // The whole message is header.
+            Partial::Header(pieces) => self.check_header(Text::split(pieces)).await.map(Content::Memory),
+        }
+    }
+
+    /// Scans the beginning of a message, and returns it under the header for its first recipient.
+    async fn begin(
+        &self,
+        text: Text,
+        transaction: &Transaction,
+    ) -> Result<(Option<Box<Prefix>>, Vec<Bytes>), Reply> {
+        if !self.is_filtered() {
+            return Ok((None, text.under(self.trace_headers())));
+        }
+        let recipients = self.resolve_early(transaction);
+        let scan = self.scan_text(&text, &recipients, false).await;
+        let groups = self.apply_policies(&scan, &recipients)?;
+        let mut pieces = text.pieces();
+        // Copied, so that the receive buffer can be freed.
+        let received =
+            Text::split(Vec::from_iter(pieces.next().map(|header| Bytes::copy_from_slice(header))));
+        let mut prefix =
+            Prefix { scan: None, received, trace_headers: self.trace_headers(), written: Bytes::new() };
+        if let Some(first) = groups.first() {
+            prefix.written = self.frame_for(first, &groups, &prefix, &scan, None).head;
+        }
+        let pieces = [prefix.written.clone()].into_iter().chain(pieces.cloned()).collect();
+        Ok((Some(Box::new(Prefix { scan: Some(scan), ..prefix })), pieces))
+    }
+
+    /// One blob for each group, with the header that the complete scan calls for.
+    pub(crate) async fn rewrite_headers(
+        &self,
+        blob: &NewBlob,
+        prefix: &Prefix,
+        scan: &ScanResult,
+        groups: &[Group],
+    ) -> Result<Vec<NewBlob>, Reply> {
+        let mut blobs: Vec<NewBlob> = Vec::with_capacity(groups.len());
+        for group in groups {
+            if let Some((_, shared)) = groups.iter().zip(&blobs).find(|(other, _)| share_blob(other, group)) {
+                blobs.push(shared.clone());
+                continue;
+            }
+            let frame = self.frame_for(group, groups, prefix, scan, Some(blob));
+            let (store, blob, from) =
+                (self.inbound.mail.store().clone(), blob.clone(), prefix.written.len() as u64);
+            blobs.push(match frame.head == prefix.written {
+                true => blob,
+                false => blocking(move || copy(Spool::new(&store)?, frame, &blob, from)).await?,
+            });
+        }
+        Ok(blobs)
+    }
+
+    /// The frame for `group` and for the groups that share its blob. It has a warning only with the
+    /// complete `blob`, from whose hash the MIME boundary is made.
+    fn frame_for(
+        &self,
+        group: &Group,
+        all: &[Group],
+        prefix: &Prefix,
+        scan: &ScanResult,
+        blob: Option<&NewBlob>,
+    ) -> Frame {
+        let sharing = || all.iter().filter(|other| share_blob(other, group));
+        let is_private = sharing().count() == 1;
+        let (mut received, mut tag, mut wrapped) = (prefix.received.clone(), None, None);
+        let defaults = self.inbound.antispam.settings();
+        if let Some(own) = &group.marking {
+            // A copy for each marking would be unbounded, so recipients who differ get the default.
+            let others = || sharing().filter_map(|other| other.marking.as_ref());
+            let subject_tag = match others().all(|other| other.tag == own.tag) {
+                true => own.tag.clone(),
+                false => encoded_words(&defaults.tag),
+            };
+            let is_common = others().all(|other| other.warning == own.warning);
+            let text = if is_common { &own.warning } else { &defaults.tag_text };
+            // The reason may name an entry of the recipient's own denylist.
+            let text = warning(text, (own.adds_reason && is_private).then_some(group));
+            received.tag_subject(&subject_tag);
+            tag = Some(subject_tag);
+            if let Some((text, blob)) = text.zip(blob) {
+                wrapped = received.wrap_header(&text, self.queue_id, &blob.hash().0);
+            }
+        }
+        let [before, tail] = wrapped.unwrap_or_default();
+        // Otherwise the sender could suppress a warning by naming another recipient first.
+        let impersonation = sharing().find_map(|other| other.impersonation.as_deref());
+        let results = self.result_headers(scan, group, tag.as_deref(), impersonation, is_private);
+        let header = prefix.trace_headers.iter().chain([&results]).chain(received.pieces().next());
+        Frame { head: header.chain([&before]).flatten().copied().collect(), tail }
+    }
+}
+
+fn share_blob(one: &Group, other: &Group) -> bool {
+    let key = |group: &Group| (group.verdict.class, group.disposition == Disposition::Tag);
+    key(one) == key(other)
+}
+
+/// Writes `blob` from the offset `from`, within `frame`. Blocks.
+fn copy(mut into: Spool, frame: Frame, blob: &NewBlob, from: u64) -> Result<NewBlob, Error> {
+    metrics::counter!("estafette_filter_header_rewrites_total").increment(1);
+    into.push(&[frame.head])?;
+    for start in (from..blob.len()).step_by(COPY_BYTES) {
+        into.push(&blob.read(start..start + COPY_BYTES as u64)?)?;
+    }
+    into.push(&[frame.tail])?;
+    into.finish()
+}
+
+/// Runs disk I/O on a blocking thread. A panic there has been logged.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Reply> {
+    tokio::task::spawn_blocking(work).await.map_err(|_| replies::temporary())?.map_err(replies::of_error)
+}

@@ -1,0 +1,118 @@
+//! Inbound mail: serves SMTP, submission and LMTP sessions.
+//!
+//! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in
+//! `pipeline`: receive, resolve, scan, decide, add headers, take reports, deliver, record, reply.
+//! `large` spools a message to disk while it arrives, before it enters that pipeline.
+//! `submission` checks the addresses that an authenticated user sends as. `log` describes mail
+//! to the message log. `stored` submits a message from the store, for JMAP and CalDAV.
+//!
+//! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
+//!
+//! ```no_run
+//! use estafette_smtp_server::{Inbound, Kind};
+//! use estafette_reactor::{Current, Listener, Sessions};
+//!
+//! async fn serve_mx(inbound: Current<Inbound>, listener: Listener, sessions: &Sessions) {
+//!     Inbound::serve(&inbound, Kind::Mx, listener, sessions).await;
+//! }
+//! ```
+#![forbid(unsafe_code)]
+
+mod deliver;
+mod headers;
+mod large;
+mod limits;
+mod log;
+mod observer;
+mod pipeline;
+mod replies;
+mod reports;
+mod retries;
+mod session;
+mod settings;
+mod stored;
+mod submission;
+#[cfg(test)]
+mod tests;
+
+pub use estafette_smtp::server::Kind;
+pub use observer::{DeliveryObserver, Observer};
+pub use retries::Retries;
+pub use settings::Settings;
+pub use stored::{Rejected, StoredMessage, Submitter};
+
+use estafette_auth::Authenticator;
+use estafette_delivery::Acceptor;
+use estafette_mailstore::MailStore;
+use estafette_reactor::{Current, Listener, Sessions};
+use estafette_sending_limits::Limiter;
+use estafette_smtp::server::{ServerConfig, TlsMode};
+use estafette_spam_filter::Antispam;
+use futures_util::future::BoxFuture;
+use session::SmtpProtocol;
+use std::sync::Arc;
+
+/// What the SMTP sessions of a node share.
+pub struct Inbound {
+    /// The `[smtp]` settings.
+    pub settings: Settings,
+    /// The name in greetings and in Received headers.
+    pub hostname: Arc<str>,
+    /// The size in bytes from which a message is spooled to disk.
+    pub spool_threshold: usize,
+    /// The mailboxes.
+    pub mail: Arc<MailStore>,
+    /// Checks logins.
+    pub auth: Arc<Authenticator>,
+    /// The spam filter.
+    pub antispam: Arc<Antispam>,
+    /// Takes DMARC and TLS reports, and counts messages for those that are sent.
+    pub reports: Arc<estafette_dmarc_tlsrpt::Reports>,
+    /// Warns the owners of nearly full mailboxes.
+    pub notifier: Arc<estafette_delivery::notices::Notifier>,
+    /// The sending limits of users.
+    pub limiter: Arc<Limiter>,
+    /// Resolves recipients and delivers.
+    pub acceptor: Acceptor,
+    /// Recognises the retries of deferred messages.
+    pub retries: Arc<Retries>,
+    /// Is told of delivered mail whose author is known.
+    pub observer: Observer,
+}
+
+impl Inbound {
+    /// Serves a listener. The future ends when the node stops and its sessions have drained.
+    pub fn serve(
+        inbound: &Current<Inbound>,
+        kind: Kind,
+        listener: Listener,
+        sessions: &Sessions,
+    ) -> BoxFuture<'static, ()> {
+        let tls = listener.implicit_tls;
+        Box::pin(sessions.serve(inbound.protocol(move |inbound| inbound.protocol(kind, tls)), listener))
+    }
+
+    fn protocol(self: &Arc<Self>, kind: Kind, implicit_tls: bool) -> SmtpProtocol {
+        let smtp = &self.settings;
+        let mut config = ServerConfig::new(kind, &*self.hostname);
+        config.tls = if implicit_tls { TlsMode::Implicit } else { TlsMode::StartTls };
+        config.require_tls_for_auth = !self.auth.allows_plaintext();
+        config.offer_scram = self.auth.offers_scram();
+        config.limits.recipients = smtp.max_recipients;
+        config.limits.mails = u32::try_from(smtp.max_messages).unwrap_or(u32::MAX);
+        config.limits.body.size = smtp.max_message_size.bytes();
+        config.limits.body.header = smtp.max_header_size.as_usize();
+        config.limits.body.normalize_newlines |= smtp.normalize_bare_newlines;
+        config.limits.part_from = self.spool_threshold;
+        config.times.command = smtp.command_timeout.get();
+        config.times.data = smtp.data_timeout.get();
+        config.times.data_rate_min = u32::try_from(smtp.min_data_rate.bytes()).unwrap_or(u32::MAX);
+        let name = match kind {
+            Kind::Mx => "smtp",
+            Kind::Submission if implicit_tls => "submissions",
+            Kind::Submission => "submission",
+            Kind::Lmtp => "lmtp",
+        };
+        SmtpProtocol { name, inbound: Arc::clone(self), config: Arc::new(config) }
+    }
+}

@@ -1,0 +1,295 @@
+//! The inbound pipeline: one function of named steps, from the end of DATA to the reply.
+//!
+//! Each step returns a value and calls no earlier step. A recipient is resolved once, at RCPT; its
+//! route is resolved again only if the directory has changed since.
+
+use crate::deliver::Delivered;
+use crate::large::{Partial, Prefix};
+use crate::retries::{Attempt, Fingerprint};
+use crate::{Inbound, replies};
+use bytes::Bytes;
+use estafette_delivery::compose::Text;
+use estafette_delivery::{Outcome, Route};
+use estafette_directory::Targets;
+use estafette_message_log::{Message, QueueId};
+use estafette_raft::NewBlob;
+use estafette_smtp::Reply;
+use estafette_smtp::server::{Kind, Peer as Client};
+use estafette_spam_filter::{
+    Caller, Group, MailTransaction, Refusal, ResolvedRecipient, ScanInput, ScanResult,
+};
+use estafette_types::{Envelope, ForwardPath};
+use std::net::IpAddr;
+use std::sync::OnceLock;
+
+/// The most targets whose routes a session keeps between RCPT and DATA. Further recipients are resolved
+/// again, so that a client cannot fill memory by naming large groups.
+const KEPT_TARGETS_MAX: usize = 4096;
+
+/// What a session remembers from MAIL to the end of the message (RFC 5321 §3.3).
+#[derive(Default)]
+pub(crate) struct Transaction {
+    /// The queue ID, which is made when it is first needed.
+    pub(crate) id: Option<QueueId>,
+    pub(crate) greylist: MailTransaction,
+    /// The remote recipients so far, as the sending limits count them.
+    pub(crate) sending: estafette_sending_limits::Counts,
+    /// The first accepted recipients, in order.
+    routes: Vec<(ForwardPath, Route)>,
+    targets: usize,
+}
+
+impl Transaction {
+    /// Keeps the route of an accepted recipient.
+    pub(crate) fn accept(&mut self, path: &ForwardPath, route: Route) {
+        let count = |targets: &Targets| targets.mailboxes.len() + targets.outside.len();
+        self.targets = self.targets.saturating_add(route.targets.as_ref().map_or(0, count).max(1));
+        if self.targets <= KEPT_TARGETS_MAX {
+            self.routes.push((path.clone(), route));
+        }
+    }
+}
+
+/// One message, and where it comes from.
+pub(crate) struct Pipeline<'a> {
+    pub(crate) inbound: &'a Inbound,
+    pub(crate) kind: Kind,
+    pub(crate) remote: IpAddr,
+    pub(crate) client: &'a Client,
+    pub(crate) envelope: &'a Envelope,
+    pub(crate) id: QueueId,
+    /// The displayed form of `id`.
+    pub(crate) queue_id: &'a str,
+    /// The description for the message log, once the content has been scanned.
+    pub(crate) message: OnceLock<Message>,
+    /// The reasons of the filter, if it rejects or defers the message.
+    pub(crate) refusal: OnceLock<Refusal>,
+}
+
+/// The content of a received message.
+pub(crate) enum Content {
+    /// In memory, without this server's headers.
+    Memory(Text),
+    /// On disk, under the headers that were added when its beginning arrived. A filtered message has
+    /// the result of scanning that beginning.
+    Spooled(NewBlob, Option<Box<Prefix>>),
+}
+
+impl Content {
+    /// A cheap copy whose body stays as it was received, whatever warning a recipient's policy adds.
+    pub(crate) fn unmarked(&self) -> Content {
+        match self {
+            Content::Memory(text) => Content::Memory(text.clone()),
+            Content::Spooled(blob, _) => Content::Spooled(blob.clone(), None),
+        }
+    }
+}
+
+/// The recipients of the envelope, in order.
+pub(crate) struct Recipients {
+    pub(crate) routes: Vec<Route>,
+    pub(crate) addresses: Vec<String>,
+    /// Empty if the message is not filtered.
+    pub(crate) resolved: Vec<ResolvedRecipient>,
+    /// The accounts that count as recipients, sorted. Empty if the message is not filtered.
+    pub(crate) accounts: Vec<u64>,
+}
+
+impl Pipeline<'_> {
+    /// Processes a complete message of `size` bytes, whose last pieces are `rest`. Returns one reply per
+    /// recipient for LMTP, and otherwise one for all.
+    ///
+    /// # Errors
+    /// The reply with which the whole message is rejected before any delivery.
+    pub(crate) async fn run(
+        &self,
+        transaction: Transaction,
+        partial: Option<Partial>,
+        rest: Vec<Bytes>,
+        size: u64,
+    ) -> Result<Vec<Reply>, Reply> {
+        let mut content = self.receive(&transaction, partial, rest).await?;
+        let recipients = self.resolve(transaction.routes);
+        let admission = self.admit(&recipients, size).await?;
+        let scan = self.scan(&mut content, &recipients).await;
+        let message = self.message.get_or_init(|| self.describe(&content, scan.as_deref(), size));
+        let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
+        // LMTP has a reply for each recipient.
+        let key = Fingerprint::of(message).filter(|_| self.kind != Kind::Lmtp);
+        let retriable = key.map(|key| (key, content.unmarked()));
+        let variants = self.add_headers(content, scan.as_deref(), &groups).await?;
+        let taken = self.take_reports(&variants, scan.as_deref()).await?;
+        let blob = variants.first().map(|variant| variant.blob.clone());
+        let earlier = match &retriable {
+            Some((key, content)) => self.inbound.retries.earlier(*key, content).await,
+            None => None,
+        };
+        let delivered =
+            self.deliver(variants, scan.as_deref(), &recipients, (&taken, earlier.as_ref()), message).await;
+        if let Some((key, content)) = &retriable {
+            Box::pin(self.note_attempt(*key, content, earlier, &recipients, &delivered)).await;
+        }
+        self.count_for_reports(scan.as_deref(), &groups, &delivered);
+        self.tell_observer(blob.as_ref(), scan.as_deref(), &groups, &recipients, &delivered);
+        self.count(admission, blob.filter(|_| delivered.outcomes.iter().all(Outcome::is_done)), &recipients);
+        self.record(scan, &groups, recipients, &delivered, size);
+        Ok(self.reply(&delivered))
+    }
+
+    /// Collects the message, and checks its header.
+    async fn receive(
+        &self,
+        transaction: &Transaction,
+        partial: Option<Partial>,
+        rest: Vec<Bytes>,
+    ) -> Result<Content, Reply> {
+        match partial {
+            Some(partial) => self.finish_spooling(partial, rest, transaction).await,
+            None => self.check_header(Text::split(rest)).await.map(Content::Memory),
+        }
+    }
+
+    /// Finds the end of the header, rejects a mail loop, checks and completes a submission, and
+    /// removes forged result headers.
+    pub(crate) async fn check_header(&self, mut text: Text) -> Result<Text, Reply> {
+        // The MTA in front of LMTP has had its say, so a header that it ended stays as it is.
+        if self.kind != Kind::Lmtp || !text.has_separator() {
+            text.end_header();
+        }
+        if text.hops() > self.inbound.settings.max_hops {
+            return Err(Reply::new(554, (5, 4, 6), "Error: too many hops"));
+        }
+        if let Some(identity) = &self.client.identity {
+            self.check_submission(&mut text, identity.account).await?;
+        }
+        self.remove_forged(&mut text);
+        Ok(text)
+    }
+
+    /// [`Pipeline::resolve`] for a transaction that goes on.
+    pub(crate) fn resolve_early(&self, transaction: &Transaction) -> Recipients {
+        self.resolve(transaction.routes.clone())
+    }
+
+    /// Pairs each recipient with its route from RCPT, and finds whose filter policy applies.
+    fn resolve(&self, known: Vec<(ForwardPath, Route)>) -> Recipients {
+        let paths = || self.envelope.recipients.iter().map(|recipient| &recipient.path);
+        let (mut known, relay) = (known.into_iter(), self.client.identity.is_some());
+        let route = |path: &ForwardPath| {
+            let known = known.next().filter(|(of, _)| of == path).map(|(_, route)| route);
+            self.inbound.acceptor.refresh(known, path, relay)
+        };
+        let routes: Vec<Route> = paths().map(route).collect();
+        let nobody = Targets::default();
+        let for_filter = |(path, route): (&ForwardPath, &Route)| {
+            self.inbound.antispam.resolved_recipient(path, route.targets.as_ref().unwrap_or(&nobody))
+        };
+        let resolved: Vec<_> =
+            if self.is_filtered() { paths().zip(&routes).map(for_filter).collect() } else { Vec::new() };
+        let mut accounts: Vec<u64> = resolved.iter().flat_map(ResolvedRecipient::counted).collect();
+        accounts.sort_unstable();
+        accounts.dedup();
+        Recipients { addresses: paths().map(ToString::to_string).collect(), routes, resolved, accounts }
+    }
+
+    /// Runs the filter's checks, once for all recipients. `None` if the message is not filtered.
+    async fn scan(&self, content: &mut Content, recipients: &Recipients) -> Option<Box<ScanResult>> {
+        match content {
+            Content::Memory(text) if self.is_filtered() => Some(self.scan_text(text, recipients, true).await),
+            Content::Memory(_) => None,
+            Content::Spooled(blob, prefix) => {
+                let mut scan = prefix.as_mut()?.scan.take()?;
+                self.inbound.antispam.rescan(&mut scan, &self.caller(), &recipients.addresses, blob).await;
+                Some(scan)
+            }
+        }
+    }
+
+    /// Scans a message in memory, or the beginning of a large one.
+    pub(crate) async fn scan_text(
+        &self,
+        text: &Text,
+        recipients: &Recipients,
+        is_whole: bool,
+    ) -> Box<ScanResult> {
+        let input = ScanInput {
+            client: self.remote.to_canonical(),
+            hello: self.client.hello.clone(),
+            sender: self.envelope.reverse_path.to_string(),
+            recipients: recipients.addresses.clone(),
+            accounts: recipients.accounts.clone(),
+            pieces: text.pieces().cloned().collect(),
+            is_whole,
+        };
+        self.inbound.antispam.scan_message(input).await
+    }
+
+    /// Groups the recipients by disposition. Rejects the message if the virus scan failed, or if
+    /// greylisting waited for a signature that it lacks.
+    fn decide(
+        &self,
+        scan: Option<&ScanResult>,
+        recipients: &Recipients,
+        greylist: MailTransaction,
+    ) -> Result<Vec<Group>, Reply> {
+        let groups = scan.map(|scan| self.apply_policies(scan, recipients)).transpose()?;
+        let authenticated = scan.and_then(|scan| scan.authenticated.as_deref());
+        self.inbound.antispam.finish_greylisting(&self.caller(), greylist, authenticated)?;
+        Ok(groups.unwrap_or_default())
+    }
+
+    pub(crate) fn apply_policies(
+        &self,
+        scan: &ScanResult,
+        recipients: &Recipients,
+    ) -> Result<Vec<Group>, Reply> {
+        let (antispam, sender) = (&self.inbound.antispam, self.envelope.reverse_path.to_string());
+        let groups = antispam.decide(scan, &sender, &recipients.addresses, &recipients.resolved);
+        antispam.check_virus_scan(&self.caller(), scan, &groups)?;
+        Ok(groups)
+    }
+
+    /// Records a message that the client will retry, or that it has retried with success.
+    async fn note_attempt(
+        &self,
+        key: Fingerprint,
+        content: &Content,
+        earlier: Option<Attempt>,
+        recipients: &Recipients,
+        delivered: &Delivered,
+    ) {
+        match (delivered.outcomes.iter().find(|outcome| !outcome.is_done()), earlier) {
+            (Some(Outcome::Failed(problem)), earlier) if problem.is_transient() => {
+                let outcomes = recipients.addresses.iter().zip(delivered.received());
+                self.inbound.retries.deferred(key, content, (self.id.0, earlier), outcomes.collect()).await;
+            }
+            (None, Some(earlier)) => self.inbound.retries.accepted(key, earlier, &recipients.addresses),
+            _ => {}
+        }
+    }
+
+    /// With one reply for all recipients, a failure of any makes the client retry the whole message.
+    fn reply(&self, delivered: &Delivered) -> Vec<Reply> {
+        let reply = |outcome: &Outcome| match outcome {
+            Outcome::Done | Outcome::Sieve(_) => Reply::accepted(self.queue_id),
+            Outcome::Failed(problem) => replies::of_problem(problem),
+        };
+        if self.kind == Kind::Lmtp {
+            return delivered.outcomes.iter().map(reply).collect();
+        }
+        let failed = delivered.outcomes.iter().find(|outcome| !outcome.is_done());
+        vec![reply(failed.unwrap_or(&Outcome::Done))]
+    }
+
+    pub(crate) fn is_filtered(&self) -> bool {
+        let filter = self.inbound.antispam.settings();
+        filter.enabled
+            && self.client.identity.is_none()
+            && (self.kind == Kind::Mx || (self.kind == Kind::Lmtp && filter.lmtp))
+    }
+
+    pub(crate) fn caller(&self) -> Caller<'_> {
+        let (hello, sender) = (&self.client.hello, &self.envelope.reverse_path);
+        Caller { client: self.remote, hello, sender, refusal: &self.refusal }
+    }
+}

@@ -1,0 +1,86 @@
+//! The pipeline's step `take_reports`, and the counts for DMARC aggregate reports.
+
+use crate::deliver::{Delivered, Variant};
+use crate::pipeline::Pipeline;
+use crate::{Inbound, replies};
+use estafette_delivery::{Outcome, ReportAddress};
+use estafette_smtp::Reply;
+use estafette_smtp::server::Kind;
+use estafette_spam_filter::{Group, ScanResult};
+use estafette_types::{ForwardPath, Recipient, ReversePath};
+
+/// What the message log says about a recipient whose message was taken.
+pub(crate) const STORED: &str = "stored as a DMARC or TLS report";
+
+/// Returns the outcome that a recipient has unless its delivery gives another.
+pub(crate) fn outcome(taken: &[usize], index: usize) -> Outcome {
+    if taken.contains(&index) { Outcome::Sieve(STORED.to_owned()) } else { Outcome::Done }
+}
+
+pub(crate) fn is_taken(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Sieve(done) if done == STORED)
+}
+
+impl Inbound {
+    pub(crate) fn report_address(&self, recipient: &Recipient) -> Option<ReportAddress> {
+        match &recipient.path {
+            ForwardPath::Address(address) if ReportAddress::is_named(address) => {
+                ReportAddress::of(&self.mail.directory().read(), address)
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Pipeline<'_> {
+    /// Stores the reports in a message for a report address. Returns the indexes of the recipients
+    /// that then need no delivery. A message without a usable report is delivered like any other.
+    pub(crate) async fn take_reports(
+        &self,
+        variants: &[Variant<'_>],
+        scan: Option<&ScanResult>,
+    ) -> Result<Vec<usize>, Reply> {
+        let recipients = self.envelope.recipients.iter().enumerate();
+        let addresses: Vec<_> =
+            recipients.filter_map(|(index, to)| Some((index, self.inbound.report_address(to)?))).collect();
+        let Some(variant) = variants.first().filter(|_| !addresses.is_empty()) else { return Ok(Vec::new()) };
+        let author =
+            scan.filter(|scan| scan.is_author_authenticated).and_then(|scan| scan.author.rsplit('@').next());
+        match Box::pin(self.inbound.reports.receive(variant.blob.clone(), author)).await {
+            Ok(()) => {
+                let implicit = addresses.into_iter().filter(|(_, kind)| *kind == ReportAddress::Implicit);
+                Ok(implicit.map(|(index, _)| index).collect())
+            }
+            Err(error) if error.is_transient() => {
+                tracing::warn!(%error, "cannot store a report");
+                Err(replies::temporary())
+            }
+            Err(error) => {
+                tracing::info!(
+                    error = error.to_string(),
+                    "report not stored; delivering the message instead"
+                );
+                Ok(Vec::new())
+            }
+        }
+    }
+
+    /// Counts a message for DMARC, unless the client will send it again or it goes to a report
+    /// address. LMTP is left out, because its client is not the server that sent the message.
+    pub(crate) fn count_for_reports(
+        &self,
+        scan: Option<&ScanResult>,
+        groups: &[Group],
+        delivered: &Delivered,
+    ) {
+        if let Some(scan) = scan.filter(|scan| scan.dmarc_evaluation.is_some())
+            && self.kind == Kind::Mx
+            && delivered.outcomes.iter().all(Outcome::is_done)
+            && !self.envelope.recipients.iter().all(|to| self.inbound.report_address(to).is_some())
+        {
+            let has_sender = self.envelope.reverse_path != ReversePath::Null;
+            let dispositions = groups.iter().map(|group| group.disposition);
+            self.inbound.reports.count_message(self.remote, has_sender, scan, dispositions);
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! Recognises the retry of a message that was deferred after some recipients had got it.
+//!
+//! SMTP has one reply for all recipients (RFC 5321 §4.2.5), so the sender repeats the message to all of
+//! them, possibly at another node. The node that deferred it therefore records the attempt, and sends
+//! the record to all nodes. That happens outside Raft, because the usual cause is a lost quorum.
+//!
+//! A record is the row `P ‖ fingerprint` → version and [`Attempt`], in this node's shared-state column
+//! family. It belongs to no Raft group.
+//!
+//! Invariant: a record applies only to a message with the same sender, `Message-ID`, subject, size and
+//! body. A lost record causes a duplicate, never a loss.
+
+use crate::pipeline::Content;
+use bytes::Bytes;
+use estafette_mailstore::{DEFERRED_PREFIX as PREFIX, MailStore};
+use estafette_mesh::BoxFuture;
+use estafette_message_log::Message;
+use estafette_node::{RequestHandler, Service};
+use estafette_raft::{Channel, NewBlob, NodeId};
+use estafette_storage::{Batch, CHUNK_BYTES, Direction, Family, Read, now_ms, prefix_range};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+const VERSION: u8 = 1;
+/// How long senders retry (RFC 5321 §4.5.4.1).
+const KEEP_MS: u64 = 5 * 24 * 3600 * 1000;
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
+/// The interval between attempts to reach a node, and the timeout of one.
+const SEND_INTERVAL: Duration = Duration::from_millis(500);
+/// The most records that wait for one node. The oldest are dropped.
+const UNSENT_MAX: usize = 10_000;
+const ACKNOWLEDGED: &[u8] = b"1";
+
+/// The key of a record, which is known without reading the message.
+#[derive(Clone, Copy)]
+pub(crate) struct Fingerprint([u8; 33]);
+
+impl Fingerprint {
+    /// `None` without a `Message-ID`, because two such messages can be equal and both be meant.
+    pub(crate) fn of(message: &Message) -> Option<Fingerprint> {
+        let fields = (&message.sender, &message.message_id, &message.subject, message.size);
+        let encoded = postcard::to_allocvec(&fields).ok().filter(|_| !message.message_id.is_empty())?;
+        let mut key = [PREFIX; 33];
+        key.get_mut(1..)?.copy_from_slice(blake3::hash(&encoded).as_bytes());
+        Some(Fingerprint(key))
+    }
+}
+
+/// What earlier attempts to deliver a message have achieved.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Attempt {
+    /// The queue ID of the first attempt. Mailboxes that it reached ignore a delivery with this ID.
+    pub(crate) first: [u8; 16],
+    /// The recipients whose delivery is complete.
+    pub(crate) done: BTreeSet<String>,
+    /// The recipients for which the sender has had no 250. It may retry them in several transactions.
+    owed: BTreeSet<String>,
+    body: [u8; 32],
+    time_ms: u64,
+}
+
+impl Attempt {
+    fn decode(row: &[u8]) -> Option<Attempt> {
+        postcard::from_bytes(row.strip_prefix(&[VERSION])?).ok()
+    }
+}
+
+/// Hashes what follows the header, which differs between attempts by this server's fields.
+async fn body_hash(content: &Content) -> Option<[u8; 32]> {
+    const SEPARATOR: &[u8] = b"\r\n\r\n";
+    let content = content.unmarked();
+    let hash = move || {
+        let blob = match content {
+            Content::Memory(text) => NewBlob::of(text.pieces().cloned().collect()),
+            Content::Spooled(blob, _) => blob,
+        };
+        let (mut hasher, mut header) = (blake3::Hasher::new(), Some(Vec::new()));
+        for start in (0..blob.len()).step_by(CHUNK_BYTES) {
+            let chunk = blob.read(start..start + CHUNK_BYTES as u64).ok()?.concat();
+            let Some(mut text) = header.take() else {
+                hasher.update(&chunk);
+                continue;
+            };
+            text.extend(chunk);
+            match memchr::memmem::find(&text, SEPARATOR) {
+                Some(end) => drop(hasher.update(text.get(end..)?)),
+                None => header = Some(text.split_off(text.len().saturating_sub(SEPARATOR.len()))),
+            }
+        }
+        Some(hasher.finalize().into())
+    };
+    tokio::task::spawn_blocking(hash).await.ok().flatten()
+}
+
+/// The deferred messages of the cluster, as far as this node knows them.
+pub struct Retries {
+    mail: Arc<MailStore>,
+    /// For each node, the keys and rows that it has not acknowledged.
+    unsent: Mutex<BTreeMap<NodeId, VecDeque<Bytes>>>,
+}
+
+impl Retries {
+    /// Creates the records of a node, and accepts those of the others.
+    pub fn new(mail: &Arc<MailStore>) -> Arc<Retries> {
+        let retries = Arc::new(Retries { mail: Arc::clone(mail), unsent: Mutex::default() });
+        mail.peers().network().handlers().register(Service::PartialDelivery, &retries);
+        retries
+    }
+
+    /// Starts sending records to the other nodes, and expiring them.
+    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        let (sending, expiring) = (Arc::clone(self), Arc::clone(self));
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(SEND_INTERVAL).await;
+                sending.send().await;
+            }
+        });
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(EXPIRY_INTERVAL).await;
+                let retries = Arc::clone(&expiring);
+                if let Ok(Err(error)) = tokio::task::spawn_blocking(move || retries.expire()).await {
+                    tracing::warn!(%error, "cannot expire the records of deferred messages");
+                }
+            }
+        });
+    }
+
+    /// Returns the earlier attempts if `content` is the retry of a deferred message.
+    pub(crate) async fn earlier(&self, key: Fingerprint, content: &Content) -> Option<Attempt> {
+        let attempt = Attempt::decode(&self.mail.store().read(Family::SharedState, &key.0).ok()??)?;
+        (Box::pin(body_hash(content)).await? == attempt.body).then_some(attempt)
+    }
+
+    /// Records that the message `content` with the queue ID `id` is being deferred. Each of `recipients`
+    /// comes with whether its delivery is complete.
+    pub(crate) async fn deferred(
+        &self,
+        key: Fingerprint,
+        content: &Content,
+        (id, earlier): ([u8; 16], Option<Attempt>),
+        recipients: Vec<(&String, bool)>,
+    ) {
+        let Some(body) = body_hash(content).await else { return };
+        let mut attempt = earlier.unwrap_or(Attempt {
+            first: id,
+            done: BTreeSet::new(),
+            owed: BTreeSet::new(),
+            body,
+            time_ms: now_ms(),
+        });
+        for (address, is_done) in recipients {
+            attempt.owed.insert(address.clone());
+            attempt.done.extend(is_done.then(|| address.clone()));
+        }
+        self.update(key, &attempt);
+    }
+
+    /// Records that a retry was accepted for `recipients`. Once that is so for all, an equal message is a
+    /// new one.
+    pub(crate) fn accepted(&self, key: Fingerprint, mut attempt: Attempt, recipients: &[String]) {
+        for address in recipients {
+            attempt.owed.remove(address);
+        }
+        self.update(key, &attempt);
+    }
+
+    fn update(&self, key: Fingerprint, attempt: &Attempt) {
+        if attempt.owed.is_empty() {
+            self.publish(Bytes::copy_from_slice(&key.0));
+        } else if let Ok(record) = postcard::to_extend(attempt, [&key.0[..], &[VERSION]].concat()) {
+            self.publish(record.into());
+        }
+    }
+
+    fn publish(&self, record: Bytes) {
+        self.store(&record);
+        let mut unsent = self.unsent.lock();
+        for node in self.mail.peers().network().nodes() {
+            let waiting = unsent.entry(node).or_default();
+            waiting.drain(..(waiting.len() + 1).saturating_sub(UNSENT_MAX));
+            waiting.push_back(record.clone());
+        }
+    }
+
+    /// Writes a key and its row. A key alone deletes the row.
+    fn store(&self, record: &[u8]) {
+        let mut batch = Batch::new();
+        match record.split_first_chunk::<33>().filter(|(key, _)| key.starts_with(&[PREFIX])) {
+            Some((key, [])) => batch.delete(Family::SharedState, key),
+            Some((key, row)) => batch.put(Family::SharedState, key, row),
+            None => return,
+        }
+        if let Err(error) = self.mail.store().apply_batch(batch) {
+            tracing::warn!(%error, "cannot record a deferred message; its retry may be delivered twice");
+        }
+    }
+
+    async fn send(&self) {
+        let (peers, nodes) = (self.mail.peers(), self.mail.peers().network().nodes());
+        self.unsent.lock().retain(|node, waiting| nodes.contains(node) && !waiting.is_empty());
+        for node in nodes.into_iter().filter(|node| peers.reaches(*node)) {
+            let oldest = || self.unsent.lock().get(&node)?.front().cloned();
+            for record in std::iter::from_fn(oldest).take(UNSENT_MAX) {
+                let call = peers.network().call(
+                    node,
+                    Service::PartialDelivery,
+                    Channel::Entries,
+                    vec![record.clone()],
+                );
+                if !matches!(tokio::time::timeout(SEND_INTERVAL, call).await, Ok(Ok(reply)) if reply == ACKNOWLEDGED)
+                {
+                    break;
+                }
+                self.unsent
+                    .lock()
+                    .get_mut(&node)
+                    .and_then(|waiting| waiting.pop_front_if(|first| *first == record));
+            }
+        }
+    }
+
+    fn expire(&self) -> Result<(), estafette_storage::Error> {
+        let (store, mut batch) = (self.mail.store(), Batch::new());
+        for row in store.scan(Family::SharedState, prefix_range(&[PREFIX]), Direction::Forward)? {
+            let row = row?;
+            if Attempt::decode(&row.value)
+                .is_none_or(|attempt| attempt.time_ms.saturating_add(KEEP_MS) < now_ms())
+            {
+                batch.delete(Family::SharedState, &row.key);
+            }
+        }
+        if batch.is_empty() { Ok(()) } else { store.apply_batch(batch) }
+    }
+}
+
+impl RequestHandler for Retries {
+    fn handle(self: Arc<Self>, _: NodeId, record: Bytes) -> BoxFuture<'static, Bytes> {
+        self.store(&record);
+        Box::pin(async { Bytes::from_static(ACKNOWLEDGED) })
+    }
+}

@@ -1,0 +1,476 @@
+//! Handles the commands of an SMTP, submission or LMTP session: AUTH, MAIL, RCPT and DATA.
+
+use crate::large::Partial;
+use crate::log::{NO_POSITION, Refused, new_queue_id};
+use crate::pipeline::{Pipeline, Transaction};
+use crate::{Inbound, limits, replies};
+use bytes::Bytes;
+use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
+use estafette_delivery::ReportAddress;
+use estafette_directory::Targets;
+use estafette_machine::SpoolHandle;
+use estafette_mailbox::AccountRef;
+use estafette_message_log::QueueId;
+use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service, SessionId};
+use estafette_smtp::Reply;
+use estafette_smtp::server::{
+    Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig,
+    Session,
+};
+use estafette_spam_filter::{Caller, Refusal as Reasons};
+use estafette_types::{Envelope, ForwardPath, Recipient, ReversePath};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
+use tracing::Instrument;
+
+/// The sessions of one listener.
+pub(crate) struct SmtpProtocol {
+    pub(crate) name: &'static str,
+    pub(crate) inbound: Arc<Inbound>,
+    pub(crate) config: Arc<ServerConfig>,
+}
+
+impl Protocol for SmtpProtocol {
+    type SessionMachine = Session;
+    type Service = SmtpService;
+
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn open(&self, peer: Peer) -> (Session, SmtpService) {
+        let service = SmtpService {
+            name: self.name,
+            kind: self.config.kind,
+            inbound: Arc::clone(&self.inbound),
+            peer,
+            login: self.inbound.auth.new_session(Purpose::Other),
+            transaction: Transaction::default(),
+        };
+        let is_welcome = self.config.kind != Kind::Mx || service.is_welcome();
+        let config = Arc::clone(&self.config);
+        (if is_welcome { Session::new(config) } else { Session::rejected(config) }, service)
+    }
+
+    fn refusal(&self, why: Refusal) -> Bytes {
+        Bytes::from_static(match why {
+            Refusal::Full => b"421 4.3.2 Error: too many connections, try again later\r\n",
+            Refusal::Address => b"421 4.7.0 Error: too many connections from your IP address\r\n",
+        })
+    }
+}
+
+/// Handles the requests of one session.
+pub(crate) struct SmtpService {
+    name: &'static str,
+    kind: Kind,
+    inbound: Arc<Inbound>,
+    peer: Peer,
+    login: SessionLogin,
+    transaction: Transaction,
+}
+
+impl Service<Session> for SmtpService {
+    const REQUEST_KINDS: &'static [&'static str] =
+        &["auth", "mail", "rcpt", "data", "part", "deliver", "record"];
+
+    fn request_kind(request: &Request) -> usize {
+        match request {
+            Request::Authenticate { .. } | Request::Scram(_) => 0,
+            Request::Mail { .. } => 1,
+            Request::Rcpt { .. } => 2,
+            Request::Data { .. } => 3,
+            Request::Part(_) => 4,
+            Request::Deliver(_) => 5,
+            Request::Record(_) => 6,
+        }
+    }
+
+    fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
+        Some(self.login.signal())
+    }
+
+    async fn handle(&mut self, request: Request) -> Response {
+        match request {
+            Request::Authenticate { authzid, authcid, password, .. } => {
+                self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
+            }
+            Request::Scram(step) => {
+                match Box::pin(self.inbound.auth.login_scram(&mut self.login, self.name, &self.peer, step))
+                    .await
+                {
+                    ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
+                    ScramOutcome::Done(outcome) => Self::login_response(outcome),
+                }
+            }
+            Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().is_partitioned() => {
+                Response::Refused(replies::no_quorum())
+            }
+            Request::Mail { envelope, peer } => {
+                let checked = self.mail(&envelope, peer.identity.as_ref()).await;
+                if let Err(reply) = &checked {
+                    self.log_refused(reply, (&envelope, &peer), vec![(NO_POSITION, None)], None);
+                }
+                accepted(checked)
+            }
+            Request::Rcpt { recipient, envelope, peer } => {
+                let refusal = OnceLock::new();
+                let checked = self.rcpt(&recipient, &envelope, &peer, &refusal).await;
+                if let Err(reply) = &checked {
+                    let recipients = vec![(NO_POSITION, Some(&recipient.path))];
+                    self.log_refused(reply, (&envelope, &peer), recipients, refusal.get());
+                }
+                self.report_recipient(&recipient, &envelope, checked.as_ref().err());
+                accepted(checked)
+            }
+            Request::Data { .. } if !self.inbound.mail.accepts_mail() => {
+                Response::Refused(replies::disk_full())
+            }
+            Request::Data { .. } => Response::Accepted,
+            // These futures are boxed, so that they do not enlarge the future of every request.
+            Request::Part(part) => {
+                Box::pin(self.part(*part)).await.map_or_else(Response::Refused, Response::Spooled)
+            }
+            Request::Deliver(delivery) => {
+                Box::pin(self.deliver(*delivery)).await.map_or_else(Response::Refused, Response::Delivered)
+            }
+            Request::Record(rejection) => {
+                self.log_rejection(&rejection);
+                Response::Accepted
+            }
+        }
+    }
+}
+
+impl SmtpService {
+    /// Creates a submission session for a client that has authenticated elsewhere.
+    pub(crate) fn without_connection(
+        inbound: &Arc<Inbound>,
+        name: &'static str,
+        client: IpAddr,
+    ) -> SmtpService {
+        let address = SocketAddr::new(client, 0);
+        SmtpService {
+            name,
+            kind: Kind::Submission,
+            inbound: Arc::clone(inbound),
+            peer: Peer { session: SessionId(0), remote: address, local: address, implicit_tls: false },
+            login: inbound.auth.new_session(Purpose::Other),
+            transaction: Transaction::default(),
+        }
+    }
+
+    /// Chooses the queue ID of the current transaction.
+    pub(crate) fn set_queue_id(&mut self, id: QueueId) {
+        self.transaction.id = Some(id);
+    }
+
+    async fn login(&mut self, credentials: Credentials<'_>) -> Response {
+        let outcome =
+            self.inbound.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
+        Self::login_response(outcome)
+    }
+
+    fn login_response(outcome: Login) -> Response {
+        match outcome {
+            Login::Accepted(account) => {
+                Response::LoggedIn(Identity { account: account.id, username: account.username.clone() })
+            }
+            Login::InvalidCredentials => Response::Refused(Reply::login_failed()),
+            Login::NotAuthorized => Response::Refused(Reply::new(
+                535,
+                (5, 7, 8),
+                "Error: authentication failed: authorization identity not permitted",
+            )),
+            Login::Disabled => Response::Refused(Reply::new(
+                535,
+                (5, 7, 8),
+                "Error: authentication failed: account disabled",
+            )),
+            Login::Unavailable => Response::Refused(replies::login_unavailable()),
+            Login::RateLimited => Response::Refused(Reply::new(
+                421,
+                (4, 7, 0),
+                "Error: too many authentication failures, try again later",
+            )),
+        }
+    }
+
+    async fn mail(&mut self, envelope: &Envelope, identity: Option<&Identity>) -> Result<(), Reply> {
+        self.transaction = Transaction::default();
+        if !self.inbound.mail.accepts_mail() {
+            return Err(replies::disk_full());
+        }
+        if let (Some(identity), Some(size)) = (identity, envelope.declared_size) {
+            self.inbound.check_sender_size(identity.account, &envelope.reverse_path, size)?;
+        }
+        let (Some(identity), ReversePath::Address(address)) = (identity, &envelope.reverse_path) else {
+            return Ok(());
+        };
+        match self.inbound.first_forbidden(identity.account, std::slice::from_ref(address)).await? {
+            None => Ok(()),
+            Some(_) => {
+                tracing::info!(account = %identity.account, address = address.to_string(), "sender address not owned by user");
+                Err(Reply::new(553, (5, 7, 1), "Sender address rejected: not owned by user"))
+            }
+        }
+    }
+
+    /// Called before a rejection becomes final, because the local directory may lag.
+    async fn directory_barrier(&self) -> Result<(), Reply> {
+        self.inbound
+            .mail
+            .peers()
+            .directory_barrier()
+            .await
+            .map_err(|error| replies::directory_unavailable(&error))
+    }
+
+    /// Counts the outcome of a RCPT command, and logs it if `refusal` is present.
+    fn report_recipient(&self, recipient: &Recipient, envelope: &Envelope, refusal: Option<&Reply>) {
+        let result = result_label(refusal.map(|reply| reply.code));
+        let labels = [("listener", self.name), ("result", result)];
+        metrics::counter!("estafette_smtp_recipients_total", &labels).increment(1);
+        let Some(reply) = refusal else { return };
+        // The filter in `deploy/fail2ban` matches this text and the first three fields, in this
+        // order. Values that the client chose must come last, and be logged as quoted strings.
+        tracing::info!(
+            client = %self.peer.remote.ip().to_canonical(),
+            listener = self.name,
+            reply = reply.to_string(),
+            queue_id = self.transaction.id.map(tracing::field::display),
+            sender = envelope.reverse_path.to_string(),
+            recipient = recipient.path.to_string(),
+            "recipient {result}"
+        );
+    }
+
+    async fn rcpt(
+        &mut self,
+        recipient: &Recipient,
+        envelope: &Envelope,
+        client: &Client,
+        refusal: &OnceLock<Reasons>,
+    ) -> Result<(), Reply> {
+        let relay = client.identity.is_some();
+        if self.kind == Kind::Mx && !relay {
+            self.inbound.antispam.check_spamtrap(self.peer.remote.ip(), &recipient.path.to_string());
+        }
+        let mut route = self.inbound.acceptor.resolve(&recipient.path, relay);
+        if route.targets.is_err() {
+            self.directory_barrier().await?;
+            route = self.inbound.acceptor.refresh(Some(route), &recipient.path, relay);
+        }
+        let targets = route.targets.as_ref().map_err(replies::of_problem)?;
+        if !relay && self.inbound.acceptor.is_misused_srs(&envelope.reverse_path, &recipient.path) {
+            return Err(replies::not_a_bounce());
+        }
+        self.inbound.check_declared_size(&recipient.path, envelope, (self.kind, client))?;
+        self.check_restrictions(recipient, envelope, client, targets, refusal).await?;
+        // A report needs no room in the postmaster's mailbox.
+        let sole = targets
+            .sole()
+            .filter(|_| self.inbound.report_address(recipient) != Some(ReportAddress::Implicit));
+        if self.inbound.report_address(recipient).is_none()
+            && self.inbound.mail.directory().read().lacks_storage(targets)
+        {
+            return Err(replies::over_quota());
+        }
+        if let Some(at) = sole.and_then(|sole| self.inbound.mail.account_ref(sole)) {
+            self.check_quota(at, envelope.declared_size.unwrap_or(0)).await?;
+        }
+        self.inbound.check_rate((&recipient.path, &route), client, &mut self.transaction.sending)?;
+        self.transaction.accept(&recipient.path, route);
+        Ok(())
+    }
+
+    /// Applies the filter's checks of client and sender to an unauthenticated RCPT.
+    async fn check_restrictions(
+        &mut self,
+        recipient: &Recipient,
+        envelope: &Envelope,
+        client: &Client,
+        targets: &Targets,
+        refusal: &OnceLock<Reasons>,
+    ) -> Result<(), Reply> {
+        if self.kind != Kind::Mx || client.identity.is_some() {
+            return Ok(());
+        }
+        let sender = &envelope.reverse_path;
+        let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, refusal };
+        let leads = self.inbound.antispam.resolved_recipient(&recipient.path, targets);
+        self.inbound
+            .antispam
+            .check_recipient(&caller, &mut self.transaction.greylist, &recipient.path.to_string(), &leads)
+            .await
+    }
+
+    /// Rejects a recipient whose account has no room for the declared size. Delivery makes the binding check.
+    async fn check_quota(&self, at: AccountRef, size: u64) -> Result<(), Reply> {
+        let mail = &self.inbound.mail;
+        let Some(quota) = mail.quota(at.account) else { return Ok(()) };
+        let (used, _) = match mail.shards().is_local(at.shard) {
+            true => estafette_mailbox::read::usage(mail.store(), at)
+                .map_err(|error| replies::of_error(error.into()))?,
+            false => mail.usage(&[at]).await.into_iter().flatten().next().unwrap_or_default(),
+        };
+        if used.saturating_add(size) > quota || used >= quota { Err(replies::over_quota()) } else { Ok(()) }
+    }
+
+    /// Spools the next part of a large message.
+    async fn part(&mut self, part: Part) -> Result<SpoolHandle, Reply> {
+        if !self.inbound.mail.accepts_mail() {
+            return Err(replies::disk_full());
+        }
+        let (id, partial) = (self.queue_id()?, resume(part.spool_handle)?);
+        let queue_id = id.to_string();
+        let pipeline = self.pipeline(&part.peer, &part.envelope, id, &queue_id);
+        let partial = partial.unwrap_or(Partial::Header(Vec::new()));
+        let spooled = pipeline.spool(partial, part.pieces, &self.transaction).await;
+        spooled
+            .map(SpoolHandle::new)
+            .inspect_err(|reply| pipeline.log_refused(reply, 0..part.envelope.recipients.len()))
+    }
+
+    async fn deliver(&mut self, delivery: Delivery) -> Result<Vec<Reply>, Reply> {
+        let began = Instant::now();
+        let Delivery { mut envelope, spool_handle, body, size, peer: client, .. } = delivery;
+        let (id, partial) = (self.queue_id()?, resume(spool_handle)?);
+        let oversized = match self.kind {
+            Kind::Lmtp => self.remove_oversized(&mut envelope, &client, size),
+            Kind::Mx | Kind::Submission => Vec::new(),
+        };
+        let (queue_id, transaction) = (id.to_string(), std::mem::take(&mut self.transaction));
+        let pipeline = self.pipeline(&client, &envelope, id, &queue_id);
+        let span = tracing::info_span!("message", %queue_id);
+        let replies = pipeline.run(transaction, partial, body, size).instrument(span).await;
+        let code = match &replies {
+            Ok(replies) => replies.iter().map(|reply| reply.code).min(),
+            Err(reply) => Some(reply.code),
+        };
+        let labels = [("listener", self.name), ("result", result_label(code))];
+        metrics::counter!("estafette_smtp_messages_total", &labels).increment(1);
+        let replies =
+            replies.inspect_err(|reply| pipeline.log_refused(reply, 0..envelope.recipients.len()))?;
+        metrics::histogram!("estafette_smtp_message_duration_seconds", "listener" => self.name)
+            .record(began.elapsed());
+        metrics::counter!("estafette_smtp_message_bytes_total", "listener" => self.name).increment(size);
+        Ok(limits::merge_replies(oversized, replies))
+    }
+
+    /// The queue ID of the current transaction.
+    fn queue_id(&mut self) -> Result<QueueId, Reply> {
+        let id = self.transaction.id.map_or_else(new_queue_id, Ok)?;
+        Ok(*self.transaction.id.insert(id))
+    }
+
+    /// Records the failure reply to a command before the message's content.
+    fn log_refused(
+        &mut self,
+        reply: &Reply,
+        (envelope, client): (&Envelope, &Client),
+        recipients: Vec<(u32, Option<&ForwardPath>)>,
+        refusal: Option<&Reasons>,
+    ) {
+        let (Ok(id), remote) = (self.queue_id(), self.peer.remote.ip()) else { return };
+        let message = || self.inbound.describe(self.kind, remote, Some(client), &envelope.reverse_path);
+        self.inbound.log_refused(Refused { id, remote, reply, refusal, recipients }, message);
+    }
+
+    /// Records a rejection that the protocol machine decided.
+    fn log_rejection(&mut self, Rejection { of, reply, peer }: &Rejection) {
+        match of {
+            Rejected::Mail(envelope) => {
+                self.transaction = Transaction::default();
+                let unknown = Envelope::new(ReversePath::Null, Vec::new());
+                let envelope = envelope.as_ref().unwrap_or(&unknown);
+                self.log_refused(reply, (envelope, peer), vec![(NO_POSITION, None)], None);
+            }
+            Rejected::Rcpt(envelope, recipient) => {
+                let path = recipient.as_ref().map(|recipient| &recipient.path);
+                self.log_refused(reply, (envelope, peer), vec![(NO_POSITION, path)], None);
+            }
+            Rejected::Message(envelope) => {
+                let mut recipients: Vec<_> =
+                    (0..).zip(envelope.recipients.iter().map(|recipient| Some(&recipient.path))).collect();
+                if recipients.is_empty() {
+                    recipients.push((NO_POSITION, None));
+                }
+                self.log_refused(reply, (envelope, peer), recipients, None);
+            }
+        }
+    }
+
+    /// Removes and records the recipients of an LMTP message for whom it is too large. Returns the
+    /// reply, if any, for each original recipient.
+    fn remove_oversized(
+        &mut self,
+        envelope: &mut Envelope,
+        client: &Client,
+        size: u64,
+    ) -> Vec<Option<Reply>> {
+        let all = envelope.recipients.clone();
+        let rejections = self.inbound.remove_oversized(envelope, size);
+        for (recipient, reply) in
+            all.iter().zip(&rejections).filter_map(|(to, reply)| Some((to, reply.as_ref()?)))
+        {
+            self.log_refused(reply, (envelope, client), vec![(NO_POSITION, Some(&recipient.path))], None);
+        }
+        rejections
+    }
+
+    /// Asks the filter whether the client may connect, and records a rejection.
+    fn is_welcome(&self) -> bool {
+        let remote = self.peer.remote.ip();
+        let Err(refusal) = self.inbound.antispam.check_client(remote) else { return true };
+        if let Ok(id) = new_queue_id() {
+            let (reply, recipients) =
+                (&Reply::bare(554, "Client host rejected: Access denied"), vec![(NO_POSITION, None)]);
+            let message = || self.inbound.describe(self.kind, remote, None, &ReversePath::Null);
+            self.inbound
+                .log_refused(Refused { id, remote, reply, refusal: Some(&refusal), recipients }, message);
+        }
+        false
+    }
+
+    fn pipeline<'a>(
+        &'a self,
+        client: &'a Client,
+        envelope: &'a Envelope,
+        id: QueueId,
+        queue_id: &'a str,
+    ) -> Pipeline<'a> {
+        Pipeline {
+            inbound: &self.inbound,
+            kind: self.kind,
+            remote: self.peer.remote.ip(),
+            client,
+            envelope,
+            id,
+            queue_id,
+            message: OnceLock::new(),
+            refusal: OnceLock::new(),
+        }
+    }
+}
+
+/// The spooled beginning of a message, if it has one.
+fn resume(spool_handle: Option<SpoolHandle>) -> Result<Option<Partial>, Reply> {
+    spool_handle
+        .map(|handle| handle.open::<Partial>().map(|partial| *partial).ok_or_else(replies::temporary))
+        .transpose()
+}
+
+/// Returns the `result` label for an SMTP reply code. An absent code means success.
+fn result_label(code: Option<u16>) -> &'static str {
+    match code {
+        Some(500..) => "rejected",
+        Some(400..) => "deferred",
+        _ => "accepted",
+    }
+}
+
+fn accepted(checked: Result<(), Reply>) -> Response {
+    checked.map_or_else(Response::Refused, |()| Response::Accepted)
+}

@@ -1,0 +1,101 @@
+//! Tests recipient checks against a directory replica that lags behind the cluster.
+
+use crate::session::SmtpService;
+use crate::{Inbound, Kind, Settings};
+use estafette_auth::{Authenticator, CredentialCache, FailureView};
+use estafette_delivery::Acceptor;
+use estafette_directory::{AliasOptions, Change, Destination, NewAlias};
+use estafette_raft::GroupId;
+use estafette_reactor::{Peer, Protocol, Service, SessionId};
+use estafette_smtp::server::{Peer as Client, Request, Response};
+use estafette_spam_filter::{Antispam, StateMachine};
+use estafette_test_support::{Faults, Options, TestNode};
+use estafette_types::{Address, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId};
+use std::sync::Arc;
+
+async fn service(node: &TestNode) -> SmtpService {
+    let (machine, mail) = (StateMachine::default(), Arc::clone(&node.mail));
+    let (state, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
+    let login =
+        estafette_auth::Settings { argon2_memory: estafette_types::Size::kib(8), ..Default::default() };
+    let cache = Arc::new(CredentialCache::new(&login).unwrap());
+    let filter = estafette_spam_filter::Settings::default();
+    let net = estafette_egress::Net::new(&Default::default(), &Default::default()).unwrap();
+    let antispam =
+        Antispam::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state).unwrap();
+    let usage = (group.clone(), estafette_sending_limits::UsageView::default());
+    let inbound = Arc::new(Inbound {
+        settings: Settings::default(),
+        hostname: "mail.example.org".into(),
+        spool_threshold: 1 << 20,
+        retries: crate::Retries::new(&mail),
+        notifier: estafette_delivery::notices::Notifier::new(&mail, "mail.example.org", None),
+        auth: Authenticator::new(
+            &login,
+            cache,
+            Arc::clone(&node.peers),
+            group.clone(),
+            FailureView::default(),
+        )
+        .unwrap(),
+        reports: estafette_dmarc_tlsrpt::Reports::new(
+            &Default::default(),
+            "mail.example.org",
+            Arc::clone(&mail),
+            net,
+            group.clone(),
+        ),
+        limiter: estafette_sending_limits::Limiter::new(&Default::default(), "", &mail, &antispam, usage),
+        antispam,
+        acceptor: Acceptor::new(mail.locator().clone()),
+        observer: Default::default(),
+        mail,
+    });
+    let address = "127.0.0.1:1".parse().unwrap();
+    let peer = Peer { session: SessionId(1), remote: address, local: address, implicit_tls: false };
+    inbound.protocol(Kind::Mx, false).open(peer).1
+}
+
+fn rcpt(to: &str) -> Request {
+    let path = ForwardPath::Address(Address::parse(to).unwrap());
+    let envelope = Envelope::new(ReversePath::Null, Vec::new());
+    let recipient = Recipient::new(path);
+    Request::Rcpt { recipient, envelope: Arc::new(envelope), peer: Arc::new(Client::default()) }
+}
+
+async fn said(service: &mut SmtpService, to: &str) -> String {
+    match service.handle(rcpt(to)).await {
+        Response::Accepted => "accepted".to_owned(),
+        Response::Refused(reply) => reply.to_string(),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn recipient_missing_from_a_lagging_replica_is_accepted() {
+    let faults = Arc::new(Faults::default());
+    let node =
+        TestNode::start(Options { control_faults: Some(Arc::clone(&faults)), ..Options::default() }).await;
+    let (domain, _) = node.create_example_domain(&[ShardId(1)]).await;
+    let mut service = service(&node).await;
+    assert_eq!(said(&mut service, "admin@example.org").await, "accepted");
+    assert_eq!(*faults.barriers.lock(), 0, "who is known is not asked for");
+    let new = NewAlias {
+        domain,
+        local: LocalPart::parse("new").unwrap(),
+        destinations: vec![Destination::Address(Address::parse("admin@example.org").unwrap())],
+        options: AliasOptions::default(),
+    };
+    let peers = Arc::clone(&node.peers);
+    let elsewhere = async move {
+        peers.system_change(Change::CreateAlias(new)).await.unwrap();
+        Ok(())
+    };
+    *faults.on_barrier.lock() = Some(Box::pin(elsewhere));
+    assert_eq!(said(&mut service, "new@example.org").await, "accepted");
+    assert!(said(&mut service, "newer@example.org").await.starts_with("550 5.1.1"));
+    *faults.partitioned.lock() = true;
+    assert!(said(&mut service, "newer@example.org").await.starts_with("451 4.4.3"));
+    assert_eq!(said(&mut service, "new@example.org").await, "accepted");
+    node.stop().await;
+}

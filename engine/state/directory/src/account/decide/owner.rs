@@ -1,0 +1,246 @@
+//! Decides commands on preferences, disposable aliases, paused forwards and the Sieve history.
+
+use crate::account::owner::{
+    DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, OwnerSettings, Preferences,
+    SieveHistory,
+};
+use crate::account::scripts::ScriptLibrary;
+use crate::command::{Actor, Change, Command, Reply};
+use crate::decide::{Draft, Write, at, check_text};
+use crate::model::{Alias, AliasId, AliasOptions, Destination, Forwarding, is_default_name};
+use crate::policy::sending::Language;
+use crate::refusal::Refusal;
+use crate::resolve::{Node, Overlay};
+use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{LocalPartEntry, Usage};
+use estafette_types::{AccountId, LocalPart};
+
+/// The names that no disposable alias may have, besides the default addresses: the role addresses
+/// of RFC 2142, those with which certificate authorities validate a domain, and the server's own.
+const RESERVED_NAMES: [&str; 22] = [
+    "admin",
+    "administrator",
+    "dmarc",
+    "dmarc-reports",
+    "ftp",
+    "info",
+    "mailer-daemon",
+    "marketing",
+    "news",
+    "no-reply",
+    "noc",
+    "noreply",
+    "root",
+    "sales",
+    "security",
+    "ssl-admin",
+    "ssladmin",
+    "support",
+    "tls-reports",
+    "usenet",
+    "uucp",
+    "www",
+];
+
+impl From<OwnerRefusal> for Refusal {
+    fn from(refusal: OwnerRefusal) -> Refusal {
+        Refusal::Owner(refusal)
+    }
+}
+
+impl Draft<'_> {
+    pub(crate) fn change_owner(&mut self, id: AccountId, change: &OwnerChange) -> Result<Reply, Refusal> {
+        self.audit.object = self.directory.need_account(id)?.username.to_string();
+        match change {
+            OwnerChange::SetPreferences(preferences) => self.set_preferences(id, preferences),
+            OwnerChange::CreateDisposable { local, fields } => self.create_disposable(id, local, fields),
+            OwnerChange::ChangeDisposable { alias, fields } => {
+                let (alias, before) = self.need_disposable(id, *alias)?;
+                let expired = before.expired && fields.expires_ms == before.fields.expires_ms;
+                self.put_disposable(alias, Disposable { fields: fields.clone(), expired, ..before })
+            }
+            OwnerChange::ExpireDisposable { alias, expires_ms } => {
+                let (alias, before) = self.need_disposable(id, *alias)?;
+                let expired = before.expired || before.fields.expires_ms == Some(*expires_ms);
+                self.put_disposable(alias, Disposable { expired, ..before })
+            }
+            OwnerChange::DeleteDisposable { alias } => {
+                self.need_disposable(id, *alias)?;
+                let username = std::mem::take(&mut self.audit.object);
+                let reply = self.delete_alias(*alias)?;
+                let address = std::mem::replace(&mut self.audit.object, username);
+                self.audit.changed("address", Some(address), None);
+                Ok(reply)
+            }
+            OwnerChange::PauseForwarding(forwarding) => self.pause_forwarding(id, forwarding),
+            OwnerChange::ReplaceSieve { revision, script, keep_previous } => {
+                if self.directory.sieve_history(id).map_or(0, |history| history.revision) != *revision {
+                    return Err(OwnerRefusal::RulesChanged.into());
+                }
+                self.set_rules_script(id, script.as_deref(), *keep_previous)
+            }
+            OwnerChange::Script(change) => self.change_script(id, change),
+            OwnerChange::Acl(change) => self.change_acl(id, change),
+        }
+    }
+
+    /// Makes the checks that depend on who asks. The console may create an account that receives no
+    /// mail, such as a login for a script.
+    pub(crate) fn check_owner_limits(&self, command: &Command) -> Result<(), Refusal> {
+        let Actor::Account(actor) = command.actor else { return Ok(()) };
+        match &command.change {
+            Change::SetServices { .. }
+            | Change::SetForwarding { .. }
+            | Change::ChangeMembers { .. }
+            | Change::Owner { change: OwnerChange::PauseForwarding(_), .. } => self.check_deliverable(),
+            Change::Owner { account, change: OwnerChange::CreateDisposable { .. } } if *account == actor => {
+                let max = self.directory.permissions(actor).aliases;
+                let is_full = self.directory.disposables_of(actor).count() >= max as usize;
+                if is_full { Err(OwnerRefusal::DisposableLimit { max }.into()) } else { Ok(()) }
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses if an account that received mail would no longer have any recipient.
+    fn check_deliverable(&self) -> Result<(), Refusal> {
+        let before = Overlay::saving(self.directory);
+        for write in &self.writes {
+            let Write::Put(Record::Account(account)) = write else { continue };
+            let (after, node) = (Overlay { account: Some(account), ..before }, Node::Account(account.id));
+            if !after.delivers(node) && before.delivers(node) {
+                return Err(OwnerRefusal::NowhereToDeliver.into());
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn edit_owner_settings(&mut self, id: AccountId, edit: impl FnOnce(&mut OwnerSettings)) {
+        let before = self.directory.owner.settings.get(&id);
+        let mut settings = before.cloned().unwrap_or_default();
+        edit(&mut settings);
+        if settings != OwnerSettings::default() {
+            self.put(Record::OwnerSettings(id, settings));
+        } else if before.is_some() {
+            self.remove(RecordName::OwnerSettings(id));
+        }
+    }
+
+    fn set_preferences(&mut self, id: AccountId, new: &Preferences) -> Result<Reply, Refusal> {
+        new.time_zone.iter().try_for_each(|name| check_text("time_zone", name, false))?;
+        let old = self.directory.preferences(id);
+        self.audit.changed(
+            "language",
+            old.language.map(Language::as_str),
+            new.language.map(Language::as_str),
+        );
+        self.audit.changed("time-zone", old.time_zone.as_ref(), new.time_zone.as_ref());
+        self.audit.changed("theme", Some(format!("{:?}", old.theme)), Some(format!("{:?}", new.theme)));
+        self.edit_owner_settings(id, |settings| settings.preferences = new.clone());
+        Ok(Reply::Done)
+    }
+
+    fn pause_forwarding(&mut self, id: AccountId, given: &Forwarding) -> Result<Reply, Refusal> {
+        let paused = Forwarding { to: self.few_destinations(&given.to)?, keep_copy: given.keep_copy };
+        self.set_forwarding(id, None)?;
+        let words = self.words(&paused.to);
+        self.audit.set("paused", words);
+        self.edit_owner_settings(id, |settings| settings.paused_forwarding = Some(paused));
+        Ok(Reply::Done)
+    }
+
+    /// Drops the paused forward, which a new forward or its removal supersedes.
+    pub(crate) fn forget_paused_forwarding(&mut self, id: AccountId) {
+        if self.directory.paused_forwarding(id).is_some() {
+            self.edit_owner_settings(id, |settings| settings.paused_forwarding = None);
+        }
+    }
+
+    /// Counts a change of the Sieve script, and keeps the `replaced` source if there is one.
+    pub(crate) fn note_sieve_change(&mut self, id: AccountId, replaced: Option<&str>) {
+        let SieveHistory { revision, previous } =
+            self.directory.sieve_history(id).cloned().unwrap_or_default();
+        let previous = replaced.map(str::to_owned).or(previous);
+        self.put(Record::SieveHistory(id, SieveHistory { revision: revision.saturating_add(1), previous }));
+    }
+
+    fn create_disposable(
+        &mut self,
+        owner: AccountId,
+        local: &LocalPart,
+        fields: &DisposableFields,
+    ) -> Result<Reply, Refusal> {
+        let (_, entry) = self.directory.need_mailbox(owner)?;
+        self.check_disposable_name(local)?;
+        if self.directory.holder_in(entry, local) != LocalPartEntry::default() {
+            return Err(Refusal::NameTaken { name: at(local, &entry.record) });
+        }
+        if self.directory.disposables_of(owner).count() >= DISPOSABLE_MAX as usize {
+            return Err(OwnerRefusal::DisposableLimit { max: DISPOSABLE_MAX }.into());
+        }
+        self.check_growth(entry.record.id, Usage::default(), Usage { aliases: 1, ..Usage::default() })?;
+        let id = self.next_alias()?;
+        let alias = Alias {
+            id,
+            domain: entry.record.id,
+            local: local.clone(),
+            destinations: vec![Destination::Account(owner)],
+            options: AliasOptions::default(),
+            created_ms: self.time_ms,
+        };
+        self.put_disposable(alias, Disposable { alias: id, owner, fields: fields.clone(), expired: false })?;
+        Ok(Reply::Alias(id))
+    }
+
+    /// A name with the recipient delimiter would capture a subaddress of another account, and one
+    /// with other scripts could imitate a colleague's address.
+    fn check_disposable_name(&self, local: &LocalPart) -> Result<(), OwnerRefusal> {
+        let separator = self.directory.settings.detail_separator;
+        let is_plain = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '.' | '-' | '_') && Some(c) != separator;
+        if is_default_name(local) || RESERVED_NAMES.contains(&local.folded().as_str()) {
+            return Err(OwnerRefusal::ReservedName { name: local.to_string() });
+        }
+        if local.as_str().chars().all(is_plain) { Ok(()) } else { Err(OwnerRefusal::InvalidName) }
+    }
+
+    fn need_disposable(&self, owner: AccountId, id: AliasId) -> Result<(Alias, Disposable), Refusal> {
+        let record = self.directory.disposable(id).filter(|record| record.owner == owner);
+        let record = record.ok_or(Refusal::UnknownAlias)?.clone();
+        Ok((Alias::clone(self.directory.need_alias(id)?), record))
+    }
+
+    fn put_disposable(&mut self, mut alias: Alias, record: Disposable) -> Result<Reply, Refusal> {
+        check_text("note", &record.fields.note, true)?;
+        alias.options.bounce = !record.fields.enabled || record.expired;
+        Overlay { alias: Some(&alias), ..Overlay::saving(self.directory) }
+            .check_loop(Node::Alias(alias.id))?;
+        let before = self.directory.disposable(alias.id);
+        self.audit.set("address", at(&alias.local, &self.directory.need_domain(alias.domain)?.record));
+        self.audit.changed("enabled", before.map(|old| old.fields.enabled), Some(record.fields.enabled));
+        self.audit.changed(
+            "expires-ms",
+            before.and_then(|old| old.fields.expires_ms),
+            record.fields.expires_ms,
+        );
+        self.put(Record::Alias(alias));
+        self.put(Record::Disposable(record));
+        Ok(Reply::Done)
+    }
+
+    /// Takes an alias from its owner, because it is deleted or an administrator has changed it.
+    pub(crate) fn forget_disposable(&mut self, alias: AliasId) {
+        if self.directory.disposable(alias).is_some() {
+            self.remove(RecordName::Disposable(alias));
+        }
+    }
+
+    /// Removes the records of a deleted account, other than its disposable aliases.
+    pub(crate) fn forget_owner(&mut self, id: AccountId) {
+        self.edit_owner_settings(id, |settings| *settings = OwnerSettings::default());
+        self.put_library(id, ScriptLibrary::default());
+        self.forget_acl(id);
+        if self.directory.sieve_history(id).is_some() {
+            self.remove(RecordName::SieveHistory(id));
+        }
+    }
+}

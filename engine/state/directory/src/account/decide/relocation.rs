@@ -1,0 +1,143 @@
+//! Decides the renaming of a domain, and the move of an account to another domain.
+//!
+//! Both keep every ID and username, so no mail is touched, and both leave the old addresses in
+//! service: the old name becomes a domain alias, and an account's old addresses become aliases.
+
+use crate::account::send_as::{SendAsRecord, SenderPattern};
+use crate::command::Reply;
+use crate::decide::{Draft, at};
+use crate::model::{
+    Account, AccountAddress, Alias, AliasOptions, CatchAll, Destination, HostedDomain, PlanSource, Role,
+    is_default_name,
+};
+use crate::refusal::Refusal;
+use crate::resolve::Overlay;
+use crate::store::rows::{DomainAlias, Record, RecordName};
+use crate::store::tables::{DomainEntry, Usage};
+use estafette_types::{AccountId, Domain, DomainId, LocalPart};
+
+impl Draft<'_> {
+    pub(crate) fn rename_domain(&mut self, id: DomainId, name: &Domain) -> Result<Reply, Refusal> {
+        let directory = self.directory;
+        let entry = directory.need_domain(id)?;
+        let old = &entry.record.name;
+        if entry.domain_aliases.contains(name) {
+            self.remove(RecordName::DomainAlias(name.clone()));
+        } else {
+            self.check_new_name(name)?;
+            // Destinations in this domain become local, and may now form a loop.
+            let overlay = Overlay { domain_alias: Some((name, id)), ..Overlay::saving(directory) };
+            directory.nodes_naming(name).into_iter().try_for_each(|node| overlay.check_loop(node))?;
+        }
+        if let PlanSource::Subdomain { of } = entry.record.plan_source {
+            let parent = directory.need_domain(of)?.record.name.as_str();
+            if !name.as_str().strip_suffix(parent).is_some_and(|rest| rest.ends_with('.')) {
+                return Err(Refusal::NotSubdomain { name: name.to_string(), parent: parent.to_owned() });
+            }
+        }
+        self.audit.changed("name", Some(old), Some(name));
+        self.put(Record::Domain(HostedDomain { name: name.clone(), ..HostedDomain::clone(&entry.record) }));
+        self.put(Record::DomainAlias(DomainAlias { name: old.clone(), domain: id }));
+        // Send-as grants are stored under the domain's own name.
+        let is_old = |(pattern, bound): (&SenderPattern, &Option<DomainId>)| {
+            *bound == Some(id) && pattern.domain() == Some(old)
+        };
+        let mut holders: Vec<_> =
+            directory.send_as.iter().filter(|(_, all)| all.iter().any(is_old)).collect();
+        holders.sort_unstable_by_key(|(account, _)| **account);
+        for (account, all) in holders {
+            let (renamed, others): (Vec<_>, Vec<_>) = all.iter().partition(|grant| is_old(*grant));
+            let others = others.into_iter().map(|(pattern, bound)| (pattern.clone(), *bound));
+            let renamed = renamed.into_iter().map(|(pattern, bound)| (pattern.folded(Some(name)), *bound));
+            let grants = others.chain(renamed).collect();
+            self.put(Record::SendAs(SendAsRecord { account: *account, grants }));
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn move_account(
+        &mut self,
+        id: AccountId,
+        domain: DomainId,
+        local: &LocalPart,
+    ) -> Result<Reply, Refusal> {
+        let directory = self.directory;
+        let ((old, from), to) = (directory.need_mailbox(id)?, directory.need_domain(domain)?);
+        if from.record.id == domain {
+            return Err(Refusal::InvalidText { field: "address".to_owned() });
+        }
+        self.check_free(to, local)?;
+        let root = directory.root_of(&from.record);
+        if let Some(led) = directory.family(root).find(|entry| entry.record.administrator == id) {
+            return Err(Refusal::AdministratorNeeded { domain: led.record.name.to_string() });
+        }
+        let mut account = self.edit(id)?;
+        account.domain = Some(domain);
+        account.addresses = vec![AccountAddress { local: local.clone(), enabled: true }];
+        // The role would give it the new domain.
+        if account.role == Role::DomainAdministrator {
+            account.role = Role::Owner;
+        }
+        if to.record.suspended {
+            directory.need_operator(|other| other.id != id)?;
+        }
+        let leaves_plan = directory.root_of(&to.record) != root;
+        if leaves_plan {
+            self.check_growth(domain, Usage::default(), Usage::of_account(&account))?;
+        }
+        self.check_account_loop(&account)?;
+        let primary = old.addresses.first().map(|address| &address.local);
+        self.audit.changed(
+            "address",
+            primary.map(|local| at(local, &from.record)),
+            Some(at(local, &to.record)),
+        );
+        self.put(Record::Account(account));
+        let alias = self.leave_aliases(old, from)?;
+        // A catch-all can name only an account of its own plan.
+        for entry in directory.family(root).filter(|_| leaves_plan) {
+            if entry.record.catch_all == Some(CatchAll::Account(id)) {
+                let catch_all = alias.filter(|_| entry.record.id == from.record.id);
+                if catch_all.is_none() {
+                    self.audit.changed("catch-all of", Some(&entry.record.name), None);
+                }
+                self.put(Record::Domain(HostedDomain { catch_all, ..HostedDomain::clone(&entry.record) }));
+            }
+        }
+        // Folders are shared only within a domain, and a grant to `anyone` would reach the new one.
+        self.forget_acl(id);
+        let mut rules = self.user_rules(id);
+        let bcc = primary.and_then(|primary| rules.bcc.remove(&primary.folded()));
+        rules.bcc = bcc.map(|to| (local.folded(), to)).into_iter().collect();
+        self.put_user_rules(id, rules)
+    }
+
+    /// Turns the enabled addresses of an account that leaves a domain into aliases. Returns the first.
+    fn leave_aliases(&mut self, account: &Account, from: &DomainEntry) -> Result<Option<CatchAll>, Refusal> {
+        let (domain, mut first, mut added) = (from.record.id, None, Usage::default());
+        for AccountAddress { local, enabled } in &account.addresses {
+            let mut alias = match self.directory.holder_in(from, local).alias {
+                Some(id) => Alias::clone(self.directory.need_alias(id)?),
+                None if *enabled => {
+                    added.aliases += u64::from(!is_default_name(local));
+                    let (id, local, options) = (self.next_alias()?, local.clone(), AliasOptions::default());
+                    Alias { id, domain, local, destinations: Vec::new(), options, created_ms: self.time_ms }
+                }
+                None => {
+                    if is_default_name(local) {
+                        self.put_default_alias(domain, local.clone(), from.record.administrator)?;
+                    }
+                    continue;
+                }
+            };
+            alias.options.deliver_locally = false;
+            if *enabled && !alias.destinations.contains(&Destination::Account(account.id)) {
+                alias.destinations.push(Destination::Account(account.id));
+            }
+            first = first.or(Some(CatchAll::Alias(alias.id)).filter(|_| *enabled));
+            self.put(Record::Alias(alias));
+        }
+        self.check_growth(domain, Usage::default(), added)?;
+        Ok(first)
+    }
+}

@@ -1,0 +1,41 @@
+//! Decides commands on "send as" grants.
+
+use crate::account::send_as::{GRANTS_MAX, SendAsRecord, SenderPattern};
+use crate::command::Reply;
+use crate::decide::Draft;
+use crate::refusal::Refusal;
+use crate::store::rows::{Record, RecordName};
+use estafette_types::AccountId;
+
+impl Draft<'_> {
+    pub(crate) fn set_send_as(
+        &mut self,
+        id: AccountId,
+        sender: &SenderPattern,
+        granted: bool,
+    ) -> Result<Reply, Refusal> {
+        let (account, _) = self.directory.need_mailbox(id)?;
+        self.audit.object = account.username.to_string();
+        let mut grants = self.directory.send_as.get(&id).cloned().unwrap_or_default();
+        let canonical = self.directory.canonical_pattern(sender);
+        if granted {
+            self.audit.set("send-as", canonical.to_string());
+            grants.insert(canonical, self.directory.hosted_domain_of(sender));
+        } else {
+            // A lapsed grant may be stored under a name that has since become a domain alias.
+            let removed =
+                grants.remove_entry(&sender.folded(None)).or_else(|| grants.remove_entry(&canonical));
+            let (pattern, _) = removed.ok_or_else(|| Refusal::UnknownGrant { sender: sender.to_string() })?;
+            self.audit.changed("send-as", Some(pattern.to_string()), None);
+        }
+        if grants.len() > GRANTS_MAX {
+            return Err(Refusal::TooMany { field: "send-as grants".to_owned(), max: GRANTS_MAX as u64 });
+        }
+        if grants.is_empty() {
+            self.remove(RecordName::SendAs(id));
+        } else {
+            self.put(Record::SendAs(SendAsRecord { account: id, grants }));
+        }
+        Ok(Reply::Done)
+    }
+}

@@ -1,0 +1,10 @@
+//! The records that belong to one account, apart from its credentials.
+
+pub(crate) mod acl;
+pub(crate) mod closed;
+pub(crate) mod decide;
+pub(crate) mod imap_import;
+pub(crate) mod owner;
+pub(crate) mod scripts;
+pub(crate) mod send_as;
+pub(crate) mod user_rules;

@@ -1,0 +1,149 @@
+//! The named Sieve scripts of an account, of which at most one is active (RFC 5804 §1.4).
+//!
+//! Invariants:
+//! - The source of the active script is [`UserRules::rules`], where delivery reads it. Its name and
+//!   the other scripts are a [`ScriptLibrary`].
+//! - Names are unique within an account, and are compared exactly.
+
+use crate::account::owner::OwnerRefusal;
+use crate::account::user_rules::{SieveScript, UserRules};
+use crate::model::Destination;
+use crate::policy::permissions::Denial;
+use crate::refusal::Refusal;
+use crate::store::tables::Directory;
+use estafette_sieve::Script;
+use estafette_types::{AccountId, Address};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The name of the script that holds the list of rules.
+pub const RULES_SCRIPT: &str = "rules";
+/// The most scripts of one account.
+pub const SCRIPTS_MAX: u32 = 32;
+/// The largest total size of an account's scripts, in bytes.
+pub const SCRIPTS_MAX_BYTES: u32 = 256 * 1024;
+/// The longest name, in characters. RFC 5804 §1.6 requires at least 128.
+const NAME_MAX_CHARS: usize = 128;
+
+/// The stored part of an account's scripts that is not in its [`UserRules`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ScriptLibrary {
+    /// The name of the active script, if there is one and it is not [`RULES_SCRIPT`].
+    pub(crate) active_name: Option<String>,
+    pub(crate) inactive: BTreeMap<String, SieveScript>,
+}
+
+/// A change to the named scripts of an account. New variants go at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ScriptChange {
+    /// Creates or replaces a script. This does not change which script is active.
+    Put {
+        /// The name.
+        name: String,
+        /// The source, which the proposer has already parsed.
+        script: String,
+    },
+    /// Makes the named script the active one. `None` leaves no script active.
+    Activate(Option<String>),
+    /// Deletes the named script, which must not be active.
+    Delete(String),
+    /// Renames a script. An active script stays active.
+    Rename {
+        /// The present name.
+        from: String,
+        /// The new name, which must be free.
+        to: String,
+    },
+}
+
+/// The scripts of one account, as a handle that outlives the directory's read lock.
+#[derive(Clone, Debug)]
+pub struct SieveScripts {
+    user_rules: Option<Arc<UserRules>>,
+    library: Option<Arc<ScriptLibrary>>,
+}
+
+impl SieveScripts {
+    fn active(&self) -> Option<(&str, &SieveScript)> {
+        let name = self.library.as_ref().and_then(|library| library.active_name.as_deref());
+        Some((name.unwrap_or(RULES_SCRIPT), self.user_rules.as_ref()?.rules.as_ref()?))
+    }
+
+    /// The name of the script that runs at delivery.
+    pub fn active_name(&self) -> Option<&str> {
+        self.active().map(|(name, _)| name)
+    }
+
+    /// Looks up a script, whether or not it is active.
+    pub fn get(&self, name: &str) -> Option<&SieveScript> {
+        match self.active() {
+            Some((active, script)) if active == name => Some(script),
+            _ => self.library.as_ref()?.inactive.get(name),
+        }
+    }
+
+    /// All scripts, by name.
+    pub fn all(&self) -> BTreeMap<&str, &SieveScript> {
+        let inactive = self.library.iter().flat_map(|library| &library.inactive);
+        inactive.map(|(name, script)| (name.as_str(), script)).chain(self.active()).collect()
+    }
+
+    /// Checks that a script of `bytes` could be stored under `name`, in place of any script that
+    /// has this name.
+    ///
+    /// # Errors
+    /// If the name is invalid, or [`SCRIPTS_MAX`] or [`SCRIPTS_MAX_BYTES`] would be exceeded.
+    pub fn check_room(&self, name: &str, bytes: usize) -> Result<(), OwnerRefusal> {
+        check_name(name)?;
+        let mut others = self.all();
+        others.remove(name);
+        if others.len() >= SCRIPTS_MAX as usize {
+            return Err(OwnerRefusal::ScriptLimit { max: SCRIPTS_MAX });
+        }
+        let total = others.values().map(|script| script.text().len()).fold(bytes, usize::saturating_add);
+        if total > SCRIPTS_MAX_BYTES as usize {
+            return Err(OwnerRefusal::ScriptQuota { max_kib: SCRIPTS_MAX_BYTES / 1024 });
+        }
+        Ok(())
+    }
+}
+
+/// Checks a name against RFC 5804 §1.6. `.` and `..` are refused too, because no URL can name them.
+pub(crate) fn check_name(name: &str) -> Result<(), OwnerRefusal> {
+    let is_forbidden = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}');
+    if matches!(name, "" | "." | "..") || name.chars().count() > NAME_MAX_CHARS || name.contains(is_forbidden)
+    {
+        return Err(OwnerRefusal::InvalidScriptName);
+    }
+    Ok(())
+}
+
+impl Directory {
+    /// The Sieve scripts of an account.
+    pub fn sieve_scripts(&self, account: AccountId) -> SieveScripts {
+        let library = self.owner.libraries.get(&account).cloned();
+        SieveScripts { user_rules: self.shared_user_rules(account), library }
+    }
+
+    /// Checks a script before it is proposed, so that its author learns of a redirect that delivery
+    /// would skip. An address that a stored script already has may stay.
+    ///
+    /// # Errors
+    /// [`Denial::ForwardOutside`] for a new address to which the account may not pass mail on.
+    pub fn check_redirects(&self, id: AccountId, script: &Script) -> Result<(), Refusal> {
+        let account = self.account(id).ok_or(Refusal::UnknownAccount)?;
+        let mut forbidden = script.redirects();
+        forbidden.retain(|to| {
+            Address::parse(to).is_ok_and(|to| !self.may_forward_to(account, &Destination::Address(to)))
+        });
+        if forbidden.is_empty() {
+            return Ok(());
+        }
+        let stored = self.sieve_scripts(id);
+        let known: BTreeSet<String> =
+            stored.all().into_values().filter_map(SieveScript::script).flat_map(Script::redirects).collect();
+        let new = forbidden.into_iter().find(|to| !known.contains(to));
+        new.map_or(Ok(()), |to| Err(Denial::ForwardOutside(to).into()))
+    }
+}

@@ -1,0 +1,167 @@
+//! "Send as" grants: the addresses that an account may use as its sender besides its own.
+//!
+//! Invariant: a grant is bound to the owner that its domain had when it was made, which is a hosted
+//! domain's ID or nobody here. If the name is later given to another customer, the grant lapses.
+
+use crate::model::Destination;
+use crate::store::tables::{Directory, Referrer};
+use estafette_types::{AccountId, Address, AddressError, Domain, DomainId, LocalPart};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// The most grants of one account.
+pub(crate) const GRANTS_MAX: usize = 1_000;
+
+/// The sender addresses that a grant covers.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum SenderPattern {
+    /// `user@domain`: one address. In a hosted domain, this includes its subaddresses.
+    Address(Address),
+    /// `@domain`: every address of a domain, but not of its subdomains.
+    Domain(Domain),
+    /// `*`: every address, as a gateway or a mailing list manager needs.
+    Any,
+}
+
+impl SenderPattern {
+    /// Parses `user@domain`, `@domain` or `*`.
+    ///
+    /// # Errors
+    /// Fails if the address or the domain is invalid.
+    pub fn parse(text: &str) -> Result<SenderPattern, AddressError> {
+        if text == "*" {
+            return Ok(SenderPattern::Any);
+        }
+        // Nobody who writes `*@domain` means the one address whose local part is a star.
+        match text.strip_prefix('@').or_else(|| text.strip_prefix("*@")) {
+            Some(domain) => Domain::parse(domain).map(SenderPattern::Domain),
+            None => Address::parse(text).map(SenderPattern::Address),
+        }
+    }
+
+    /// The domain of the matching addresses; `None` if any address matches.
+    pub fn domain(&self) -> Option<&Domain> {
+        match self {
+            SenderPattern::Address(address) => Some(&address.domain),
+            SenderPattern::Domain(domain) => Some(domain),
+            SenderPattern::Any => None,
+        }
+    }
+
+    /// The pattern with a lower-case local part, and with `domain` if that is given.
+    pub(crate) fn folded(&self, domain: Option<&Domain>) -> SenderPattern {
+        match self {
+            SenderPattern::Address(address) => SenderPattern::Address(Address {
+                local: LocalPart::parse_foreign(&address.local.folded())
+                    .unwrap_or_else(|_| address.local.clone()),
+                domain: domain.unwrap_or(&address.domain).clone(),
+            }),
+            SenderPattern::Domain(own) => SenderPattern::Domain(domain.unwrap_or(own).clone()),
+            SenderPattern::Any => SenderPattern::Any,
+        }
+    }
+}
+
+impl fmt::Display for SenderPattern {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SenderPattern::Address(address) => address.fmt(f),
+            SenderPattern::Domain(domain) => write!(f, "@{domain}"),
+            SenderPattern::Any => f.write_str("*"),
+        }
+    }
+}
+
+/// Canonical patterns, each with the hosted domain that it named when it was granted.
+pub(crate) type Grants = BTreeMap<SenderPattern, Option<DomainId>>;
+
+/// The stored grants of one account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SendAsRecord {
+    pub(crate) account: AccountId,
+    pub(crate) grants: Grants,
+}
+
+impl Directory {
+    /// Whether an account may use an address in MAIL FROM and in From: it owns the address (see
+    /// [`Directory::owners`]) or has a grant for it. No grant covers a suspended domain.
+    pub fn may_send_as(&self, account: AccountId, address: &Address) -> bool {
+        self.is_granted(account, address) || self.owns(account, address)
+    }
+
+    /// The aliases that name an account as a destination and that it owns, oldest first. An alias
+    /// that reaches the account only through another one is not listed.
+    pub fn own_aliases(&self, account: AccountId) -> impl Iterator<Item = Address> {
+        let owner = self.account(account);
+        let home = owner.and_then(|owner| self.domain(owner.domain?));
+        let by_address = home.and_then(|domain| self.domain_mentions.get(&domain.name));
+        // This only spares most aliases of the domain the expansion in `owns`.
+        let may_be_owner = |destination: &Destination| match destination {
+            Destination::Account(id) => *id == account,
+            Destination::Address(to) => {
+                let mut addresses = owner.into_iter().flat_map(|owner| owner.addresses.iter());
+                addresses.any(|own| own.local.as_str().eq_ignore_ascii_case(to.local.as_str()))
+            }
+        };
+        let mut candidates = BTreeSet::new();
+        for mention in self.mentions.get(&account).into_iter().chain(by_address).flatten() {
+            if let Referrer::Alias(id) = mention
+                && self.alias(*id).is_some_and(|alias| alias.destinations.iter().any(may_be_owner))
+            {
+                candidates.insert(*id);
+            }
+        }
+        candidates.into_iter().filter_map(move |id| {
+            let alias = self.alias(id)?;
+            let domain = self.domain(alias.domain)?.name.clone();
+            let address = Address { local: alias.local.clone(), domain };
+            self.owns(account, &address).then_some(address)
+        })
+    }
+
+    /// The grants of an account, sorted, each with whether it is in force. A grant has lapsed if
+    /// its domain has since been created, deleted or replaced.
+    pub fn send_as_grants(&self, account: AccountId) -> impl Iterator<Item = (&SenderPattern, bool)> {
+        let grants = self.send_as.get(&account).into_iter().flatten();
+        grants.map(|(pattern, bound)| (pattern, *bound == self.hosted_domain_of(pattern)))
+    }
+
+    /// The hosted domain that a pattern names, directly or by a domain alias.
+    pub(crate) fn hosted_domain_of(&self, pattern: &SenderPattern) -> Option<DomainId> {
+        self.names.get(pattern.domain()?).copied()
+    }
+
+    /// The form in which a pattern is stored: in lower case, and with a domain alias resolved.
+    pub(crate) fn canonical_pattern(&self, pattern: &SenderPattern) -> SenderPattern {
+        let hosted = self.hosted_domain_of(pattern).and_then(|id| self.domain(id));
+        pattern.folded(hosted.map(|domain| &domain.name))
+    }
+
+    fn is_granted(&self, account: AccountId, address: &Address) -> bool {
+        let Some(grants) = self.send_as.get(&account) else { return false };
+        let hosted = self.domain_named(&address.domain);
+        if hosted.is_some_and(|domain| domain.suspended) {
+            return false;
+        }
+        let owner = hosted.map(|domain| domain.id);
+        let patterns = [
+            Some(SenderPattern::Domain(address.domain.clone())),
+            Some(SenderPattern::Address(address.clone())),
+            hosted.and_then(|_| self.without_detail(address)).map(SenderPattern::Address),
+        ];
+        grants.contains_key(&SenderPattern::Any)
+            || patterns
+                .iter()
+                .flatten()
+                .any(|pattern| grants.get(&self.canonical_pattern(pattern)) == Some(&owner))
+    }
+
+    /// The base of a subaddress. `None` if an account or alias has exactly this address.
+    fn without_detail(&self, address: &Address) -> Option<Address> {
+        let (user, _) = address.local.as_str().split_once(self.settings.detail_separator?)?;
+        let is_taken = self.account_at(address).is_some() || self.alias_at(address).is_some();
+        let local = LocalPart::parse_foreign(user).ok().filter(|_| !is_taken)?;
+        Some(Address { local, domain: address.domain.clone() })
+    }
+}

@@ -1,0 +1,241 @@
+//! Decides commands on shards, their placement and account migrations.
+//!
+//! Shard IDs are never reused, because a node may still hold data of a removed shard.
+
+use crate::Account;
+use crate::cluster::decide::nodes::REPLICAS_MAX;
+use crate::cluster::placement::SHARDS_MAX;
+use crate::cluster::{Migration, NodeState, Placement, Rebalancing};
+use crate::command::Reply;
+use crate::decide::{Draft, check_range};
+use crate::refusal::Refusal;
+use crate::store::rows::{Record, RecordName};
+use crate::store::tables::Directory;
+use estafette_raft::NodeId;
+use estafette_types::{AccountId, ShardId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The highest migration rate in KiB/s, which is faster than any disk.
+const MIGRATION_RATE_MAX_KIB: u32 = 16 * 1024 * 1024;
+/// The most concurrent migrations.
+const MIGRATIONS_MAX: usize = 1_000;
+
+impl Draft<'_> {
+    pub(crate) fn set_shards(&mut self, shards: &[ShardId]) -> Result<Reply, Refusal> {
+        check_count(shards.len())?;
+        let mut shards = shards.to_vec();
+        shards.sort_unstable();
+        shards.dedup();
+        for (shard, accounts) in self.directory.shards_in_use() {
+            if !shards.contains(&shard) {
+                return Err(Refusal::ShardInUse { shard: shard.0, accounts });
+            }
+        }
+        if let Some(zero) = shards.iter().find(|shard| shard.0 == 0) {
+            return Err(Refusal::UnknownShard { shard: zero.0 });
+        }
+        for shard in self.directory.cluster.placements.keys().filter(|shard| !shards.contains(shard)) {
+            self.remove(RecordName::Placement(*shard));
+        }
+        self.put_shards(shards);
+        Ok(Reply::Done)
+    }
+
+    /// Each new shard starts on the active node with the fewest replicas.
+    pub(crate) fn add_shards(&mut self, total: u32) -> Result<Reply, Refusal> {
+        let total = total as usize;
+        check_count(total)?;
+        let before = self.directory.shards();
+        let mut loads = self.directory.active_loads();
+        let mut last = self.directory.last_shard();
+        let mut added = Vec::new();
+        for _ in before.len()..total {
+            last = ShardId(last.0.checked_add(1).ok_or(Refusal::Exhausted)?);
+            added.push(last);
+            if let Some((node, load)) = loads.iter_mut().min_by_key(|(node, load)| (**load, **node)) {
+                *load += 1;
+                let placement = Placement { shard: last, replicas: vec![*node], bootstrapped: false };
+                self.put(Record::Placement(placement));
+            }
+        }
+        if !added.is_empty() {
+            self.put_shards([before, &added].concat());
+        }
+        Ok(Reply::Shards(added))
+    }
+
+    /// Writes the new list of shards, which must be sorted.
+    fn put_shards(&mut self, shards: Vec<ShardId>) {
+        self.audit.changed("shards", Some(words(self.directory.shards())), Some(words(&shards)));
+        let last = shards.last().copied().max(Some(self.directory.last_shard()));
+        if let Some(last) = last.filter(|last| self.directory.cluster.last_shard != Some(*last)) {
+            self.put(Record::LastShard(last));
+        }
+        self.put(Record::Shards(shards));
+    }
+
+    pub(crate) fn place_shard(&mut self, shard: ShardId, replicas: &[NodeId]) -> Result<Reply, Refusal> {
+        self.directory.need_shard(shard)?;
+        if replicas.is_empty() {
+            return Err(Refusal::NoReplicas);
+        }
+        // One extra replica is allowed while another is being replaced.
+        if replicas.len() > usize::from(REPLICAS_MAX) + 1 {
+            return Err(Refusal::TooMany { field: "replicas".to_owned(), max: REPLICAS_MAX.into() });
+        }
+        let before = self.directory.placement(shard);
+        let mut seen = BTreeSet::new();
+        for id in replicas {
+            let node = self.directory.need_node(*id)?;
+            if !seen.insert(*id) {
+                return Err(Refusal::NodeTwice { node: id.0 });
+            }
+            if node.state == NodeState::Dead && !before.contains(id) {
+                return Err(Refusal::NodeDead { node: id.0 });
+            }
+        }
+        self.audit.object = format!("shard {shard}");
+        self.audit.changed("replicas", Some(words(&before)), Some(words(replicas)));
+        self.put(Record::Placement(Placement { shard, replicas: replicas.to_vec(), bootstrapped: true }));
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn assign_shard(&mut self, id: AccountId, shard: ShardId) -> Result<Reply, Refusal> {
+        self.directory.need_mailbox(id)?;
+        self.directory.need_shard(shard)?;
+        if let Some(migration) = self.directory.migration_of(id) {
+            return Err(Refusal::AccountMigrating { shard: migration.to.0 });
+        }
+        self.put_in_shard(id, shard)
+    }
+
+    fn put_in_shard(&mut self, id: AccountId, shard: ShardId) -> Result<Reply, Refusal> {
+        let account = self.edit(id)?;
+        self.audit.changed("shard", account.shard, Some(shard));
+        self.put(Record::Account(Account { shard: Some(shard), ..account }));
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn start_migration(&mut self, id: AccountId, to: ShardId) -> Result<Reply, Refusal> {
+        let (account, _) = self.directory.need_mailbox(id)?;
+        let from = account.shard.ok_or(Refusal::NoMailbox)?;
+        self.directory.need_shard(to)?;
+        self.audit.object = account.username.to_string();
+        match self.directory.migration_of(id) {
+            Some(migration) if migration.to != to => Err(Refusal::AccountMigrating { shard: migration.to.0 }),
+            None if from != to => {
+                if self.directory.cluster.migrations.len() >= MIGRATIONS_MAX {
+                    return Err(Refusal::TooMany {
+                        field: "migrations".to_owned(),
+                        max: MIGRATIONS_MAX as u64,
+                    });
+                }
+                self.audit.changed("migrating-to", None, Some(to));
+                self.put_migration(Migration { account: id, from, to, started_ms: 0 });
+                Ok(Reply::Done)
+            }
+            _ => Ok(Reply::Done),
+        }
+    }
+
+    /// Assigns a new `started_ms`, which fences late commands of earlier migrations.
+    fn put_migration(&mut self, migration: Migration) {
+        let started_ms = self.directory.next_migration(self.time_ms);
+        self.put(Record::LastMigration(started_ms));
+        self.put(Record::Migration(Migration { started_ms, ..migration }));
+    }
+
+    pub(crate) fn finish_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
+        if self.is_in_progress(migration, migration.to)? {
+            self.remove(RecordName::Migration(migration.account));
+            self.put_in_shard(migration.account, migration.to)?;
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn abort_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
+        if self.is_in_progress(migration, migration.from)? {
+            self.remove(RecordName::Migration(migration.account));
+            self.audit.changed("migrating-to", Some(migration.to), None);
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn restart_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
+        let account = self.directory.need_account(migration.account)?;
+        self.audit.object = account.username.to_string();
+        match self.directory.migration_of(migration.account) {
+            Some(current) if *current == migration => {
+                self.put_migration(migration);
+                Ok(Reply::Done)
+            }
+            _ => Err(Refusal::NotMigrating),
+        }
+    }
+
+    pub(crate) fn set_migration_rate(&mut self, kib_per_second: u32) -> Result<Reply, Refusal> {
+        check_range("migration-rate", kib_per_second.into(), 1, MIGRATION_RATE_MAX_KIB.into())?;
+        self.audit.changed("migration-rate", Some(self.directory.migration_rate_kib()), Some(kib_per_second));
+        self.put(Record::MigrationRate(kib_per_second));
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn set_rebalancing(&mut self, new: &Rebalancing) -> Result<Reply, Refusal> {
+        check_count(new.draining.len())?;
+        new.draining.iter().try_for_each(|shard| self.directory.need_shard(*shard))?;
+        let before = self.directory.rebalancing();
+        self.audit.changed("automatic", Some(before.automatic), Some(new.automatic));
+        self.audit.changed("draining", Some(words(&before.draining)), Some(words(&new.draining)));
+        self.put(Record::Rebalancing(new.clone()));
+        Ok(Reply::Done)
+    }
+
+    /// Returns true if this migration is in progress, and false if it has already ended with the
+    /// account in the shard `end`. Refuses in any other case.
+    fn is_in_progress(&mut self, migration: Migration, end: ShardId) -> Result<bool, Refusal> {
+        let account = self.directory.need_account(migration.account)?;
+        self.audit.object = account.username.to_string();
+        match self.directory.migration_of(migration.account) {
+            Some(current) if *current == migration => Ok(true),
+            None if account.shard == Some(end) => Ok(false),
+            _ => Err(Refusal::NotMigrating),
+        }
+    }
+}
+
+impl Directory {
+    /// The number of accounts in each shard, including deleted ones and those migrating to it.
+    fn shards_in_use(&self) -> BTreeMap<ShardId, u64> {
+        let mut used = self.shard_load.clone();
+        for migration in self.migrations() {
+            *used.entry(migration.to).or_default() += 1;
+        }
+        for shard in self.deleted_accounts().filter_map(|deleted| deleted.account.shard) {
+            *used.entry(shard).or_default() += 1;
+        }
+        used
+    }
+
+    /// The number of replicas placed on each active node.
+    fn active_loads(&self) -> BTreeMap<NodeId, usize> {
+        let active = self.nodes().filter(|node| node.state == NodeState::Active);
+        let mut loads: BTreeMap<NodeId, usize> = active.map(|node| (node.id, 0)).collect();
+        for node in self.placements().into_values().flatten() {
+            if let Some(load) = loads.get_mut(&node) {
+                *load += 1;
+            }
+        }
+        loads
+    }
+}
+
+fn check_count(shards: usize) -> Result<(), Refusal> {
+    if shards > SHARDS_MAX {
+        return Err(Refusal::TooMany { field: "shards".to_owned(), max: SHARDS_MAX as u64 });
+    }
+    Ok(())
+}
+
+fn words<T: ToString>(list: &[T]) -> String {
+    list.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
+}

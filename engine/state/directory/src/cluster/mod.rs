@@ -1,0 +1,330 @@
+//! Cluster records and their lookups: nodes, join tokens, shard placement and migrations.
+//!
+//! These records describe the desired state. The reconciler brings the Raft groups to it. Node and
+//! shard IDs are never reused, so removed nodes stay on record. A standalone node has none of these
+//! records, and holds every shard.
+
+pub(crate) mod decide;
+pub(crate) mod placement;
+
+use crate::store::tables::Directory;
+use estafette_raft::NodeId;
+use estafette_types::{AccountId, ShardId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// The ID of a standalone node.
+const SOLE_NODE: NodeId = NodeId(1);
+
+/// The default migration rate in KiB/s: some ten thousand messages per second.
+const MIGRATION_RATE_KIB: u32 = 4 * 1024;
+
+/// The private key of the cluster CA, which signs node certificates. `Debug` does not reveal it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuthorityKey(Vec<u8>);
+
+impl AuthorityKey {
+    /// Wraps the serialized key.
+    pub fn new(bytes: Vec<u8>) -> AuthorityKey {
+        AuthorityKey(bytes)
+    }
+
+    /// The serialized key.
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl fmt::Debug for AuthorityKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("AuthorityKey(…)")
+    }
+}
+
+/// The identity and settings of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cluster {
+    /// A random ID, which node certificates contain.
+    pub id: [u8; 16],
+    /// The certificate of the cluster CA, in DER.
+    pub authority_certificate: Vec<u8>,
+    /// The CA's key. It is replicated so that any node can admit another.
+    pub authority_key: AuthorityKey,
+    /// The replication factor of shards (default 3), limited by the number of nodes.
+    pub replicas: u8,
+    /// How long a node may be down before its replicas are replaced (default 10 minutes).
+    pub replace_after_ms: u64,
+}
+
+/// Whether replicas may be placed on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NodeState {
+    /// The node accepts replicas.
+    Active,
+    /// The node is running, but is being drained of its replicas.
+    Leaving,
+    /// The reconciler or an operator declared the node dead. Other nodes take over its replicas.
+    Dead,
+}
+
+impl fmt::Display for NodeState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            NodeState::Active => "active",
+            NodeState::Leaving => "leaving",
+            NodeState::Dead => "dead",
+        })
+    }
+}
+
+/// A member of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterNode {
+    /// The node ID.
+    pub id: NodeId,
+    /// The advertised mesh address, as `host:port`.
+    pub address: String,
+    /// The failure domain. A node with an empty zone is a failure domain of its own.
+    pub zone: String,
+    /// The hash of the node's public key.
+    pub key_hash: [u8; 32],
+    /// When the node joined: log time, in milliseconds since the Unix epoch.
+    pub admitted_ms: u64,
+    /// Whether replicas may be placed on the node.
+    pub state: NodeState,
+}
+
+/// The tombstone of a removed node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerNode {
+    /// The node ID, which is never reused.
+    pub id: NodeId,
+    /// The hash of the node's public key, which may not join again.
+    pub key_hash: [u8; 32],
+    /// When the node was removed: log time, in milliseconds since the Unix epoch.
+    pub removed_ms: u64,
+}
+
+/// The record of a token that admits one node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JoinToken {
+    /// The hash of the token's secret.
+    pub secret_hash: [u8; 32],
+    /// The log time at which the token expires, in milliseconds since the Unix epoch.
+    pub expires_ms: u64,
+    /// The zone to assign to the joining node.
+    pub zone: Option<String>,
+    /// When the token was created: log time, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+    /// The node that joined with the token.
+    pub used_by: Option<NodeId>,
+}
+
+impl JoinToken {
+    /// A short name for display: the first eight hex digits of the hash.
+    pub fn name(&self) -> String {
+        token_name(&self.secret_hash)
+    }
+}
+
+/// The desired replicas of a shard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Placement {
+    /// The shard.
+    pub shard: ShardId,
+    /// At least one node, without duplicates.
+    pub replicas: Vec<NodeId>,
+    /// False until the shard is first placed. Until then, its only node bootstraps the Raft group.
+    pub bootstrapped: bool,
+}
+
+/// An account migration. The account's record names `from` until the cutover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Migration {
+    /// The account that is migrated.
+    pub account: AccountId,
+    /// The source shard.
+    pub from: ShardId,
+    /// The target shard.
+    pub to: ShardId,
+    /// The start in log time, in milliseconds since the Unix epoch. It also identifies the
+    /// migration, so it is raised where necessary to exceed that of every earlier one.
+    pub started_ms: u64,
+}
+
+/// The cluster format of a directory that has recorded none. A format is a set of log entries, rows
+/// and files. It is used only after every node has said that it supports it (decision 074).
+pub const FORMAT_FIRST: u32 = 1;
+/// The cluster format that adds recompressed blobs and [`Rebalancing`].
+pub const FORMAT_RECOMPRESSION: u32 = 2;
+/// The highest cluster format that this program supports.
+pub const FORMAT_NEWEST: u32 = FORMAT_RECOMPRESSION;
+
+/// How far a recovery advances the ID counters. The lost end of the log may have assigned IDs that the
+/// shards know.
+const ID_MARGIN: u32 = 100_000;
+
+/// Which accounts the cluster migrates by itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rebalancing {
+    /// Whether shards with few accounts are filled from those with many.
+    pub automatic: bool,
+    /// The shards that are being emptied, and get no new accounts.
+    pub draining: Vec<ShardId>,
+}
+
+impl Default for Rebalancing {
+    fn default() -> Rebalancing {
+        Rebalancing { automatic: true, draining: Vec::new() }
+    }
+}
+
+/// The cluster records, indexed by ID.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct ClusterTables {
+    pub(crate) cluster: Option<Cluster>,
+    pub(crate) nodes: BTreeMap<NodeId, ClusterNode>,
+    pub(crate) former_nodes: BTreeMap<NodeId, FormerNode>,
+    pub(crate) tokens: BTreeMap<[u8; 32], JoinToken>,
+    pub(crate) placements: BTreeMap<ShardId, Placement>,
+    pub(crate) migrations: BTreeMap<AccountId, Migration>,
+    /// The highest shard ID ever used; `None` in a store that has not recorded it yet.
+    pub(crate) last_shard: Option<ShardId>,
+    pub(crate) migration_rate_kib: Option<u32>,
+    /// The `started_ms` of the latest migration; `None` if none is recorded.
+    pub(crate) last_migration: Option<u64>,
+    pub(crate) format: Option<u32>,
+    pub(crate) rebalancing: Rebalancing,
+}
+
+impl Directory {
+    /// The cluster record; `None` on a standalone node.
+    pub fn cluster(&self) -> Option<&Cluster> {
+        self.cluster.cluster.as_ref()
+    }
+
+    /// The active cluster format.
+    pub fn format(&self) -> u32 {
+        self.cluster.format.unwrap_or(FORMAT_FIRST)
+    }
+
+    /// Which accounts the cluster migrates by itself.
+    pub fn rebalancing(&self) -> &Rebalancing {
+        &self.cluster.rebalancing
+    }
+
+    /// Turns the directory into that of a standalone node, outside any log. Load it again afterwards.
+    ///
+    /// # Errors
+    /// If a row cannot be written.
+    pub fn dissolve_cluster(mut self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
+        crate::store::rows::membership_ranges().into_iter().try_for_each(|range| rows.delete_range(range))?;
+        let mut counters = self.counters;
+        for counter in [&mut counters.domain, &mut counters.account, &mut counters.alias] {
+            *counter = counter.saturating_add(ID_MARGIN.into());
+        }
+        self.put(crate::store::rows::Record::Counters(counters), rows)
+    }
+
+    /// All nodes, ordered by ID.
+    pub fn nodes(&self) -> impl Iterator<Item = &ClusterNode> {
+        self.cluster.nodes.values()
+    }
+
+    /// Looks up a current member.
+    pub fn node(&self, id: NodeId) -> Option<&ClusterNode> {
+        self.cluster.nodes.get(&id)
+    }
+
+    /// Looks up a current member by the hash of its public key.
+    pub fn node_with_key(&self, key_hash: &[u8; 32]) -> Option<&ClusterNode> {
+        self.nodes().find(|node| node.key_hash == *key_hash)
+    }
+
+    /// Looks up a removed node.
+    pub fn former_node(&self, id: NodeId) -> Option<&FormerNode> {
+        self.cluster.former_nodes.get(&id)
+    }
+
+    /// Looks up a removed node by the hash of its public key.
+    pub fn former_node_with_key(&self, key_hash: &[u8; 32]) -> Option<&FormerNode> {
+        self.cluster.former_nodes.values().find(|node| node.key_hash == *key_hash)
+    }
+
+    /// Looks up a token by the hash of its secret. Used and expired tokens are kept for a week or
+    /// more.
+    pub fn token(&self, secret_hash: &[u8; 32]) -> Option<&JoinToken> {
+        self.cluster.tokens.get(secret_hash)
+    }
+
+    /// All tokens, ordered by hash.
+    pub fn tokens(&self) -> impl Iterator<Item = &JoinToken> {
+        self.cluster.tokens.values()
+    }
+
+    /// The `started_ms` of the latest migration, if one is recorded.
+    pub fn last_migration(&self) -> Option<u64> {
+        self.cluster.last_migration
+    }
+
+    /// The desired replicas of a shard. A shard that was never placed is on the oldest node. That
+    /// is the node that initialized the cluster, because a node that holds a shard cannot be
+    /// removed.
+    pub fn placement(&self, shard: ShardId) -> Vec<NodeId> {
+        let placed = self.cluster.placements.get(&shard).map(|placement| placement.replicas.clone());
+        placed.unwrap_or_else(|| vec![self.oldest_node()])
+    }
+
+    /// The desired replicas of every shard.
+    pub fn placements(&self) -> BTreeMap<ShardId, Vec<NodeId>> {
+        self.shards.iter().map(|shard| (*shard, self.placement(*shard))).collect()
+    }
+
+    /// The node that bootstraps the shard's Raft group if it has no state for it. `None` once the
+    /// shard has been placed: a node without state then waits to be added by the existing members.
+    pub fn bootstrap_node(&self, shard: ShardId) -> Option<NodeId> {
+        match self.cluster.placements.get(&shard) {
+            None => Some(self.oldest_node()),
+            Some(placement) if placement.bootstrapped => None,
+            Some(placement) => placement.replicas.first().copied(),
+        }
+    }
+
+    fn oldest_node(&self) -> NodeId {
+        self.cluster.nodes.keys().next().copied().unwrap_or(SOLE_NODE)
+    }
+
+    /// All migrations in progress, ordered by account ID.
+    pub fn migrations(&self) -> impl Iterator<Item = &Migration> {
+        self.cluster.migrations.values()
+    }
+
+    /// The migration of an account, if one is in progress.
+    pub fn migration_of(&self, account: AccountId) -> Option<&Migration> {
+        self.cluster.migrations.get(&account)
+    }
+
+    /// The rate limit of all migrations together, in KiB per second.
+    pub fn migration_rate_kib(&self) -> u32 {
+        self.cluster.migration_rate_kib.unwrap_or(MIGRATION_RATE_KIB)
+    }
+
+    /// A unique `started_ms` for the next migration. Log time alone is not unique, because it can
+    /// stand still.
+    pub(crate) fn next_migration(&self, time_ms: u64) -> u64 {
+        let last =
+            self.migrations().map(|migration| migration.started_ms).chain(self.cluster.last_migration).max();
+        last.map_or(time_ms, |last| time_ms.max(last.saturating_add(1)))
+    }
+
+    /// The highest shard ID ever used, or 0.
+    pub(crate) fn last_shard(&self) -> ShardId {
+        self.shards.iter().copied().chain(self.cluster.last_shard).max().unwrap_or(ShardId(0))
+    }
+}
+
+pub(crate) fn token_name(secret_hash: &[u8; 32]) -> String {
+    hex::encode(&secret_hash[..4])
+}

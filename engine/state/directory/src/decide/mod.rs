@@ -1,0 +1,467 @@
+//! Turns a command into writes. The same code validates before a proposal and applies after the
+//! commit.
+//!
+//! Deciding only reads the directory and writes to a [`Draft`], so a refused command has no effect.
+//! The result may depend only on the directory, the log time and the command.
+
+use crate::audit::{AuditDraft, AuditEntry, AuditScope, expired_index, index_key};
+use crate::command::{Actor, Applied, At, Change, Command, Reply};
+use crate::error::Error;
+use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId, Role};
+use crate::policy::rights::account_of;
+use crate::refusal::Refusal;
+use crate::store::rows::{Record, RecordName, Rows, audit_range, audit_row};
+use crate::store::tables::{Directory, DomainEntry, LocalPartEntry};
+use crate::view::View;
+use estafette_types::{AccountId, DomainId, LocalPart, ShardId};
+use std::sync::Arc;
+
+/// The longest name or description, in bytes.
+pub(crate) const TEXT_MAX: usize = 1_000;
+/// The most writes under one hold of the directory's write lock.
+pub(crate) const SLICE_WRITES: usize = 128;
+pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+pub(crate) enum Write {
+    Put(Record),
+    Remove(RecordName),
+}
+
+/// What remains of a command after its writes: the audit entry and the reply.
+pub(crate) struct Conclusion {
+    counters: Counters,
+    actor: String,
+    audit: AuditDraft,
+    reply: Reply,
+}
+
+impl Conclusion {
+    /// Adds the audit entry to the history of each deleted or restored account. There can be many, and
+    /// this needs no lock.
+    pub(crate) fn index_accounts(&self, at: &At, rows: &mut impl Rows) -> Result<(), Error> {
+        let key = |id: &AccountId| index_key(AuditScope::Account(*id), (at.time_ms, self.counters.audit));
+        self.audit.deleted_or_restored.iter().try_for_each(|id| rows.put(key(id), Vec::new()))
+    }
+}
+
+impl View {
+    /// [`Directory::apply`] on the shared directory, which only the caller changes.
+    ///
+    /// The decision needs no write lock. Many writes, as for a large domain, are made in slices, between
+    /// which readers see a part of them. So a command that keeps an object writes its new record before
+    /// it removes the old one.
+    pub(crate) fn apply(&self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
+        let decided = self.read().decide_all(at, command);
+        let (mut writes, conclusion) = match decided {
+            Ok(decided) => decided,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        conclusion.index_accounts(at, rows)?;
+        if writes.len() > SLICE_WRITES {
+            self.write_in_slices(std::mem::take(&mut writes), &command.change, rows)?;
+        }
+        self.change(|directory| {
+            directory.changing.clear();
+            directory.write_all(writes.into_iter(), rows)?;
+            directory.conclude(at, command, conclusion, rows)
+        })
+    }
+
+    pub(crate) fn write_in_slices(
+        &self,
+        writes: Vec<Write>,
+        change: &Change,
+        rows: &mut impl Rows,
+    ) -> Result<(), Error> {
+        let domain_of = |write: &Write| match write {
+            Write::Put(Record::Domain(domain)) => Some(domain.id),
+            Write::Remove(RecordName::Domain(id)) => Some(*id),
+            _ => None,
+        };
+        let changing = writes.iter().filter_map(domain_of).collect();
+        self.change(|directory| directory.changing = changing);
+        let mut writes = writes.into_iter();
+        while writes.len() > 0 {
+            self.change(|directory| directory.write_all(writes.by_ref().take(SLICE_WRITES), rows))?;
+        }
+        if matches!(change, Change::Hosting(_)) {
+            let (ready, emptied) = self.read().detached();
+            for id in ready {
+                self.change(|directory| directory.reattach_account(id, &emptied, rows))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The pending writes of a command.
+pub(crate) struct Draft<'a> {
+    pub(crate) directory: &'a Directory,
+    pub(crate) time_ms: u64,
+    pub(crate) actor: String,
+    /// Whether the actor has the permissions of an operator.
+    pub(crate) by_operator: bool,
+    pub(crate) counters: Counters,
+    pub(crate) writes: Vec<Write>,
+    pub(crate) audit: AuditDraft,
+}
+
+impl Directory {
+    /// Checks a command before it is proposed. [`Directory::apply`] checks it again, because
+    /// another command may be committed first, and because token expiry depends on log time.
+    ///
+    /// # Errors
+    /// The [`Refusal`] that the command would get now.
+    pub fn validate(&self, command: &Command) -> Result<(), Refusal> {
+        self.decide(0, command).map(drop)
+    }
+
+    /// Applies a committed command, or refuses it and changes nothing. The result is deterministic.
+    ///
+    /// # Errors
+    /// If a row cannot be encoded or written. Memory and rows may then differ, so the directory
+    /// must be loaded again.
+    pub fn apply(&mut self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
+        let (writes, conclusion) = match self.decide_all(at, command) {
+            Ok(decided) => decided,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        conclusion.index_accounts(at, rows)?;
+        self.write_all(writes.into_iter(), rows)?;
+        self.conclude(at, command, conclusion, rows)
+    }
+
+    pub(crate) fn decide_all(&self, at: &At, command: &Command) -> Result<(Vec<Write>, Conclusion), Refusal> {
+        let (Draft { counters, writes, audit, actor, .. }, reply) = self.decide(at.time_ms, command)?;
+        Ok((writes, Conclusion { counters, actor, audit, reply }))
+    }
+
+    pub(crate) fn write_all(
+        &mut self,
+        mut writes: impl Iterator<Item = Write>,
+        rows: &mut impl Rows,
+    ) -> Result<(), Error> {
+        writes.try_for_each(|write| match write {
+            Write::Put(record) => self.put(record, rows),
+            Write::Remove(name) => self.remove(&name, rows),
+        })
+    }
+
+    pub(crate) fn conclude(
+        &mut self,
+        at: &At,
+        command: &Command,
+        conclusion: Conclusion,
+        rows: &mut impl Rows,
+    ) -> Result<Applied, Error> {
+        let Conclusion { mut counters, actor, audit, reply } = conclusion;
+        if matches!(command.change, Change::Hosting(_)) {
+            self.reattach(rows)?;
+        }
+        if matches!(&command.change, Change::Certificate(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
+        if matches!(&command.change, Change::Credential(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
+        if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
+        let entry = AuditEntry {
+            time_ms: at.time_ms,
+            sequence: counters.audit,
+            actor,
+            actor_account: match command.actor {
+                Actor::Account(id) => Some(id),
+                Actor::System | Actor::Console => None,
+            },
+            origin: command.origin,
+            action: command.change.code().to_owned(),
+            object: audit.object,
+            domain: audit.domain,
+            fields: audit.fields,
+        };
+        counters.audit = counters.audit.saturating_add(1);
+        let (key, value) = audit_row(&entry)?;
+        rows.put(key, value)?;
+        let domains = [entry.domain, audit.parent].into_iter().flatten().map(AuditScope::Domain);
+        for scope in domains.chain(audit.account.map(AuditScope::Account)) {
+            rows.put(index_key(scope, (entry.time_ms, entry.sequence)), Vec::new())?;
+        }
+        self.expire_audit(at.time_ms, &mut counters, rows)?;
+        self.put(Record::Counters(counters), rows)?;
+        Ok(Ok(reply))
+    }
+
+    /// Deletes old audit entries, at most once per day of log time.
+    pub(crate) fn expire_audit(
+        &self,
+        now_ms: u64,
+        counters: &mut Counters,
+        rows: &mut impl Rows,
+    ) -> Result<(), Error> {
+        let kept_ms = u64::from(self.settings.audit_days).saturating_mul(DAY_MS);
+        let from_ms = now_ms.saturating_sub(kept_ms);
+        if from_ms >= counters.audit_from_ms.saturating_add(DAY_MS) {
+            rows.delete_range(audit_range(0, Some((from_ms, 0))))?;
+            rows.delete_range(expired_index(from_ms))?;
+            counters.audit_from_ms = from_ms;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn decide(&self, time_ms: u64, command: &Command) -> Result<(Draft<'_>, Reply), Refusal> {
+        let actor = match command.actor {
+            Actor::System => "system".to_owned(),
+            Actor::Console => "console".to_owned(),
+            Actor::Account(id) => {
+                self.allowed(id, &command.change)?;
+                self.need_account(id)?.username.to_string()
+            }
+        };
+        if command.change.format() > self.format() {
+            return Err(Refusal::FormatNotActive { format: command.change.format() });
+        }
+        let audit = self.audit_draft(&command.change);
+        let by_operator = match command.actor {
+            Actor::System | Actor::Console => true,
+            Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
+        };
+        let (counters, writes) = (self.counters, Vec::new());
+        let mut draft = Draft { directory: self, time_ms, actor, by_operator, counters, writes, audit };
+        draft.check_forward_outside(&command.change)?;
+        let reply = draft.change(&command.change)?;
+        draft.end_powers();
+        if let Reply::Account { id, .. } = reply {
+            draft.audit.account = Some(id);
+        }
+        draft.check_owner_limits(command)?;
+        draft.track_delegates(command);
+        draft.revoke_delegated();
+        draft.delete_obsolete_verifiers();
+        draft.end_sign_ins(command);
+        Ok((draft, reply))
+    }
+
+    /// Begins the audit entry of a change with the account or domain that it affects.
+    pub(crate) fn audit_draft(&self, change: &Change) -> AuditDraft {
+        let account = account_of(change).and_then(|id| self.account(id));
+        let deleted = |id| self.deleted_domain(id).map(|deleted| &deleted.domain);
+        let domain = self.domain_of(change).and_then(|id| self.domain(id).map(AsRef::as_ref).or(deleted(id)));
+        let object = account.map(|account| account.username.to_string());
+        AuditDraft {
+            object: object.or_else(|| domain.map(|domain| domain.name.to_string())).unwrap_or_default(),
+            account: account.map(|account| account.id),
+            domain: domain.map(|domain| domain.id),
+            parent: domain.map(|domain| self.root_of(domain)),
+            ..AuditDraft::default()
+        }
+    }
+
+    pub(crate) fn need_account(&self, id: AccountId) -> Result<&Arc<Account>, Refusal> {
+        self.account(id).ok_or(Refusal::UnknownAccount)
+    }
+
+    pub(crate) fn need_domain(&self, id: DomainId) -> Result<&DomainEntry, Refusal> {
+        self.domains.get(&id).ok_or(Refusal::UnknownDomain)
+    }
+
+    /// Looks up an account that has a mailbox, and its domain.
+    pub(crate) fn need_mailbox(&self, id: AccountId) -> Result<(&Arc<Account>, &DomainEntry), Refusal> {
+        let account = self.need_account(id)?;
+        let domain = account.domain.ok_or(Refusal::NoMailbox)?;
+        Ok((account, self.need_domain(domain)?))
+    }
+
+    pub(crate) fn need_alias(&self, id: AliasId) -> Result<&Arc<Alias>, Refusal> {
+        self.alias(id).ok_or(Refusal::UnknownAlias)
+    }
+
+    pub(crate) fn need_shard(&self, shard: ShardId) -> Result<(), Refusal> {
+        if self.shards.contains(&shard) { Ok(()) } else { Err(Refusal::UnknownShard { shard: shard.0 }) }
+    }
+
+    /// Refuses a change after which no operator could log in. `stays` says which operators still
+    /// could.
+    pub(crate) fn need_operator(&self, stays: impl Fn(&Account) -> bool) -> Result<(), Refusal> {
+        let working =
+            self.operators.iter().filter_map(|id| self.account(*id)).filter(|a| self.block(a).is_none());
+        let (mut before, mut after) = (false, false);
+        for account in working {
+            before = true;
+            after |= stays(account);
+        }
+        if before && !after { Err(Refusal::LastOperator) } else { Ok(()) }
+    }
+}
+
+impl Draft<'_> {
+    #[allow(clippy::too_many_lines, reason = "one arm for each command")]
+    pub(crate) fn change(&mut self, change: &Change) -> Result<Reply, Refusal> {
+        match change {
+            Change::Certificate(change) => self.change_certificate(change),
+            Change::Credential(change) => self.change_credential(change),
+            Change::Hosting(change) => self.change_hosting(change),
+            Change::Access(change) => self.change_access(change),
+            Change::CreatePlan(fields) => self.create_plan(fields),
+            Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
+            Change::DeletePlan { plan } => self.delete_plan(*plan),
+            Change::CreateDomain(new) => self.create_domain(new),
+            Change::ChangeDomain { domain, change } => self.change_domain(*domain, change),
+            Change::DeleteDomain { domain } => self.delete_domain(*domain),
+            Change::AddDomainAlias { domain, name } => self.add_domain_alias(*domain, name),
+            Change::RemoveDomainAlias { name } => self.remove_domain_alias(name),
+            Change::CreateAccount { domain, account } => self.create_account(*domain, account),
+            Change::CreateOperator { username, real_name, password_hash } => {
+                self.create_operator(username, real_name, password_hash.as_ref())
+            }
+            Change::ChangeAccount { account, change } => self.change_account(*account, change),
+            Change::DeleteAccount { account } => self.delete_account(*account),
+            Change::AddAddress { account, local } => self.add_address(*account, local),
+            Change::EnableAddress { account, local, enabled } => {
+                self.enable_address(*account, local, *enabled)
+            }
+            Change::RemoveAddress { account, local } => self.remove_address(*account, local),
+            Change::SetPassword { account, password_hash } => {
+                self.set_password(*account, password_hash.as_ref())
+            }
+            Change::SetServices { account, services } => self.set_services(*account, *services),
+            Change::SetForwarding { account, forwarding } => {
+                self.set_forwarding(*account, forwarding.as_ref())
+            }
+            Change::ChangeMembers { group, add, remove, keep_copy } => {
+                self.change_members(*group, add, remove, *keep_copy)
+            }
+            Change::CreateAlias(new) => self.create_alias(new),
+            Change::ChangeAlias { alias, destinations, options } => {
+                self.change_alias(*alias, destinations, *options)
+            }
+            Change::DeleteAlias { alias } => self.delete_alias(*alias),
+            Change::SetCatchAll { domain, to } => self.set_catch_all(*domain, *to),
+            Change::Dkim { name, change } => self.change_dkim(name, change),
+            Change::Srs(change) => self.change_srs(change),
+            Change::SignIn { account, change } => self.change_sign_in(*account, change),
+            Change::SetShards { shards } => self.set_shards(shards),
+            Change::AssignShard { account, shard } => self.assign_shard(*account, *shard),
+            Change::SetSettings(settings) => self.set_settings(settings),
+            Change::InitCluster(new) => self.init_cluster(new),
+            Change::CreateJoinToken { secret_hash, valid_ms, zone } => {
+                self.create_token(secret_hash, *valid_ms, zone.as_deref())
+            }
+            Change::RevokeJoinToken { secret_hash } => self.revoke_token(secret_hash),
+            Change::AdmitNode { secret_hash, key_hash, address, zone } => {
+                self.admit_node(secret_hash, key_hash, address, zone)
+            }
+            Change::ChangeNode { node, change } => self.change_node(*node, change),
+            Change::RemoveNode { node } => self.remove_node(*node),
+            Change::SetClusterSettings { replicas, replace_after_ms } => {
+                self.set_cluster_settings(*replicas, *replace_after_ms)
+            }
+            Change::PlaceShard { shard, replicas } => self.place_shard(*shard, replicas),
+            Change::AddShards { total } => self.add_shards(*total),
+            Change::StartMigration { account, to } => self.start_migration(*account, *to),
+            Change::FinishMigration(migration) => self.finish_migration(*migration),
+            Change::AbortMigration(migration) => self.abort_migration(*migration),
+            Change::RestartMigration(migration) => self.restart_migration(*migration),
+            Change::SetMigrationRate { kib_per_second } => self.set_migration_rate(*kib_per_second),
+            Change::ActivateFormat { format } => Ok(self.activate_format(*format)),
+            Change::SetRebalancing(rebalancing) => self.set_rebalancing(rebalancing),
+            Change::ChangeFilter { scope, change } => self.change_filter(*scope, change, None),
+            Change::ChangeFilterOptions { scope, change, options } => {
+                self.change_filter(*scope, change, Some(options))
+            }
+            Change::SetBcc { account, local, to } => self.set_bcc(*account, local, to),
+            Change::SetResponder { account, name, responder } => {
+                self.set_responder(*account, name, responder.as_deref())
+            }
+            Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref()),
+            Change::Owner { account, change } => self.change_owner(*account, change),
+            Change::SetSendAs { account, sender, granted } => self.set_send_as(*account, sender, *granted),
+            Change::ChangeDomainSending { domain, change } => self.change_domain_sending(*domain, change),
+            Change::ChangeAccountLimits { account, limits } => self.change_account_limits(*account, limits),
+            Change::HoldSending { account, reason } => self.hold_sending(*account, reason),
+            Change::ReleaseSending { account } => self.release_sending(*account),
+            Change::ImapImport { account, change } => self.change_imap_import(*account, change),
+            Change::RenameDomain { domain, name } => self.rename_domain(*domain, name),
+            Change::MoveAccount { account, domain, local } => self.move_account(*account, *domain, local),
+        }
+    }
+
+    pub(crate) fn put(&mut self, record: Record) {
+        self.writes.push(Write::Put(record));
+    }
+
+    pub(crate) fn remove(&mut self, name: RecordName) {
+        self.writes.push(Write::Remove(name));
+    }
+
+    pub(crate) fn next_plan(&mut self) -> Result<PlanId, Refusal> {
+        let id = PlanId(self.counters.plan);
+        self.counters.plan = id.0.checked_add(1).ok_or(Refusal::Exhausted)?;
+        Ok(id)
+    }
+
+    pub(crate) fn next_domain(&mut self) -> Result<DomainId, Refusal> {
+        let id = DomainId(self.counters.domain);
+        self.counters.domain = id.0.checked_add(1).ok_or(Refusal::Exhausted)?;
+        Ok(id)
+    }
+
+    pub(crate) fn next_account(&mut self) -> Result<AccountId, Refusal> {
+        let id = AccountId(self.counters.account);
+        self.counters.account = id.0.checked_add(1).ok_or(Refusal::Exhausted)?;
+        Ok(id)
+    }
+
+    pub(crate) fn next_alias(&mut self) -> Result<AliasId, Refusal> {
+        let id = AliasId(self.counters.alias);
+        self.counters.alias = id.0.checked_add(1).ok_or(Refusal::Exhausted)?;
+        Ok(id)
+    }
+
+    /// Creates an alias from a default address to an account.
+    pub(crate) fn put_default_alias(
+        &mut self,
+        domain: DomainId,
+        local: LocalPart,
+        to: AccountId,
+    ) -> Result<(), Refusal> {
+        let alias = Alias {
+            id: self.next_alias()?,
+            domain,
+            local,
+            destinations: vec![Destination::Account(to)],
+            options: crate::model::AliasOptions::default(),
+            created_ms: self.time_ms,
+        };
+        self.put(Record::Alias(alias));
+        Ok(())
+    }
+}
+
+pub(crate) fn check_range(field: &str, number: u64, min: u64, max: u64) -> Result<(), Refusal> {
+    if (min..=max).contains(&number) {
+        return Ok(());
+    }
+    Err(Refusal::OutOfRange { field: field.to_owned(), min, max })
+}
+
+/// Checks the length and characters of a name or description.
+pub(crate) fn check_text(field: &str, text: &str, may_be_empty: bool) -> Result<(), Refusal> {
+    let bad_char = |c: char| c.is_control() && c != '\n';
+    let empty = text.trim().is_empty() && !may_be_empty;
+    if empty || text.len() > TEXT_MAX || text.chars().any(bad_char) {
+        return Err(Refusal::InvalidText { field: field.to_owned() });
+    }
+    Ok(())
+}
+
+pub(crate) fn at(local: &LocalPart, domain: &HostedDomain) -> String {
+    format!("{local}@{}", domain.name)
+}
+
+impl Directory {
+    pub(crate) fn holder_in(&self, entry: &DomainEntry, local: &LocalPart) -> LocalPartEntry {
+        self.holder(entry.record.id, &local.folded())
+    }
+}

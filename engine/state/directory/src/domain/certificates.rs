@@ -1,0 +1,271 @@
+//! TLS certificates that all nodes serve, the ACME accounts that obtain them, and the host names of
+//! the nodes.
+//!
+//! Each host name has one record, so a name that fails validation never delays another. Host names
+//! are in lower-case ASCII. The directory parses no certificate: the proposer has checked it.
+
+use crate::store::tables::Directory;
+use estafette_raft::NodeId;
+use estafette_types::{Domain, DomainId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+/// A private key, or a document that contains one. `Debug` does not reveal it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SecretText(String);
+
+impl SecretText {
+    /// Wraps the text.
+    pub fn new(text: String) -> SecretText {
+        SecretText(text)
+    }
+
+    /// The text, which must not be logged or sent to a client.
+    pub fn expose(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Debug for SecretText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SecretText(…)")
+    }
+}
+
+/// A certificate chain with its private key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredCertificate {
+    /// The chain in PEM, starting with the server's certificate.
+    pub chain: String,
+    /// The private key in PEM.
+    pub key: SecretText,
+    /// The distinguished name of the issuer.
+    pub issuer: String,
+    /// The start of the validity, in milliseconds since the Unix epoch.
+    pub not_before_ms: u64,
+    /// The end of the validity, in milliseconds since the Unix epoch.
+    pub not_after_ms: u64,
+    /// Whether an operator imported the certificate. ACME never replaces such a certificate.
+    pub imported: bool,
+}
+
+/// What prevented the issuance of a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum IssuanceCause {
+    /// The name does not point at this server, so no order was placed.
+    Dns,
+    /// The order failed.
+    Order,
+    /// The CA reported a rate limit.
+    RateLimit,
+}
+
+/// The last failed attempt to obtain a certificate.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IssuanceFailure {
+    /// The class of the failure.
+    pub cause: IssuanceCause,
+    /// The explanation for the operator.
+    pub message: String,
+    /// The number of failed orders since the last successful one.
+    pub failed_orders: u32,
+    /// The time of the attempt, in milliseconds since the Unix epoch.
+    pub at_ms: u64,
+    /// The earliest time of the next automatic attempt, in milliseconds since the Unix epoch.
+    pub retry_ms: u64,
+}
+
+/// The certificate of a host name, and the state of its issuance.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CertifiedHost {
+    /// The host name. That of an imported certificate may begin with `*.`.
+    pub name: String,
+    /// The current certificate.
+    pub certificate: Option<StoredCertificate>,
+    /// The key authorization of the pending ACME challenge (RFC 8555 §8.1), which is public.
+    pub challenge: Option<String>,
+    /// The failure of the last attempt.
+    pub failure: Option<IssuanceFailure>,
+    /// Whether a person has asked for an attempt that has not ended yet.
+    pub requested: bool,
+}
+
+/// The host names that a node takes from its settings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeNames {
+    /// The node's own host name.
+    pub hostname: String,
+    /// The names for which the node needs certificates by ACME.
+    pub certificate_names: Vec<String>,
+}
+
+/// The argument of [`crate::Change::Certificate`]. It is stored in the Raft log, so add new variants
+/// at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CertificateChange {
+    /// Stores a certificate under each of the names, which ends their attempts.
+    Store {
+        /// The host names.
+        names: Vec<String>,
+        /// The certificate.
+        certificate: Box<StoredCertificate>,
+    },
+    /// Removes the record of a name. An unknown name is ignored.
+    Remove {
+        /// The host name.
+        name: String,
+    },
+    /// Asks for an immediate attempt to obtain certificates.
+    Request {
+        /// The host names.
+        names: Vec<String>,
+        /// The domain directly below which all the names lie. A domain administrator must give it.
+        domain: Option<DomainId>,
+    },
+    /// Publishes a challenge, so that any node can answer it.
+    Challenge {
+        /// The host name.
+        name: String,
+        /// The key authorization.
+        key_authorization: String,
+    },
+    /// Ends an attempt without a certificate.
+    Fail {
+        /// The host name.
+        name: String,
+        /// The reason.
+        failure: IssuanceFailure,
+    },
+    /// Stores the account at a CA.
+    SetAccount {
+        /// The URL of the CA's ACME directory.
+        authority: String,
+        /// The account's URL and private key.
+        credentials: SecretText,
+    },
+    /// Records the host names of a node.
+    SetNodeNames {
+        /// The node.
+        node: NodeId,
+        /// Its names.
+        names: NodeNames,
+    },
+}
+
+impl CertificateChange {
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            CertificateChange::Store { .. } => "certificate.store",
+            CertificateChange::Remove { .. } => "certificate.delete",
+            CertificateChange::Request { .. } => "certificate.request",
+            CertificateChange::Challenge { .. } => "certificate.challenge",
+            CertificateChange::Fail { .. } => "certificate.fail",
+            CertificateChange::SetAccount { .. } => "certificate.account",
+            CertificateChange::SetNodeNames { .. } => "cluster.node.names",
+        }
+    }
+
+    /// Whether the change only records the server's progress, and stays out of the audit log.
+    pub(crate) fn is_bookkeeping(&self) -> bool {
+        matches!(
+            self,
+            CertificateChange::Challenge { .. }
+                | CertificateChange::Fail { .. }
+                | CertificateChange::SetNodeNames { .. }
+        )
+    }
+}
+
+/// The content of a row.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum CertificateRecord {
+    Host(Box<CertifiedHost>),
+    Account { authority: String, credentials: SecretText },
+    Node { node: NodeId, names: NodeNames },
+}
+
+/// Identifies a row.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum CertificateKey {
+    Host(String),
+    Account(String),
+    Node(NodeId),
+}
+
+impl CertificateRecord {
+    pub(crate) fn key(&self) -> CertificateKey {
+        match self {
+            CertificateRecord::Host(host) => CertificateKey::Host(host.name.clone()),
+            CertificateRecord::Account { authority, .. } => CertificateKey::Account(authority.clone()),
+            CertificateRecord::Node { node, .. } => CertificateKey::Node(*node),
+        }
+    }
+}
+
+impl CertificateKey {
+    /// The part of the row's key that follows its kind.
+    pub(crate) fn bytes(&self) -> Vec<u8> {
+        match self {
+            CertificateKey::Host(name) => [&[0], name.as_bytes()].concat(),
+            CertificateKey::Account(authority) => [&[1], authority.as_bytes()].concat(),
+            CertificateKey::Node(node) => [&[2][..], &node.0.to_be_bytes()].concat(),
+        }
+    }
+}
+
+/// The records in memory.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct CertificateTables {
+    hosts: BTreeMap<String, Arc<CertifiedHost>>,
+    accounts: BTreeMap<String, SecretText>,
+    nodes: BTreeMap<NodeId, NodeNames>,
+}
+
+impl CertificateTables {
+    pub(crate) fn set(&mut self, record: CertificateRecord) {
+        match record {
+            CertificateRecord::Host(host) => drop(self.hosts.insert(host.name.clone(), Arc::from(host))),
+            CertificateRecord::Account { authority, credentials } => {
+                self.accounts.insert(authority, credentials);
+            }
+            CertificateRecord::Node { node, names } => drop(self.nodes.insert(node, names)),
+        }
+    }
+
+    pub(crate) fn remove(&mut self, key: &CertificateKey) {
+        match key {
+            CertificateKey::Host(name) => drop(self.hosts.remove(name)),
+            CertificateKey::Account(authority) => drop(self.accounts.remove(authority)),
+            CertificateKey::Node(node) => drop(self.nodes.remove(node)),
+        }
+    }
+}
+
+impl Directory {
+    /// Looks up the record of exactly this host name.
+    pub fn certified_host(&self, name: &str) -> Option<&Arc<CertifiedHost>> {
+        self.certificates.hosts.get(name)
+    }
+
+    /// The records of all host names, ordered by name.
+    pub fn certified_hosts(&self) -> impl Iterator<Item = &Arc<CertifiedHost>> {
+        self.certificates.hosts.values()
+    }
+
+    /// The credentials of the account at the CA with this ACME directory URL.
+    pub fn acme_account(&self, authority: &str) -> Option<&SecretText> {
+        self.certificates.accounts.get(authority)
+    }
+
+    /// The host names that the nodes have recorded, ordered by node ID.
+    pub fn node_names(&self) -> impl Iterator<Item = (NodeId, &NodeNames)> {
+        self.certificates.nodes.iter().map(|(node, names)| (*node, names))
+    }
+
+    /// All hosted domains and domain aliases, in arbitrary order.
+    pub fn hosted_names(&self) -> impl Iterator<Item = (&Domain, DomainId)> {
+        self.names.iter().map(|(name, id)| (name, *id))
+    }
+}

@@ -1,0 +1,85 @@
+//! Decides commands on aliases.
+//!
+//! An alias may share its address with an account only if it also delivers locally, so that it
+//! cannot silently divert the account's mail.
+
+use crate::command::{NewAlias, Reply};
+use crate::decide::{Draft, at};
+use crate::model::{Alias, AliasId, AliasOptions, Destination};
+use crate::refusal::Refusal;
+use crate::resolve::{Node, Overlay};
+use crate::store::rows::Record;
+use crate::store::tables::Usage;
+
+impl Draft<'_> {
+    pub(crate) fn create_alias(&mut self, new: &NewAlias) -> Result<Reply, Refusal> {
+        let entry = self.directory.need_domain(new.domain)?;
+        if self.directory.holder_in(entry, &new.local).alias.is_some() {
+            return Err(Refusal::NameTaken { name: at(&new.local, &entry.record) });
+        }
+        let alias = Alias {
+            id: self.next_alias()?,
+            domain: new.domain,
+            local: new.local.clone(),
+            destinations: self.few_destinations(&new.destinations)?,
+            options: new.options,
+            created_ms: self.time_ms,
+        };
+        let asked = Usage { aliases: u64::from(!alias.is_default()), ..Usage::default() };
+        self.check_growth(new.domain, Usage::default(), asked)?;
+        self.check_alias(&alias)?;
+        self.note_alias(None, &alias);
+        let id = alias.id;
+        self.put(Record::Alias(alias));
+        Ok(Reply::Alias(id))
+    }
+
+    pub(crate) fn change_alias(
+        &mut self,
+        id: AliasId,
+        destinations: &[Destination],
+        options: AliasOptions,
+    ) -> Result<Reply, Refusal> {
+        let before = self.directory.need_alias(id)?;
+        let destinations = self.few_destinations(destinations)?;
+        let alias = Alias { destinations, options, ..Alias::clone(before) };
+        self.check_alias(&alias)?;
+        self.note_alias(Some(before), &alias);
+        if alias != **before {
+            self.forget_disposable(id);
+        }
+        self.put(Record::Alias(alias));
+        Ok(Reply::Done)
+    }
+
+    fn check_alias(&self, alias: &Alias) -> Result<(), Refusal> {
+        let entry = self.directory.need_domain(alias.domain)?;
+        let AliasOptions { deliver_locally, bounce, everyone } = alias.options;
+        if bounce && alias.is_default() {
+            return Err(Refusal::DefaultAddress { name: alias.local.to_string() });
+        }
+        // A default address must stay deliverable even if the account of the same name is deleted.
+        let acts = everyone || (!alias.is_default() && (deliver_locally || bounce));
+        if alias.destinations.is_empty() && !acts {
+            return Err(Refusal::NoDestinations);
+        }
+        if self.directory.holder_in(entry, &alias.local).account.is_some() && (!deliver_locally || bounce) {
+            return Err(Refusal::NameTaken { name: at(&alias.local, &entry.record) });
+        }
+        let overlay = Overlay { alias: Some(alias), ..Overlay::saving(self.directory) };
+        overlay.check_loop(Node::Alias(alias.id))
+    }
+
+    fn note_alias(&mut self, before: Option<&Alias>, after: &Alias) {
+        if let Some(domain) = self.directory.domain(after.domain) {
+            self.audit.object = at(&after.local, domain);
+        }
+        let was = before.map(|alias| self.words(&alias.destinations));
+        let is = self.words(&after.destinations);
+        self.audit.changed("destinations", was, Some(is));
+        let (old, new) = (before.map_or_else(AliasOptions::default, |alias| alias.options), after.options);
+        self.audit.changed("deliver-locally", Some(old.deliver_locally), Some(new.deliver_locally));
+        self.audit.changed("bounce", Some(old.bounce), Some(new.bounce));
+        self.audit.changed("everyone", Some(old.everyone), Some(new.everyone));
+    }
+}

@@ -1,0 +1,181 @@
+//! DKIM keys. A domain and each of its domain aliases have keys of their own.
+//!
+//! Invariants, for each name:
+//! - Selectors are unique.
+//! - For each algorithm, at most one key is active and at most one is pending.
+//! - Once there is an active RSA key, there always is one.
+//! - The keys are deleted with the name, so a later owner of the name never gets them.
+//!
+//! Keys are opaque here. The proposer has generated or validated them.
+
+use crate::store::tables::Directory;
+use estafette_types::Domain;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// The most keys of one name, including retired ones.
+pub(crate) const DKIM_KEYS_MAX: usize = 32;
+
+/// A private key or a shared secret. `Debug` does not reveal it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SigningSecret(Vec<u8>);
+
+impl SigningSecret {
+    /// Wraps the bytes.
+    pub fn new(bytes: Vec<u8>) -> SigningSecret {
+        SigningSecret(bytes)
+    }
+
+    /// The secret bytes.
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl fmt::Debug for SigningSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SigningSecret(…)")
+    }
+}
+
+/// The type of a DKIM key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum DkimAlgorithm {
+    /// RSA with SHA-256 (RFC 6376).
+    Rsa,
+    /// Ed25519 with SHA-256 (RFC 8463).
+    Ed25519,
+}
+
+impl DkimAlgorithm {
+    /// The name in lower case.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            DkimAlgorithm::Rsa => "rsa",
+            DkimAlgorithm::Ed25519 => "ed25519",
+        }
+    }
+}
+
+/// The stage in the life of a DKIM key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DkimState {
+    /// The key waits for its record to appear in the DNS.
+    Pending,
+    /// The key signs mail.
+    Active,
+    /// Another key has replaced it. Mail in transit may still carry its signatures.
+    Retired,
+}
+
+impl DkimState {
+    /// The name in lower case.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            DkimState::Pending => "pending",
+            DkimState::Active => "active",
+            DkimState::Retired => "retired",
+        }
+    }
+}
+
+/// A stored DKIM key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DkimKey {
+    /// The selector, in lower case (RFC 6376 §3.1).
+    pub selector: String,
+    /// The type of the key.
+    pub algorithm: DkimAlgorithm,
+    /// The private key in DER.
+    pub private_key: SigningSecret,
+    /// The bytes that `p=` publishes.
+    pub public_key: Vec<u8>,
+    /// Whether the key signs.
+    pub state: DkimState,
+    /// The log time of its creation or import, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+    /// The log time at which it entered its state.
+    pub since_ms: u64,
+}
+
+/// A key to add.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewDkimKey {
+    /// The selector: one or more DNS labels.
+    pub selector: String,
+    /// The type of the key.
+    pub algorithm: DkimAlgorithm,
+    /// The private key in DER.
+    pub private_key: SigningSecret,
+    /// The bytes that `p=` publishes.
+    pub public_key: Vec<u8>,
+}
+
+/// A change to the DKIM keys of one name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DkimChange {
+    /// Adds the first RSA key, which is active at once. It is refused with
+    /// [`crate::Refusal::NameTaken`] if there is one, so of several nodes only one succeeds.
+    Initialize(NewDkimKey),
+    /// Adds a pending key. An RSA key is active at once if there is no other.
+    Add {
+        /// The key.
+        key: NewDkimKey,
+        /// Makes the key active in any case, and retires the one that it replaces.
+        activate: bool,
+    },
+    /// Activates a pending key whose record was found in the DNS.
+    Confirm {
+        /// The selector of the key.
+        selector: String,
+        /// The key that was found, because the selector may have been reused since the look-up.
+        public_key: Vec<u8>,
+    },
+    /// Activates a pending or retired key without regard to the DNS.
+    Activate {
+        /// The selector of the key.
+        selector: String,
+    },
+    /// Deletes a key other than the active RSA key.
+    Remove {
+        /// The selector of the key.
+        selector: String,
+    },
+}
+
+impl DkimChange {
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            DkimChange::Initialize(_) | DkimChange::Add { .. } => "domain.dkim.add",
+            DkimChange::Confirm { .. } | DkimChange::Activate { .. } => "domain.dkim.activate",
+            DkimChange::Remove { .. } => "domain.dkim.remove",
+        }
+    }
+}
+
+/// The stored keys of one name, oldest first.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DkimRecord {
+    pub(crate) name: Domain,
+    pub(crate) keys: Vec<DkimKey>,
+}
+
+impl DkimKey {
+    /// Whether the key has this algorithm and this state.
+    pub fn is(&self, algorithm: DkimAlgorithm, state: DkimState) -> bool {
+        (self.algorithm, self.state) == (algorithm, state)
+    }
+}
+
+impl Directory {
+    /// The keys of a domain or domain alias, oldest first. There are none until one is needed.
+    pub fn dkim_keys(&self, name: &Domain) -> &[DkimKey] {
+        self.dkim.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// The names that have a pending key.
+    pub fn names_with_pending_dkim_keys(&self) -> impl Iterator<Item = &Domain> {
+        let is_pending = |key: &DkimKey| key.state == DkimState::Pending;
+        self.dkim.iter().filter(move |(_, keys)| keys.iter().any(is_pending)).map(|(name, _)| name)
+    }
+}

@@ -1,0 +1,6 @@
+//! The keys and certificates of domains, and the commands on domains, aliases and plans.
+
+pub(crate) mod certificates;
+pub(crate) mod decide;
+pub(crate) mod dkim;
+pub(crate) mod srs;

@@ -1,0 +1,203 @@
+//! Decides [`HostingChange`]s, except for restores.
+
+use crate::command::{Removed, Reply};
+use crate::decide::{DAY_MS, Draft, check_range};
+use crate::domain::dkim::DkimRecord;
+use crate::hosting::{
+    DeletedAccount, DeletedDomain, DeletionNote, HostingChange, HostingKey, HostingRecord, Reference,
+    in_account, in_alias, in_user_rules,
+};
+use crate::model::{Account, Alias, CatchAll, HostedDomain, PlanId};
+use crate::refusal::Refusal;
+use crate::store::rows::{Record, RecordName};
+use crate::store::tables::Referrer;
+use estafette_types::{AccountId, Domain, DomainId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The longest time for which deleted accounts and domains can be kept.
+const KEEP_MAX_MS: u64 = 365 * DAY_MS;
+
+impl Draft<'_> {
+    pub(crate) fn change_hosting(&mut self, change: &HostingChange) -> Result<Reply, Refusal> {
+        match change {
+            HostingChange::DeleteAccount(id) => self.set_account_aside(*id),
+            HostingChange::DeleteDomain(id) => self.set_domain_aside(*id),
+            HostingChange::RestoreAccount(id) => self.restore_account(*id),
+            HostingChange::RestoreDomain { domain, plan } => self.restore_domain(*domain, *plan),
+            HostingChange::PurgeAccount(id) => {
+                let deleted = self.directory.deleted_account(*id).filter(|deleted| !deleted.with_domain);
+                let deleted = deleted.ok_or(Refusal::UnknownAccount)?;
+                self.audit.object = deleted.account.username.to_string();
+                Ok(Reply::Removed(self.purge_account(deleted)))
+            }
+            HostingChange::PurgeDomain(id) => {
+                let deleted = self.directory.deleted_domain(*id).ok_or(Refusal::UnknownDomain)?;
+                self.audit.object = deleted.domain.name.to_string();
+                self.remove(RecordName::Hosting(HostingKey::DeletedDomain(*id)));
+                self.forget_domain(*id);
+                Ok(Reply::Removed(self.purge_accounts_of(*id)))
+            }
+            HostingChange::KeepDeleted { keep_ms } => {
+                check_range("keep_ms", *keep_ms, 0, KEEP_MAX_MS)?;
+                self.audit.changed("keep-ms", Some(self.directory.keep_deleted_ms()), Some(*keep_ms));
+                self.put(Record::Hosting(HostingRecord::KeepDeleted(*keep_ms)));
+                Ok(Reply::Done)
+            }
+            HostingChange::Overcommit { plan, allowed } => self.overcommit(*plan, *allowed),
+            HostingChange::StorageFull { domain, full } => {
+                self.audit.object = self.directory.need_domain(*domain)?.record.name.to_string();
+                self.audit.set("full", full);
+                self.put_if(*full, HostingRecord::StorageFull(*domain));
+                Ok(Reply::Done)
+            }
+            HostingChange::ManagerHost { domain, host } => self.set_manager_host(*domain, host.as_ref()),
+            HostingChange::AddressBook { domain, enabled } => {
+                self.audit.object = self.directory.need_domain(*domain)?.record.name.to_string();
+                let before = self.directory.has_address_book(*domain);
+                self.audit.changed("address-book", Some(before), Some(*enabled));
+                self.put_if(!*enabled, HostingRecord::NoAddressBook(*domain));
+                Ok(Reply::Done)
+            }
+        }
+    }
+
+    fn put_if(&mut self, wanted: bool, record: HostingRecord) {
+        if wanted {
+            self.put(Record::Hosting(record));
+        } else {
+            self.remove(RecordName::Hosting(record.key()));
+        }
+    }
+
+    fn overcommit(&mut self, plan: PlanId, allowed: bool) -> Result<Reply, Refusal> {
+        self.audit.object.clone_from(&self.directory.plan(plan).ok_or(Refusal::UnknownPlan)?.fields.name);
+        self.audit.changed("overcommit", Some(self.directory.is_overcommitted(plan)), Some(allowed));
+        self.put_if(allowed, HostingRecord::Overcommit(plan));
+        Ok(Reply::Done)
+    }
+
+    fn set_manager_host(&mut self, domain: DomainId, host: Option<&Domain>) -> Result<Reply, Refusal> {
+        self.audit.object = self.directory.need_domain(domain)?.record.name.to_string();
+        self.audit.changed("manager-host", self.directory.manager_host(domain), host);
+        match host {
+            Some(host) if !self.directory.controls_host(domain, host) => {
+                return Err(Refusal::InvalidDomain { name: host.to_string() });
+            }
+            Some(host) => self.put(Record::Hosting(HostingRecord::ManagerHost(domain, host.clone()))),
+            None => self.remove(RecordName::Hosting(HostingKey::ManagerHost(domain))),
+        }
+        Ok(Reply::Done)
+    }
+
+    fn note(&self) -> DeletionNote {
+        DeletionNote { time_ms: self.time_ms, by: self.actor.clone(), by_operator: self.by_operator }
+    }
+
+    fn set_account_aside(&mut self, id: AccountId) -> Result<Reply, Refusal> {
+        self.keep_account(self.directory.need_account(id)?, false);
+        self.detach_account(id)?;
+        self.keep_references(&BTreeSet::from([id]), None);
+        Ok(Reply::Done)
+    }
+
+    fn set_domain_aside(&mut self, id: DomainId) -> Result<Reply, Refusal> {
+        let directory = self.directory;
+        let entry = directory.need_domain(id)?;
+        for account in entry.accounts.iter().filter_map(|id| directory.account(*id)) {
+            self.keep_account(account, true);
+        }
+
+        let names = [&entry.record.name].into_iter().chain(&entry.domain_aliases);
+        let dkim = names.filter_map(|name| {
+            Some(DkimRecord { name: name.clone(), keys: directory.dkim.get(name)?.clone() })
+        });
+        let aliases = entry.aliases.iter().filter_map(|id| directory.alias(*id));
+        let deleted = DeletedDomain {
+            domain: HostedDomain::clone(&entry.record),
+            note: self.note(),
+            domain_aliases: entry.domain_aliases.iter().cloned().collect(),
+            aliases: aliases.map(|alias| Alias::clone(alias)).collect(),
+            dkim: dkim.collect(),
+        };
+        self.put(Record::Hosting(HostingRecord::DeletedDomain(Box::new(deleted))));
+        self.detach_domain(id)?;
+        self.keep_references(&entry.accounts.iter().copied().collect(), Some(id));
+        Ok(Reply::Done)
+    }
+
+    fn keep_account(&mut self, account: &Account, with_domain: bool) {
+        self.audit.deleted_or_restored.push(account.id);
+        let migrating_to = self.directory.migration_of(account.id).map(|migration| migration.to);
+        let deleted =
+            DeletedAccount { account: account.clone(), note: self.note(), with_domain, migrating_to };
+        self.put(Record::Hosting(HostingRecord::DeletedAccount(Box::new(deleted))));
+    }
+
+    /// Records the places from which the deletion of `accounts`, and of `domain`, takes them.
+    fn keep_references(&mut self, accounts: &BTreeSet<AccountId>, domain: Option<DomainId>) {
+        let directory = self.directory;
+        let goes = |id: AccountId| accounts.contains(&id);
+        let mentions: BTreeSet<&Referrer> =
+            accounts.iter().filter_map(|id| directory.mentions.get(id)).flatten().collect();
+        let mut found = Vec::new();
+        for mention in mentions {
+            let more = match *mention {
+                Referrer::Account(id) | Referrer::UserRules(id) if goes(id) => None,
+                Referrer::Account(id) => directory.account(id).map(|account| in_account(account, &goes)),
+                Referrer::UserRules(id) => {
+                    directory.user_rules(id).map(|rules| in_user_rules(id, rules, &goes))
+                }
+                Referrer::Alias(id) => {
+                    let alias = directory.alias(id).filter(|alias| Some(alias.domain) != domain);
+                    alias.map(|alias| in_alias(alias, &goes))
+                }
+            };
+            found.extend(more.into_iter().flatten());
+        }
+        let emptied = found.iter().filter_map(|(id, reference)| match reference {
+            Reference::Alias { alias, emptied: true } => Some((*id, alias.domain, CatchAll::Alias(alias.id))),
+            _ => None,
+        });
+        let emptied = emptied
+            .filter(|(_, domain, to)| directory.domain(*domain).is_some_and(|d| d.catch_all == Some(*to)));
+        let mut caught: Vec<_> = emptied.collect();
+        let home = accounts.first().and_then(|id| directory.domain(directory.account(*id)?.domain?));
+        for entry in home.into_iter().flat_map(|home| directory.family(directory.root_of(home))) {
+            if let Some(to @ CatchAll::Account(id)) = entry.record.catch_all
+                && goes(id)
+                && Some(entry.record.id) != domain
+            {
+                caught.push((id, entry.record.id, to));
+            }
+        }
+        found.extend(caught.into_iter().map(|(id, domain, to)| (id, Reference::CatchAll { domain, to })));
+        self.put_references(found);
+    }
+
+    /// Adds references to those that wait. Those to an account that was purged are dropped.
+    pub(crate) fn put_references(&mut self, found: Vec<(AccountId, Reference)>) {
+        let directory = self.directory;
+        let mut lists: BTreeMap<AccountId, Vec<Reference>> = BTreeMap::new();
+        for (id, reference) in found.into_iter().filter(|(id, _)| directory.is_kept(*id)) {
+            let waiting = || directory.hosting.references.get(&id).cloned().unwrap_or_default();
+            lists.entry(id).or_insert_with(waiting).push(reference);
+        }
+        for (id, list) in lists {
+            self.put(Record::Hosting(HostingRecord::References(id, list)));
+        }
+    }
+
+    fn purge_account(&mut self, deleted: &DeletedAccount) -> Vec<Removed> {
+        let account = deleted.account.id;
+        self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account)));
+        self.forget_account(account);
+        let shards = [deleted.account.shard].into_iter().chain(deleted.migrating_to.map(Some));
+        shards.map(|shard| Removed { account, shard }).collect()
+    }
+
+    /// Purges the deleted accounts of a domain that can no longer come back.
+    pub(crate) fn purge_accounts_of(&mut self, domain: DomainId) -> Vec<Removed> {
+        let directory = self.directory;
+        directory.deleted_accounts_of(domain).flat_map(|deleted| self.purge_account(deleted)).collect()
+    }
+}

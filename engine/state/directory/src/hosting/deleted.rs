@@ -1,0 +1,107 @@
+//! Deleted accounts and domains that can still be restored.
+
+use super::HostingChange;
+use crate::domain::dkim::DkimRecord;
+use crate::model::{Account, Alias, HostedDomain};
+use crate::store::tables::Directory;
+use estafette_types::{AccountId, Domain, DomainId, ShardId};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// Who deleted something, and when.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletionNote {
+    /// Log time, in milliseconds since the Unix epoch.
+    pub time_ms: u64,
+    /// A username, `console` or `system`.
+    pub by: String,
+    /// Whether that actor had the permissions of an operator.
+    pub by_operator: bool,
+}
+
+/// An account as it was when it was deleted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedAccount {
+    /// The account.
+    pub account: Account,
+    /// The deletion.
+    pub note: DeletionNote,
+    /// Whether it went with its domain. It is then restored and purged only with the domain.
+    pub with_domain: bool,
+    /// The target of a migration that the deletion aborted, which may hold a part of the mail.
+    pub(crate) migrating_to: Option<ShardId>,
+}
+
+/// A domain as it was when it was deleted. Its accounts are separate records.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedDomain {
+    /// The domain.
+    pub domain: HostedDomain,
+    /// The deletion.
+    pub note: DeletionNote,
+    /// The names of its domain aliases.
+    pub domain_aliases: Vec<Domain>,
+    /// Its aliases, including the default addresses.
+    pub aliases: Vec<Alias>,
+    /// Keys are stored by name, and another customer may take the name.
+    pub(crate) dkim: Vec<DkimRecord>,
+}
+
+impl Directory {
+    /// Looks up a deleted account that can still be restored.
+    pub fn deleted_account(&self, id: AccountId) -> Option<&Arc<DeletedAccount>> {
+        self.hosting.accounts.get(&id)
+    }
+
+    /// Looks up a deleted domain that can still be restored.
+    pub fn deleted_domain(&self, id: DomainId) -> Option<&Arc<DeletedDomain>> {
+        self.hosting.domains.get(&id)
+    }
+
+    /// All deleted accounts, in the order of their IDs.
+    pub fn deleted_accounts(&self) -> impl Iterator<Item = &Arc<DeletedAccount>> {
+        self.hosting.accounts.values()
+    }
+
+    /// The deleted accounts of one domain, which may be deleted too.
+    pub fn deleted_accounts_of(&self, domain: DomainId) -> impl Iterator<Item = &Arc<DeletedAccount>> {
+        let range = (Some(domain), AccountId(0))..=(Some(domain), AccountId(u64::MAX));
+        self.hosting.accounts_by_domain.range(range).filter_map(|(_, id)| self.deleted_account(*id))
+    }
+
+    /// All deleted domains, in the order of their IDs.
+    pub fn deleted_domains(&self) -> impl Iterator<Item = &Arc<DeletedDomain>> {
+        self.hosting.domains.values()
+    }
+
+    /// The record of an account whose data must be kept: it exists, or it can be restored.
+    pub fn kept_account(&self, id: AccountId) -> Option<&Account> {
+        let deleted = || self.deleted_account(id).map(|deleted| &deleted.account);
+        self.account(id).map(AsRef::as_ref).or_else(deleted)
+    }
+
+    /// Whether an account exists or can be restored.
+    pub fn is_kept(&self, id: AccountId) -> bool {
+        self.kept_account(id).is_some()
+    }
+
+    /// Whether a domain exists or can be restored.
+    pub fn is_kept_domain(&self, id: DomainId) -> bool {
+        self.domains.contains_key(&id) || self.hosting.domains.contains_key(&id)
+    }
+
+    /// When a deletion becomes final, in milliseconds since the Unix epoch.
+    pub fn purge_time_ms(&self, note: &DeletionNote) -> u64 {
+        note.time_ms.saturating_add(self.keep_deleted_ms())
+    }
+
+    /// The purges that are due at `now_ms`.
+    pub fn due_purges(&self, now_ms: u64) -> impl Iterator<Item = HostingChange> {
+        let is_due = move |note: &DeletionNote| self.purge_time_ms(note) <= now_ms;
+        let accounts = self.deleted_accounts().filter(move |one| !one.with_domain && is_due(&one.note));
+        let domains = self.deleted_domains().filter(move |one| is_due(&one.note));
+        accounts
+            .map(|one| HostingChange::PurgeAccount(one.account.id))
+            .chain(domains.map(|one| HostingChange::PurgeDomain(one.domain.id)))
+    }
+}

@@ -1,0 +1,120 @@
+//! The directory: plans, domains, accounts, aliases, passwords, the audit log, and the cluster's
+//! nodes and shard placement. It is the deterministic state machine of the control group.
+//!
+//! Every node holds the whole directory in memory, so logins and routing read it locally through a
+//! [`View`]. It knows nothing of mailboxes, sessions or queues.
+//!
+//! Invariants:
+//! - A [`Command`] either yields a [`Refusal`] and has no effect, or writes all of its records.
+//!   [`Directory::validate`] and [`Directory::apply`] share that decision.
+//! - Each record is one row, and all indexes are derived from records. Equal logs give equal rows.
+//! - Time comes from the log, never from a clock. Passwords are hashed before they are proposed.
+//! - IDs and usernames are never reused.
+//!
+//! ```
+//! use estafette_directory::{Actor, Change, Command, Directory, Origin, Plan, Resolution};
+//! use estafette_types::Address;
+//!
+//! let directory = Directory::default();
+//! let [plan, ..] = Plan::shipped();
+//! let change = Change::CreatePlan(plan);
+//! let command = Command { actor: Actor::Console, origin: Origin::LocalSocket, change };
+//! assert!(directory.validate(&command).is_ok());
+//!
+//! let address = Address::parse("someone@example.org").unwrap();
+//! assert_eq!(directory.resolve(&address), Resolution::NotLocal);
+//! ```
+#![forbid(unsafe_code)]
+
+mod account;
+mod audit;
+mod cluster;
+mod command;
+mod decide;
+mod domain;
+mod error;
+mod hosting;
+mod info;
+mod login;
+mod lookup;
+mod machine;
+mod model;
+mod policy;
+mod refusal;
+mod resolve;
+mod store;
+mod view;
+
+#[cfg(test)]
+mod tests;
+
+pub use account::acl::{ACL_ENTRIES_MAX, AclChange, Grantee};
+pub use account::imap_import::{
+    FolderProgress, ImapImport, ImapImportChange, ImapImportState, ImapProgress, ImapSecurity, ImapSource,
+    SealedPassword,
+};
+pub use account::owner::{
+    DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, Preferences, SieveHistory, Theme,
+};
+pub use account::scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptChange, SieveScripts};
+pub use account::send_as::SenderPattern;
+pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules};
+pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
+pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
+pub use cluster::{
+    AuthorityKey, Cluster, ClusterNode, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION, FormerNode,
+    JoinToken, Migration, NodeState, Placement, Rebalancing,
+};
+pub use command::{
+    AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
+    NewCluster, NewDomain, NodeChange, Origin, QuotaChoice, Removed, Reply,
+};
+pub use domain::certificates::{
+    CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText,
+    StoredCertificate,
+};
+pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
+pub use domain::srs::{SrsChange, SrsSettings};
+pub use error::Error;
+pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
+pub use info::{
+    AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, PlanInfo, UsageInfo,
+};
+pub use login::credentials::{
+    APP_PASSWORDS_MAX, AccountCredentials, AppPassword, AppProtocol, CredentialChange, CredentialEdit,
+    CredentialRefusal, Digest, LinkPurpose, RESET_LINKS_MAX, SecondFactor, SingleUseLink, TotpSecret,
+};
+pub use login::password;
+pub use login::scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};
+pub use login::sign_in::{
+    ACCOUNT_LINKS_MAX, API_TOKENS_MAX, AccountLink, ApiToken, SignInChange, SignInRecord, Standing,
+    TokenArea, TokenScope,
+};
+pub use lookup::{Login, LoginBlock};
+pub use machine::{DirectoryMachine, Observer, StoreRows, TransactionRows};
+pub use model::{
+    Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,
+    Forwarding, Group, HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role, Services, Settings,
+};
+pub use policy::filter::{FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, SpamMode, matches_entry};
+pub use policy::filter_options::{
+    FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, QUOTA_WARNING_PERCENT, SUBJECT_TAG_MAX_BYTES,
+    WARNING_TEXT_MAX_BYTES,
+};
+pub use policy::permissions::{
+    AccessChange, Activity, Delegation, Denial, OWN_ALIASES_MAX, Permission, PermissionChoices,
+    PermissionScope, Permissions, Right, STAFF_MAX,
+};
+pub use policy::sending::{
+    AccountSending, DomainSending, DomainSendingChange, Language, LimitChanges, MtaSts, MtaStsMode,
+    SendingHold, SendingLimit, SendingLimits, UNLIMITED,
+};
+pub use refusal::{LimitKind, Refusal};
+pub use resolve::explain::{ROUTE_STEPS_MAX, RouteMatch, RouteOutcome, RouteReason, RouteStep};
+pub use resolve::{
+    DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
+};
+pub use store::journal::{JOURNAL_MIN, Touched};
+pub use store::rows::{RowSource, Rows, Visit, is_membership_key, key_range};
+pub use store::tables::Directory;
+pub use view::{ReadGuard, View};

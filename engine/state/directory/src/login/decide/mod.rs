@@ -1,0 +1,5 @@
+//! Decides the commands on credentials; see [`crate::decide`].
+
+pub(crate) mod credentials;
+pub(crate) mod scram;
+pub(crate) mod sign_in;

@@ -1,0 +1,8 @@
+//! The credentials of accounts: passwords, second factors and tokens.
+
+pub(crate) mod credentials;
+pub(crate) mod decide;
+pub(crate) mod imported_password;
+pub mod password;
+pub(crate) mod scram;
+pub(crate) mod sign_in;

@@ -1,0 +1,244 @@
+//! The durable side of signing in: API tokens, linked accounts, the shared sign-in, and the epochs
+//! that end web sessions. The sessions themselves are in the shared-state group.
+//!
+//! Invariants:
+//! - Only hashes of tokens and passwords are stored.
+//! - A link is directed: its holder has proved the other account's credentials, not the reverse.
+//! - An epoch never takes a value twice, so a session that has ended is never valid again.
+
+use crate::login::password::PasswordHash;
+use crate::model::{Account, Role};
+use crate::store::tables::Directory;
+use estafette_types::{AccountId, DomainId};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The most API tokens of one account.
+pub const API_TOKENS_MAX: usize = 50;
+/// The most accounts that one account links to.
+pub const ACCOUNT_LINKS_MAX: usize = 20;
+
+/// A part of the API to which a token can be restricted. New variants go at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum TokenArea {
+    /// Accounts with their settings and sessions.
+    Accounts,
+    /// Aliases and catch-alls.
+    Aliases,
+    /// Domains, plans, DNS records and DKIM keys.
+    Domains,
+    /// The spam filter and the quarantine.
+    Filter,
+    /// The message log, statistics, reports and the audit log.
+    Logs,
+    /// Mailboxes and their messages.
+    Mail,
+    /// The queue and the sending limits.
+    Queue,
+    /// Nodes, certificates and status.
+    Cluster,
+    /// Support tickets.
+    Tickets,
+    /// The Prometheus endpoint.
+    Metrics,
+    /// JMAP, which reads and sends the mail of the token's own account.
+    Jmap,
+    /// CardDAV and CalDAV of the token's own account.
+    Dav,
+}
+
+/// The restrictions of a token, which apply in addition to the present rights of its account.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenScope {
+    /// Whether only `GET` and `HEAD` are allowed.
+    pub read_only: bool,
+    /// The allowed areas; `None` allows all but [`TokenArea::Jmap`] and [`TokenArea::Dav`].
+    pub areas: Option<BTreeSet<TokenArea>>,
+    /// The only domain, with its subdomains, that the token reaches.
+    pub domain: Option<DomainId>,
+}
+
+/// An API token.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ApiToken {
+    /// A random number that names the token in public.
+    pub id: u32,
+    /// The BLAKE3 hash of the token.
+    pub hash: [u8; 32],
+    /// What the token is used for.
+    pub name: String,
+    /// The restrictions.
+    pub scope: TokenScope,
+    /// The log time of creation, in milliseconds since the Unix epoch. Ignored in a change.
+    pub created_ms: u64,
+    /// The end of validity, in milliseconds since the Unix epoch.
+    pub expires_ms: Option<u64>,
+}
+
+/// The permission to switch to another account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountLink {
+    /// The other account.
+    pub to: AccountId,
+    /// The other account's standing when the link was made. The link does not reach a higher one.
+    pub standing: Standing,
+    /// The log time of creation, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+}
+
+/// How much power an account has over others, in ascending order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Standing {
+    /// None.
+    Owner,
+    /// Some rights in a domain.
+    Delegate,
+    /// All rights in at least one domain.
+    Administrator,
+    /// All rights.
+    Operator,
+}
+
+/// The sign-in state of one account.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignInRecord {
+    /// Changes whenever all web sessions of the account must end.
+    pub epoch: u64,
+    /// Whether a web sign-in ends the account's other web sessions.
+    pub single_session: bool,
+    /// The API tokens, oldest first.
+    pub tokens: Vec<ApiToken>,
+    /// The accounts to which this one can switch, oldest first.
+    pub links: Vec<AccountLink>,
+    /// The password of the shared sign-in, which leads to a choice among this account and `links`.
+    pub shared_password: Option<PasswordHash>,
+}
+
+/// A change to a [`SignInRecord`]. New variants go at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SignInChange {
+    /// Adds an API token. Idempotent.
+    CreateToken(ApiToken),
+    /// Removes an API token. Idempotent.
+    RevokeToken {
+        /// The token's [`ApiToken::id`].
+        id: u32,
+    },
+    /// Adds or renews a link. The proposer has verified the other account's credentials.
+    Link {
+        /// The other account.
+        to: AccountId,
+        /// The hash against which the password was verified, which must still be current.
+        verified: PasswordHash,
+    },
+    /// Removes the links between two accounts, in both directions. Idempotent.
+    Unlink {
+        /// The other account.
+        other: AccountId,
+    },
+    /// Sets or removes the password of the shared sign-in.
+    SetSharedPassword(Option<PasswordHash>),
+    /// Allows only one web session at a time, or any number.
+    SetSingleSession(bool),
+}
+
+impl SignInChange {
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            SignInChange::CreateToken(_) => "account.token.create",
+            SignInChange::RevokeToken { .. } => "account.token.revoke",
+            SignInChange::Link { .. } => "account.link",
+            SignInChange::Unlink { .. } => "account.unlink",
+            SignInChange::SetSharedPassword(_) => "account.shared-sign-in",
+            SignInChange::SetSingleSession(_) => "account.single-session",
+        }
+    }
+
+    /// Whether the change adds a way to sign in, which an administrator may not do for others.
+    pub(crate) fn adds_credential(&self) -> bool {
+        matches!(
+            self,
+            SignInChange::CreateToken(_)
+                | SignInChange::Link { .. }
+                | SignInChange::SetSharedPassword(Some(_))
+        )
+    }
+}
+
+/// The records of this module.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct SignInTables {
+    pub(crate) accounts: BTreeMap<AccountId, Arc<SignInRecord>>,
+    /// The epochs of domains that have been suspended.
+    pub(crate) domains: BTreeMap<DomainId, u64>,
+    /// The target and the holder of each link.
+    links: BTreeSet<(AccountId, AccountId)>,
+    /// The accounts that have API tokens.
+    token_holders: BTreeSet<AccountId>,
+}
+
+impl SignInTables {
+    /// Replaces or removes the record of an account.
+    pub(crate) fn set(&mut self, id: AccountId, record: Option<SignInRecord>) {
+        self.token_holders.remove(&id);
+        for link in self.accounts.remove(&id).iter().flat_map(|old| &old.links) {
+            self.links.remove(&(link.to, id));
+        }
+        let Some(record) = record else { return };
+        self.links.extend(record.links.iter().map(|link| (link.to, id)));
+        self.token_holders.extend((!record.tokens.is_empty()).then_some(id));
+        self.accounts.insert(id, Arc::new(record));
+    }
+}
+
+impl Directory {
+    /// The sign-in state of an account; `None` stands for the default.
+    pub fn sign_in(&self, account: AccountId) -> Option<&Arc<SignInRecord>> {
+        self.sign_in.accounts.get(&account)
+    }
+
+    /// All accounts that have sign-in state, by ID.
+    pub fn sign_in_records(&self) -> impl Iterator<Item = (AccountId, &SignInRecord)> {
+        self.sign_in.accounts.iter().map(|(id, record)| (*id, &**record))
+    }
+
+    /// The accounts that hold a link to this one, with that link, by ID.
+    pub fn links_to(&self, to: AccountId) -> impl Iterator<Item = (AccountId, &AccountLink)> {
+        let links = self.sign_in.links.range((to, AccountId(0))..=(to, AccountId(u64::MAX)));
+        links.filter_map(move |(_, holder)| {
+            Some((*holder, self.sign_in(*holder)?.links.iter().find(|link| link.to == to)?))
+        })
+    }
+
+    /// The accounts that have API tokens, with their sign-in state, by ID.
+    pub fn token_holders(&self) -> impl Iterator<Item = (AccountId, &SignInRecord)> {
+        self.sign_in.token_holders.iter().filter_map(|id| Some((*id, &**self.sign_in(*id)?)))
+    }
+
+    /// The epochs of an account and of its domain. A web session ends when either changes.
+    pub fn session_epochs(&self, account: &Account) -> [u64; 2] {
+        let domain = account.domain.and_then(|domain| self.sign_in.domains.get(&domain));
+        [self.sign_in(account.id).map_or(0, |record| record.epoch), domain.copied().unwrap_or(0)]
+    }
+
+    /// The power of an account over others.
+    pub fn standing(&self, account: &Account) -> Standing {
+        match account.role {
+            Role::Operator => Standing::Operator,
+            _ if self.is_administrator(account.id) => Standing::Administrator,
+            _ if self.is_delegate(account.id) => Standing::Delegate,
+            _ => Standing::Owner,
+        }
+    }
+
+    /// Whether a link can be used: the other account has not risen since, and may log in.
+    pub fn is_usable(&self, link: &AccountLink) -> bool {
+        self.account(link.to).is_some_and(|to| self.standing(to) <= link.standing && self.block(to).is_none())
+    }
+
+    /// The usable link from `holder` to `to`.
+    pub fn link(&self, holder: AccountId, to: AccountId) -> Option<&AccountLink> {
+        self.sign_in(holder)?.links.iter().find(|link| link.to == to && self.is_usable(link))
+    }
+}

@@ -1,0 +1,300 @@
+//! Lookups by ID, domain name, username and address.
+
+use crate::login::password::PasswordHash;
+use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, PlanSource, Settings};
+use crate::refusal::Refusal;
+use crate::store::tables::{Directory, DomainEntry, LocalPartEntry, Usage};
+use estafette_types::{AccountId, Address, Domain, DomainId, ShardId, Username};
+use std::sync::Arc;
+
+/// Why an account may not log in, even with the correct password.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LoginBlock {
+    /// The account is disabled.
+    #[error("this account is disabled")]
+    Disabled,
+    /// The domain is suspended.
+    #[error("this domain is suspended")]
+    Suspended,
+}
+
+/// The result of looking up a login name. Reveal `block` only after the password is verified.
+#[derive(Clone, Debug)]
+pub struct Login {
+    /// The account that the name belongs to.
+    pub account: Arc<Account>,
+    /// Why the login must be refused even with the correct password.
+    pub block: Option<LoginBlock>,
+}
+
+impl Login {
+    /// The hash to pass to [`crate::login::password::Hasher::verify`]; `None` if no password is set.
+    pub fn password_hash(&self) -> Option<&PasswordHash> {
+        self.account.password_hash.as_ref()
+    }
+}
+
+impl Directory {
+    /// The directory's replicated settings.
+    pub fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
+    /// Whether at least one operator exists.
+    pub fn has_operator(&self) -> bool {
+        !self.operators.is_empty()
+    }
+
+    /// Looks up a plan by ID.
+    pub fn plan(&self, id: PlanId) -> Option<&Plan> {
+        self.plans.get(&id)
+    }
+
+    /// Looks up a plan by name, ignoring case.
+    pub fn plan_named(&self, name: &str) -> Option<&Plan> {
+        let lower = name.to_lowercase();
+        self.plans.values().find(|plan| plan.fields.name.to_lowercase() == lower)
+    }
+
+    /// Looks up a domain by ID.
+    pub fn domain(&self, id: DomainId) -> Option<&Arc<HostedDomain>> {
+        self.domains.get(&id).map(|entry| &entry.record)
+    }
+
+    /// Looks up a domain by its name or a domain alias.
+    pub fn domain_named(&self, name: &Domain) -> Option<&Arc<HostedDomain>> {
+        self.names.get(name).and_then(|id| self.domain(*id))
+    }
+
+    /// Whether `name` is a hosted domain or domain alias, even a suspended one.
+    pub fn is_local_domain(&self, name: &Domain) -> bool {
+        self.names.contains_key(name)
+    }
+
+    /// Looks up an account by ID.
+    pub fn account(&self, id: AccountId) -> Option<&Arc<Account>> {
+        self.accounts.get(id.0)
+    }
+
+    /// Looks up an account by username.
+    pub fn account_named(&self, username: &Username) -> Option<&Arc<Account>> {
+        let mut candidates =
+            self.usernames.candidates(username.as_str()).filter_map(|id| self.accounts.get(id));
+        candidates.find(|account| account.username == *username)
+    }
+
+    /// Looks up the account that has an address, even a disabled one. Domain aliases are followed.
+    pub fn account_at(&self, address: &Address) -> Option<&Arc<Account>> {
+        self.account(self.holder_at(address)?.account?)
+    }
+
+    /// Looks up an alias by ID.
+    pub fn alias(&self, id: AliasId) -> Option<&Arc<Alias>> {
+        self.aliases.get(id.0)
+    }
+
+    /// Looks up the alias that has an address. Domain aliases are followed.
+    pub fn alias_at(&self, address: &Address) -> Option<&Arc<Alias>> {
+        self.alias(self.holder_at(address)?.alias?)
+    }
+
+    fn holder_at(&self, address: &Address) -> Option<LocalPartEntry> {
+        Some(self.holder(*self.names.get(&address.domain)?, &address.local.folded()))
+    }
+
+    /// The account and the alias that have the lower-case local part `folded` in a domain.
+    pub(crate) fn holder(&self, domain: DomainId, folded: &str) -> LocalPartEntry {
+        let name = (domain, folded);
+        let has_it = |account: &&Arc<Account>| {
+            account.domain == Some(domain)
+                && account.addresses.iter().any(|address| address.local.folded() == folded)
+        };
+        let account =
+            self.account_addresses.candidates(name).filter_map(|id| self.accounts.get(id)).find(has_it);
+        let mut aliases = self.alias_addresses.candidates(name).filter_map(|id| self.aliases.get(id));
+        let alias = aliases.find(|alias| alias.domain == domain && alias.local.folded() == folded);
+        LocalPartEntry { account: account.map(|account| account.id), alias: alias.map(|alias| alias.id) }
+    }
+
+    /// Looks up a login name: a username, or any address of the account.
+    pub fn login(&self, name: &str) -> Option<Login> {
+        let name = name.trim();
+        let account = if name.contains('@') {
+            self.account_at(&Address::parse(name).ok()?)
+        } else {
+            self.account_named(&Username::parse(name).ok()?)
+        }?;
+        Some(Login { account: Arc::clone(account), block: self.block(account) })
+    }
+
+    /// Why an account may not log in; `None` if it may.
+    pub fn block(&self, account: &Account) -> Option<LoginBlock> {
+        let suspended = account.domain.and_then(|id| self.domain(id)).is_some_and(|domain| domain.suspended);
+        match (account.disabled, suspended) {
+            (true, _) => Some(LoginBlock::Disabled),
+            (false, true) => Some(LoginBlock::Suspended),
+            (false, false) => None,
+        }
+    }
+
+    /// The primary address of an account; `None` for an operator without a mailbox.
+    pub fn primary_address(&self, account: &Account) -> Option<Address> {
+        let domain = self.domain(account.domain?)?;
+        let first = account.addresses.first()?;
+        Some(Address { local: first.local.clone(), domain: domain.name.clone() })
+    }
+
+    /// Parses a destination that a user typed: a local username or an email address.
+    ///
+    /// # Errors
+    /// [`Refusal::UnknownDestination`] if the text is neither.
+    pub fn destination(&self, text: &str) -> Result<Destination, Refusal> {
+        let text = text.trim();
+        let unknown = || Refusal::UnknownDestination { text: text.to_owned() };
+        if text.contains('@') {
+            return Address::parse(text).map(Destination::Address).map_err(|_| unknown());
+        }
+        let username = Username::parse(text).map_err(|_| unknown())?;
+        let account = self.account_named(&username).ok_or_else(unknown)?;
+        Ok(Destination::Account(account.id))
+    }
+
+    /// Formats a destination as a username or an address.
+    pub fn destination_name(&self, destination: &Destination) -> String {
+        match destination {
+            Destination::Account(id) => {
+                self.account(*id).map_or_else(|| format!("#{id}"), |account| account.username.to_string())
+            }
+            Destination::Address(address) => address.to_string(),
+        }
+    }
+
+    /// The groups that list an account by its username, and those in its domain that list one of
+    /// its addresses.
+    pub fn groups_of(&self, id: AccountId) -> Vec<Arc<Account>> {
+        let Some(account) = self.account(id) else { return Vec::new() };
+        let Some(entry) = account.domain.and_then(|domain| self.domains.get(&domain)) else {
+            return Vec::new();
+        };
+        let is_self = |member: &Destination| match member {
+            Destination::Account(member) => *member == id,
+            Destination::Address(address) => self.account_at(address).is_some_and(|a| a.id == id),
+        };
+        let in_domain = entry.accounts.iter().copied();
+        let mentions = self.mentions.get(&id).into_iter().flatten();
+        let elsewhere = mentions.filter_map(|mention| match mention {
+            crate::store::tables::Referrer::Account(group) => Some(*group),
+            crate::store::tables::Referrer::Alias(_) | crate::store::tables::Referrer::UserRules(_) => None,
+        });
+        let candidates: std::collections::BTreeSet<AccountId> = in_domain.chain(elsewhere).collect();
+        let groups = candidates.into_iter().filter_map(|group| self.account(group));
+        groups
+            .filter(|account| account.group.as_ref().is_some_and(|group| group.members.iter().any(is_self)))
+            .cloned()
+            .collect()
+    }
+
+    /// The shards that accounts may be assigned to, in ascending order.
+    pub fn shards(&self) -> &[ShardId] {
+        &self.shards
+    }
+
+    /// The number of accounts in a shard.
+    pub fn shard_load(&self, shard: ShardId) -> u64 {
+        self.shard_load.get(&shard).copied().unwrap_or(0)
+    }
+
+    /// The shard with the fewest accounts, to which the next account should be assigned.
+    pub fn emptiest_shard(&self) -> Option<ShardId> {
+        self.emptiest_shard_but(None)
+    }
+
+    /// The shard with the fewest accounts, excluding `other`. Incoming migrations count, and shards
+    /// that are being drained come last.
+    pub fn emptiest_shard_but(&self, other: Option<ShardId>) -> Option<ShardId> {
+        let coming = |shard| self.migrations().filter(|migration| migration.to == shard).count() as u64;
+        let shards = self.shards.iter().copied().filter(|shard| Some(*shard) != other);
+        shards.min_by_key(|shard| {
+            (self.rebalancing().draining.contains(shard), self.shard_load(*shard) + coming(*shard), *shard)
+        })
+    }
+
+    /// The numbers of domains, accounts and aliases.
+    pub fn counts(&self) -> (usize, usize, usize) {
+        (self.domains.len(), self.accounts.len(), self.aliases.len())
+    }
+
+    /// All domains, in the order of their IDs.
+    pub fn all_domains(&self) -> impl Iterator<Item = &Arc<HostedDomain>> {
+        self.domains.values().map(|entry| &entry.record)
+    }
+
+    /// The IDs of the accounts from `first` on, in ascending order.
+    pub fn account_ids(&self, first: AccountId) -> impl Iterator<Item = AccountId> {
+        self.accounts.ids_from(first.0).map(AccountId)
+    }
+
+    /// An ID above that of every account.
+    pub fn account_id_end(&self) -> AccountId {
+        AccountId(self.counters.account)
+    }
+
+    /// The IDs of all aliases, in ascending order.
+    pub fn alias_ids(&self) -> impl Iterator<Item = AliasId> {
+        self.aliases.ids_from(0).map(AliasId)
+    }
+
+    /// [`Directory::account`] for a scan, which must not displace the accounts that are in use.
+    pub fn peek_account(&self, id: AccountId) -> Option<Account> {
+        self.accounts.peek(id.0)
+    }
+
+    /// [`Directory::alias`] for a scan.
+    pub fn peek_alias(&self, id: AliasId) -> Option<Alias> {
+        self.aliases.peek(id.0)
+    }
+
+    /// All accounts, in the order of their IDs. To read more than a few, use
+    /// [`crate::View::scan_accounts`].
+    pub fn all_accounts(&self) -> impl Iterator<Item = &Arc<Account>> {
+        self.accounts.values()
+    }
+
+    /// The accounts of a domain, in the order of their IDs.
+    pub fn accounts_of(&self, domain: DomainId) -> impl Iterator<Item = &Arc<Account>> {
+        let ids = self.domains.get(&domain).into_iter().flat_map(|entry| &entry.accounts);
+        ids.filter_map(|id| self.account(*id))
+    }
+
+    /// All aliases, in the order of their IDs.
+    pub fn all_aliases(&self) -> impl Iterator<Item = &Arc<Alias>> {
+        self.aliases.values()
+    }
+
+    /// The domain that holds the plan: the domain itself or its parent.
+    pub(crate) fn root_of(&self, domain: &HostedDomain) -> DomainId {
+        match domain.plan_source {
+            PlanSource::Plan(_) => domain.id,
+            PlanSource::Subdomain { of } => of,
+        }
+    }
+
+    /// The plan that applies to a domain.
+    pub fn plan_of(&self, domain: &HostedDomain) -> Option<&Plan> {
+        match self.domain(self.root_of(domain))?.plan_source {
+            PlanSource::Plan(plan) => self.plan(plan),
+            PlanSource::Subdomain { .. } => None,
+        }
+    }
+
+    /// A domain and its subdomains.
+    pub(crate) fn family(&self, root: DomainId) -> impl Iterator<Item = &DomainEntry> {
+        let top = self.domains.get(&root);
+        let below = top.into_iter().flat_map(|entry| entry.subdomains.iter());
+        top.into_iter().chain(below.filter_map(|id| self.domains.get(id)))
+    }
+
+    pub(crate) fn family_usage(&self, root: DomainId) -> Usage {
+        self.family(root).fold(Usage::default(), |sum, entry| sum.plus(entry.usage))
+    }
+}

@@ -1,0 +1,7 @@
+//! Decides the commands on permissions, policies and limits; see [`crate::decide`].
+
+pub(crate) mod delegated;
+pub(crate) mod filters;
+pub(crate) mod limits;
+pub(crate) mod permissions;
+pub(crate) mod sending;

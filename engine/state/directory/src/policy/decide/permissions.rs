@@ -1,0 +1,180 @@
+//! Decides commands on administrators, delegates and permissions.
+
+use crate::command::{Change, Reply};
+use crate::decide::{Draft, Write, check_range, check_text};
+use crate::model::Destination;
+use crate::policy::permissions::{
+    AccessChange, Activity, Delegation, Denial, DomainAccess, OWN_ALIASES_MAX, Permission, PermissionChoices,
+    PermissionScope, STAFF_MAX,
+};
+use crate::refusal::Refusal;
+use crate::store::rows::{Record, RecordName};
+use crate::store::tables::destinations_of;
+use estafette_types::{AccountId, DomainId};
+use std::collections::BTreeSet;
+
+impl Draft<'_> {
+    pub(crate) fn change_access(&mut self, change: &AccessChange) -> Result<Reply, Refusal> {
+        match change {
+            AccessChange::AssignAdministrator { domain, account, assigned } => {
+                let mut access = self.edit_staff(*domain, *account)?;
+                match assigned {
+                    true => access.administrators.insert(*account),
+                    false => access.administrators.remove(account),
+                };
+                check_count("administrators", access.administrators.len())?;
+                self.put_domain_access(*domain, access);
+            }
+            AccessChange::SetDelegate { domain, account, delegation } => {
+                self.set_delegate(*domain, *account, delegation.as_ref())?;
+            }
+            AccessChange::ChangePermissions { scope, switches, aliases } => {
+                self.change_permissions(*scope, switches, *aliases)?;
+            }
+            AccessChange::Note(Activity::Opened(account, area) | Activity::Changed(account, area)) => {
+                self.directory.need_account(*account)?;
+                check_text("area", area, false)?;
+                self.audit.set("area", area);
+            }
+            AccessChange::Note(Activity::Operated(area, request)) => {
+                check_text("area", area, false)?;
+                self.audit.object.clone_from(area);
+                self.audit.set("request", request);
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    /// Returns a copy of a domain's record for changing the power of an account there.
+    fn edit_staff(&mut self, domain: DomainId, id: AccountId) -> Result<DomainAccess, Refusal> {
+        let name = &self.directory.need_domain(domain)?.record.name;
+        let (account, _) = self.directory.need_mailbox(id)?;
+        (self.audit.object, self.audit.account) = (account.username.to_string(), Some(id));
+        self.audit.set("domain", name);
+        Ok(self.domain_access(domain))
+    }
+
+    fn set_delegate(
+        &mut self,
+        domain: DomainId,
+        id: AccountId,
+        after: Option<&Delegation>,
+    ) -> Result<(), Refusal> {
+        let mut access = self.edit_staff(domain, id)?;
+        let before = match after {
+            Some(after) if after.rights.is_empty() => {
+                return Err(Refusal::InvalidText { field: "rights".to_owned() });
+            }
+            Some(after) => access.delegates.insert(id, after.clone()),
+            None => access.delegates.remove(&id),
+        };
+        check_count("delegates", access.delegates.len())?;
+        let rights = |delegation: &Delegation| {
+            let names: Vec<String> = delegation.rights.iter().map(|right| format!("{right:?}")).collect();
+            names.join(" ").to_lowercase()
+        };
+        self.audit.changed("rights", before.as_ref().map(rights), after.map(rights));
+        self.audit.changed("locked-closed", before.map(|d| d.locked_closed), after.map(|d| d.locked_closed));
+        self.put_domain_access(domain, access);
+        Ok(())
+    }
+
+    fn change_permissions(
+        &mut self,
+        scope: PermissionScope,
+        switches: &[(Permission, Option<bool>)],
+        aliases: Option<Option<u32>>,
+    ) -> Result<(), Refusal> {
+        let mut choices = self.directory.permission_choices(scope).cloned().unwrap_or_default();
+        for (permission, after) in switches {
+            let before = match after {
+                Some(given) => choices.switches.insert(*permission, *given),
+                None => choices.switches.remove(permission),
+            };
+            self.audit.changed(permission.name(), before, *after);
+        }
+        if let Some(aliases) = aliases {
+            check_range("aliases", u64::from(aliases.unwrap_or(0)), 0, u64::from(OWN_ALIASES_MAX))?;
+            self.audit.changed("aliases", choices.aliases, aliases);
+            choices.aliases = aliases;
+        }
+        match scope {
+            PermissionScope::Domain(domain) => {
+                self.directory.need_domain(domain)?;
+                self.put_domain_access(
+                    domain,
+                    DomainAccess { defaults: choices, ..self.domain_access(domain) },
+                );
+            }
+            PermissionScope::Account(account) => {
+                self.directory.need_mailbox(account)?;
+                match choices == PermissionChoices::default() {
+                    true => self.remove(RecordName::Permissions(account)),
+                    false => self.put(Record::Permissions(account, choices)),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn domain_access(&self, domain: DomainId) -> DomainAccess {
+        self.directory.access.domains.get(&domain).cloned().unwrap_or_default()
+    }
+
+    fn put_domain_access(&mut self, domain: DomainId, access: DomainAccess) {
+        match access == DomainAccess::default() {
+            true => self.remove(RecordName::DomainAccess(domain)),
+            false => self.put(Record::DomainAccess(domain, access)),
+        }
+    }
+
+    /// Refuses a new destination to which the account may not pass mail on. One that it already has
+    /// may stay: delivery skips it until the permission is given again.
+    pub(crate) fn check_forward_outside(&self, change: &Change) -> Result<(), Refusal> {
+        let (id, destinations): (_, &[Destination]) = match change {
+            Change::SetForwarding { account, forwarding: Some(forwarding) } => (account, &forwarding.to),
+            Change::ChangeMembers { group, add, .. } => (group, add),
+            Change::SetBcc { account, to, .. } => (account, to),
+            Change::SetResponder { account, responder: Some(responder), .. } => {
+                (account, responder.forward_to.as_slice())
+            }
+            _ => return Ok(()),
+        };
+        let (directory, account) = (self.directory, self.directory.need_account(*id)?);
+        let rules = directory.user_rules(*id).into_iter().flat_map(|rules| rules.destinations());
+        let known: BTreeSet<&Destination> = destinations_of(account).chain(rules).collect();
+        match destinations.iter().find(|to| !known.contains(to) && !directory.may_forward_to(account, to)) {
+            Some(to) => Err(Denial::ForwardOutside(directory.destination_name(to)).into()),
+            None => Ok(()),
+        }
+    }
+
+    /// Ends the powers of the accounts that the pending writes delete, in the domains that stay.
+    /// Undoing the deletion does not bring them back.
+    pub(crate) fn end_powers(&mut self) {
+        let (mut accounts, mut domains) = (BTreeSet::new(), BTreeSet::new());
+        for write in &self.writes {
+            match write {
+                Write::Remove(RecordName::Account(id)) => drop(accounts.insert(*id)),
+                Write::Remove(RecordName::Domain(id)) => drop(domains.insert(*id)),
+                _ => {}
+            }
+        }
+        let tables = &self.directory.access;
+        let naming: BTreeSet<DomainId> = accounts.iter().flat_map(|id| tables.naming(*id)).collect();
+        for domain in naming.difference(&domains) {
+            let mut access = self.domain_access(*domain);
+            access.administrators.retain(|id| !accounts.contains(id));
+            access.delegates.retain(|id, _| !accounts.contains(id));
+            self.put_domain_access(*domain, access);
+        }
+    }
+}
+
+fn check_count(field: &str, count: usize) -> Result<(), Refusal> {
+    if count > STAFF_MAX {
+        Err(Refusal::TooMany { field: field.to_owned(), max: STAFF_MAX as u64 })
+    } else {
+        Ok(())
+    }
+}

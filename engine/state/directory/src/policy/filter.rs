@@ -1,0 +1,141 @@
+//! Spam filter policies of the cluster, of domains and of accounts.
+//!
+//! An account inherits unset fields from its domain, and the domain from the cluster. The
+//! allowlists and denylists of all three levels apply, unless a policy ignores the allowlists above it.
+
+use crate::policy::filter_options::FilterOptions;
+use estafette_types::{AccountId, DomainId};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The prefix of a cluster denylist entry that blocks an attachment by its SHA-256 hash.
+pub const FILE_ENTRY: &str = "sha256:";
+/// The most entries in one list.
+pub(crate) const LIST_MAX: usize = 10_000;
+/// The longest list entry, in bytes.
+pub(crate) const ENTRY_MAX_BYTES: usize = 320;
+/// The most stage switches in one policy.
+pub(crate) const STAGES_MAX: usize = 100;
+
+/// The level at which a policy applies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum FilterScope {
+    /// All accounts.
+    Cluster,
+    /// The accounts of one domain.
+    Domain(DomainId),
+    /// One account.
+    Account(AccountId),
+}
+
+/// The action for a message that is classified as spam.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SpamMode {
+    /// Deliver it to the Junk folder.
+    #[default]
+    Junk,
+    /// Quarantine it until it is released or expires.
+    Quarantine,
+    /// Deliver it with a tag before its subject.
+    Tag,
+    /// Discard it. Only an account's own policy may choose this.
+    Delete,
+}
+
+/// A spam filter policy. Fields that are `None` are inherited.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FilterPolicy {
+    /// The action for spam.
+    pub mode: Option<SpamMode>,
+    /// The spam threshold, in tenths of a score point.
+    pub threshold_tenths: Option<u16>,
+    /// The sensitivity setting of the Bayes classifier, from 1 to 7.
+    pub level: Option<u8>,
+    /// Filter stages that are explicitly enabled or disabled, by name.
+    pub stages: BTreeMap<String, bool>,
+    /// The allowlist: sender addresses, domains and patterns with `*`.
+    pub allow: BTreeSet<String>,
+    /// The denylist, in the same form.
+    pub deny: BTreeSet<String>,
+    /// The further settings, which the row stores after the other fields.
+    #[serde(skip)]
+    pub options: FilterOptions,
+}
+
+/// The fields of a policy to update. `None` leaves a field unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FilterChange {
+    /// The action for spam; `Some(None)` inherits it.
+    pub mode: Option<Option<SpamMode>>,
+    /// The spam threshold in tenths; `Some(None)` inherits it.
+    pub threshold_tenths: Option<Option<u16>>,
+    /// The Bayes sensitivity; `Some(None)` inherits it.
+    pub level: Option<Option<u8>>,
+    /// Stages to enable or disable; `None` inherits the stage's state.
+    pub stages: Vec<(String, Option<bool>)>,
+    /// Entries to add to the allowlist.
+    pub allow: Vec<String>,
+    /// Entries to add to the denylist.
+    pub deny: Vec<String>,
+    /// Entries to remove from both lists.
+    pub unlist: Vec<String>,
+}
+
+/// A stored policy with its scope.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FilterRecord {
+    pub(crate) scope: FilterScope,
+    pub(crate) policy: FilterPolicy,
+}
+
+/// Whether a list entry matches an address. An entry is an address, a domain (`example.org` or
+/// `@example.org`), or a pattern in which `*` matches any text.
+pub fn matches_entry(entry: &str, address: &str) -> bool {
+    let domain = address.rsplit_once('@').map_or("", |(_, domain)| domain);
+    if entry.contains('*') {
+        return matches_pattern(entry, if entry.contains('@') { address } else { domain });
+    }
+    // A network entry matches only client addresses, because a sender can put any text after the
+    // `@`.
+    entry == address
+        || (entry.strip_prefix('@').unwrap_or(entry) == domain
+            && estafette_types::Network::parse(entry).is_err())
+}
+
+/// Matches in one pass, without backtracking.
+fn matches_pattern(pattern: &str, text: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
+    let Some(last) = parts.next_back() else { return rest.is_empty() };
+    for part in parts {
+        match rest.find(part) {
+            Some(at) => rest = rest.get(at + part.len()..).unwrap_or_default(),
+            None => return false,
+        }
+    }
+    rest.ends_with(last)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_are_for_addresses_domains_and_patterns() {
+        for (entry, is_for) in [
+            ("a@x.example", true),
+            ("b@x.example", false),
+            ("x.example", true),
+            ("@x.example", true),
+            ("*.example", true),
+            ("*@x.example", true),
+            ("a*@x.*", true),
+            ("a*b@x.*", false),
+            ("example", false),
+            ("*", true),
+        ] {
+            assert_eq!(matches_entry(entry, "a@x.example"), is_for, "{entry}");
+        }
+    }
+}

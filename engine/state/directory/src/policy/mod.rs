@@ -1,0 +1,8 @@
+//! The records that permit or limit actions: permissions, filter policies and sending limits.
+
+pub(crate) mod decide;
+pub(crate) mod filter;
+pub(crate) mod filter_options;
+pub(crate) mod permissions;
+pub(crate) mod rights;
+pub(crate) mod sending;

@@ -1,0 +1,510 @@
+//! Who has power over whom: administrators, delegates, and the permissions of mailbox owners.
+//!
+//! Invariants:
+//! - Power over a domain includes its subdomains.
+//! - Whoever can open an account can take it over. An account is therefore *closed* to everybody
+//!   who lacks any power that it has, so that nobody gains power by opening one.
+//! - A permission is a property of the account. It is inherited from the account's domain, then
+//!   from the parent domain, then from [`Permissions::default`].
+
+use crate::model::{Account, Destination, Role};
+use crate::refusal::Refusal;
+use crate::store::tables::Directory;
+use estafette_types::{AccountId, DomainId};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most delegates, and the most assigned administrators, of one domain.
+pub const STAFF_MAX: usize = 100;
+/// The highest limit on the aliases that an owner may create.
+pub const OWN_ALIASES_MAX: u32 = 1_000;
+
+/// A part of an administrator's work that can be delegated. New variants go at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Right {
+    /// Creating, changing, opening and deleting accounts.
+    Accounts,
+    /// Aliases and the catch-all.
+    Aliases,
+    /// The spam filter's settings.
+    Filter,
+    /// Quarantined mail.
+    Quarantine,
+    /// The message log and the statistics.
+    Log,
+    /// Support tickets.
+    Tickets,
+}
+
+impl Right {
+    /// Every right.
+    pub const ALL: [Right; 6] =
+        [Right::Accounts, Right::Aliases, Right::Filter, Right::Quarantine, Right::Log, Right::Tickets];
+}
+
+/// What a delegate may do in one domain and its subdomains.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Delegation {
+    /// At least one right.
+    pub rights: BTreeSet<Right>,
+    /// Whether locked accounts are closed to the delegate.
+    pub locked_closed: bool,
+}
+
+/// Something that the owner of an account may be forbidden to do. New variants go at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Permission {
+    /// Using the web pages and the API.
+    Manager,
+    /// Changing the password.
+    ChangePassword,
+    /// Passing mail on to other customers' or remote domains.
+    ForwardOutside,
+    /// Switching the mailbox, forwarding, the group and auto-replies on or off.
+    SwitchServices,
+    /// Changing the settings of the spam filter and the virus scan.
+    ChangeFilter,
+}
+
+impl Permission {
+    /// The name in the API and the audit log.
+    pub fn name(self) -> &'static str {
+        match self {
+            Permission::Manager => "manager",
+            Permission::ChangePassword => "change-password",
+            Permission::ForwardOutside => "forward-outside",
+            Permission::SwitchServices => "switch-services",
+            Permission::ChangeFilter => "change-filter",
+        }
+    }
+}
+
+/// The permissions that apply to an account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Permissions {
+    /// See [`Permission::Manager`].
+    pub manager: bool,
+    /// See [`Permission::ChangePassword`].
+    pub change_password: bool,
+    /// See [`Permission::ForwardOutside`].
+    pub forward_outside: bool,
+    /// See [`Permission::SwitchServices`].
+    pub switch_services: bool,
+    /// See [`Permission::ChangeFilter`].
+    pub change_filter: bool,
+    /// The number of aliases that the owner may create.
+    pub aliases: u32,
+}
+
+impl Default for Permissions {
+    fn default() -> Permissions {
+        Permissions {
+            manager: true,
+            change_password: true,
+            forward_outside: true,
+            switch_services: true,
+            change_filter: true,
+            aliases: 10,
+        }
+    }
+}
+
+impl Permissions {
+    fn slot(&mut self, permission: Permission) -> &mut bool {
+        match permission {
+            Permission::Manager => &mut self.manager,
+            Permission::ChangePassword => &mut self.change_password,
+            Permission::ForwardOutside => &mut self.forward_outside,
+            Permission::SwitchServices => &mut self.switch_services,
+            Permission::ChangeFilter => &mut self.change_filter,
+        }
+    }
+
+    /// Whether a permission is given.
+    pub fn has(mut self, permission: Permission) -> bool {
+        *self.slot(permission)
+    }
+
+    fn with(mut self, choices: Option<&PermissionChoices>) -> Permissions {
+        let Some(choices) = choices else { return self };
+        choices.switches.iter().for_each(|(permission, given)| *self.slot(*permission) = *given);
+        Permissions { aliases: choices.aliases.unwrap_or(self.aliases), ..self }
+    }
+}
+
+/// The permissions that are set on one account or domain. All others are inherited.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PermissionChoices {
+    /// The permissions that are given or withheld.
+    pub switches: BTreeMap<Permission, bool>,
+    /// The number of aliases that an owner may create.
+    pub aliases: Option<u32>,
+}
+
+/// Whose permissions are meant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PermissionScope {
+    /// The defaults of the accounts of a domain and of its subdomains.
+    Domain(DomainId),
+    /// One account.
+    Account(AccountId),
+}
+
+/// A change to who may do what. New variants go at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AccessChange {
+    /// Makes an account of any domain an administrator of a domain, or ends that. Idempotent.
+    AssignAdministrator {
+        /// The administered domain.
+        domain: DomainId,
+        /// The administrator.
+        account: AccountId,
+        /// False removes the assignment.
+        assigned: bool,
+    },
+    /// Appoints, changes or removes a delegate. Idempotent.
+    SetDelegate {
+        /// The domain in which the rights apply.
+        domain: DomainId,
+        /// The delegate.
+        account: AccountId,
+        /// `None` removes the delegate.
+        delegation: Option<Delegation>,
+    },
+    /// Sets permissions, or returns them to the inherited value.
+    ChangePermissions {
+        /// Whose permissions they are.
+        scope: PermissionScope,
+        /// The permissions to change; `None` inherits.
+        switches: Vec<(Permission, Option<bool>)>,
+        /// The number of aliases; `Some(None)` inherits.
+        aliases: Option<Option<u32>>,
+    },
+    /// Only writes an audit entry, for something that an administrator did outside the directory.
+    Note(Activity),
+}
+
+/// An administrator's activity that does not change the directory.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Activity {
+    /// Looked at a part of somebody's account, such as `quarantine`.
+    Opened(AccountId, String),
+    /// Changed a part of somebody's account.
+    Changed(AccountId, String),
+    /// Acted on a part of the server, such as `queue`, with this request.
+    Operated(String, String),
+}
+
+impl AccessChange {
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            AccessChange::AssignAdministrator { assigned: true, .. } => "administrator.add",
+            AccessChange::AssignAdministrator { .. } => "administrator.remove",
+            AccessChange::SetDelegate { delegation: Some(_), .. } => "delegate.set",
+            AccessChange::SetDelegate { .. } => "delegate.remove",
+            AccessChange::ChangePermissions { scope: PermissionScope::Domain(_), .. } => "domain.permissions",
+            AccessChange::ChangePermissions { .. } => "account.permissions",
+            AccessChange::Note(Activity::Opened(..)) => "account.open",
+            AccessChange::Note(Activity::Changed(..)) => "account.contents",
+            AccessChange::Note(Activity::Operated(..)) => "cluster.operation",
+        }
+    }
+}
+
+/// Why access was refused, for an actor who may know that the object exists. New variants go at the
+/// end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Denial {
+    /// The account is closed to the actor, or the address leads to such an account.
+    #[error("this concerns an account that is locked or has administrative rights; ask an administrator")]
+    Closed,
+    /// The owner lacks a permission.
+    #[error("the account does not have the permission {}; ask an administrator", .0.name())]
+    NotPermitted(Permission),
+    /// The account may not pass mail on to this username or address.
+    #[error("{0} is outside the domain, and the account does not have the permission forward-outside")]
+    ForwardOutside(String),
+}
+
+impl Denial {
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            Denial::Closed => "closed-account",
+            Denial::NotPermitted(_) => "not-permitted",
+            Denial::ForwardOutside(_) => "forward-outside",
+        }
+    }
+}
+
+/// The assigned administrators, the delegates and the default permissions of one domain.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DomainAccess {
+    pub(crate) administrators: BTreeSet<AccountId>,
+    pub(crate) delegates: BTreeMap<AccountId, Delegation>,
+    pub(crate) defaults: PermissionChoices,
+}
+
+impl DomainAccess {
+    fn accounts(&self) -> impl Iterator<Item = AccountId> {
+        self.administrators.iter().chain(self.delegates.keys()).copied()
+    }
+}
+
+/// What delegates have set for an account, and nobody has replaced since. Closing the account revokes it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Delegated {
+    pub(crate) password: bool,
+    /// Destinations of the forward, which may be paused.
+    pub(crate) forwards: BTreeSet<Destination>,
+}
+
+/// The records of this module, and their index.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct AccessTables {
+    pub(crate) domains: BTreeMap<DomainId, DomainAccess>,
+    pub(crate) accounts: BTreeMap<AccountId, PermissionChoices>,
+    pub(crate) delegated: BTreeMap<AccountId, Delegated>,
+    /// Each account with the domains whose [`DomainAccess`] names it.
+    named: BTreeSet<(AccountId, DomainId)>,
+}
+
+impl AccessTables {
+    pub(crate) fn set_domain(&mut self, domain: DomainId, access: Option<DomainAccess>) {
+        for account in self.domains.remove(&domain).iter().flat_map(DomainAccess::accounts) {
+            self.named.remove(&(account, domain));
+        }
+        if let Some(access) = access {
+            self.named.extend(access.accounts().map(|account| (account, domain)));
+            self.domains.insert(domain, access);
+        }
+    }
+
+    /// The domains that have an account as assigned administrator or as delegate.
+    pub(crate) fn naming(&self, account: AccountId) -> impl Iterator<Item = DomainId> {
+        self.named.range((account, DomainId(0))..=(account, DomainId(u64::MAX))).map(|(_, domain)| *domain)
+    }
+}
+
+impl Directory {
+    /// A domain and, if it is a subdomain, its parent.
+    fn lineage(&self, domain: DomainId) -> impl DoubleEndedIterator<Item = DomainId> {
+        let parent = self.domain(domain).map(|record| self.root_of(record)).filter(|root| *root != domain);
+        [Some(domain), parent].into_iter().flatten()
+    }
+
+    /// The domains that name an account as assigned administrator or delegate, unless they are deleted.
+    fn appointments(&self, account: AccountId) -> impl Iterator<Item = DomainId> {
+        self.access.naming(account).filter(|domain| self.domains.contains_key(domain))
+    }
+
+    /// The domains of an account's own plan that name it as their administrator.
+    fn led_by(&self, account: &Account) -> impl Iterator<Item = DomainId> {
+        let root = account.domain.and_then(|home| self.domain(home)).map(|home| self.root_of(home));
+        let family = root.into_iter().flat_map(|root| self.family(root)).map(|entry| &entry.record);
+        family.filter(|domain| domain.administrator == account.id).map(|domain| domain.id)
+    }
+
+    /// The domains in which an account has or could have power, without their subdomains. A domain's
+    /// `administrator` counts whatever its role is, because it receives the mail to `postmaster`
+    /// and a change of role would give it the domain.
+    fn seats(&self, account: &Account) -> impl Iterator<Item = DomainId> {
+        let home = account.domain.filter(|_| account.role == Role::DomainAdministrator);
+        home.into_iter().chain(self.appointments(account.id)).chain(self.led_by(account))
+    }
+
+    /// Whether an account has all rights in a domain. An operator has them in every domain.
+    pub fn administers(&self, actor: AccountId, domain: DomainId) -> bool {
+        let Some(account) = self.account(actor) else { return false };
+        let by_role = |id| {
+            account.role == Role::DomainAdministrator
+                && (account.domain == Some(id) || self.domain(id).is_some_and(|d| d.administrator == actor))
+        };
+        account.role == Role::Operator
+            || self.lineage(domain).any(|id| by_role(id) || self.is_assigned(actor, id))
+    }
+
+    /// Whether an operator has assigned an account to exactly this domain as an administrator.
+    pub fn is_assigned(&self, account: AccountId, domain: DomainId) -> bool {
+        self.access.domains.get(&domain).is_some_and(|access| access.administrators.contains(&account))
+    }
+
+    fn delegations(&self, actor: AccountId, domain: DomainId) -> impl Iterator<Item = &Delegation> {
+        self.lineage(domain).filter_map(move |id| self.access.domains.get(&id)?.delegates.get(&actor))
+    }
+
+    /// Whether an account administers a domain or is a delegate there with this right.
+    pub fn has_right(&self, actor: AccountId, domain: DomainId, right: Right) -> bool {
+        self.administers(actor, domain) || self.delegations(actor, domain).any(|d| d.rights.contains(&right))
+    }
+
+    /// The domains and subdomains in which an account has a right, or any right for `None`. The
+    /// cost does not depend on other domains. The role of operator is not considered.
+    pub fn domains_with(&self, actor: AccountId, right: Option<Right>) -> BTreeSet<DomainId> {
+        let account = self.account(actor).filter(|account| account.role != Role::Operator);
+        let seats = account.into_iter().flat_map(|account| self.seats(account));
+        let domains = seats.flat_map(|seat| self.family(seat)).map(|entry| entry.record.id);
+        let wanted = right.as_ref().map_or(&Right::ALL[..], std::slice::from_ref);
+        domains.filter(|domain| wanted.iter().any(|right| self.has_right(actor, *domain, *right))).collect()
+    }
+
+    /// The domains and subdomains that an account administers. The role of operator is not considered.
+    pub fn administered_domains(&self, actor: AccountId) -> BTreeSet<DomainId> {
+        let mut domains = self.domains_with(actor, None);
+        domains.retain(|domain| self.administers(actor, *domain));
+        domains
+    }
+
+    /// Whether an account is an operator or administers at least one domain.
+    pub fn is_administrator(&self, id: AccountId) -> bool {
+        self.account(id).is_some_and(|account| account.role != Role::Owner)
+            || self.appointments(id).any(|domain| self.is_assigned(id, domain))
+    }
+
+    /// Whether an account is a delegate in at least one domain.
+    pub fn is_delegate(&self, id: AccountId) -> bool {
+        self.appointments(id).any(|domain| self.delegations(id, domain).next().is_some())
+    }
+
+    /// Whether an account is an operator, an administrator or a delegate.
+    pub fn is_staff(&self, id: AccountId) -> bool {
+        self.is_administrator(id) || self.appointments(id).next().is_some()
+    }
+
+    /// The administrators of a domain, without operators. It examines all accounts of the domain
+    /// and of its parent.
+    pub fn administrators_of(&self, domain: DomainId) -> BTreeSet<AccountId> {
+        let mut found = BTreeSet::new();
+        for entry in self.lineage(domain).filter_map(|id| self.domains.get(&id)) {
+            let by_role = entry.accounts.iter().chain([&entry.record.administrator]);
+            found.extend(by_role.filter(|id| self.role_of(**id) == Some(Role::DomainAdministrator)));
+            found.extend(
+                self.access.domains.get(&entry.record.id).into_iter().flat_map(|a| &a.administrators),
+            );
+        }
+        found
+    }
+
+    fn role_of(&self, id: AccountId) -> Option<Role> {
+        self.account(id).map(|account| account.role)
+    }
+
+    /// The delegates of a domain, each with the domain or parent that appointed it.
+    pub fn delegates_of(&self, domain: DomainId) -> impl Iterator<Item = (AccountId, DomainId, &Delegation)> {
+        let records = self.lineage(domain).filter_map(|id| Some((id, self.access.domains.get(&id)?)));
+        records.flat_map(|(id, access)| access.delegates.iter().map(move |(account, d)| (*account, id, d)))
+    }
+
+    /// Whether an account is out of an actor's reach, whatever rights the actor has in its domain.
+    pub fn is_closed(&self, actor: AccountId, target: &Account) -> bool {
+        if actor == target.id || self.role_of(actor) == Some(Role::Operator) {
+            return false;
+        }
+        let Some(home) = target.domain.filter(|_| target.role != Role::Operator) else { return true };
+        if self.administers(actor, home) {
+            return self.seats(target).any(|seat| !self.administers(actor, seat));
+        }
+        self.seats(target).next().is_some()
+            || (target.locked && self.delegations(actor, home).any(|delegation| delegation.locked_closed))
+    }
+
+    /// The accounts of a domain that are [closed](Directory::is_closed) to an actor, including the
+    /// deleted ones that can be restored. It examines all accounts of the domain.
+    pub fn closed_accounts(&self, actor: AccountId, domain: DomainId) -> impl Iterator<Item = AccountId> {
+        let accounts = self.domains.get(&domain).into_iter().flat_map(|entry| &entry.accounts).copied();
+        let kept = accounts.chain(self.deleted_accounts_of(domain).map(|deleted| deleted.account.id));
+        kept.filter(move |id| self.kept_account(*id).is_some_and(|account| self.is_closed(actor, account)))
+    }
+
+    /// Checks that an actor may use a right on an account: as its owner, or as somebody with that
+    /// right in its domain to whom it is not closed.
+    ///
+    /// # Errors
+    /// [`Refusal::NotAllowed`] if the actor lacks the right, and else a [`Denial`].
+    pub fn opens(&self, actor: AccountId, target: &Account, right: Right) -> Result<(), Refusal> {
+        if actor == target.id {
+            return self.permit(actor, Permission::Manager);
+        }
+        if self.role_of(actor) == Some(Role::Operator) {
+            return Ok(());
+        }
+        if target.role == Role::Operator
+            || !target.domain.is_some_and(|home| self.has_right(actor, home, right))
+        {
+            return Err(Refusal::NotAllowed);
+        }
+        if self.is_closed(actor, target) { Err(Denial::Closed.into()) } else { Ok(()) }
+    }
+
+    /// The permissions that are set at exactly this scope.
+    pub fn permission_choices(&self, scope: PermissionScope) -> Option<&PermissionChoices> {
+        match scope {
+            PermissionScope::Domain(domain) => {
+                self.access.domains.get(&domain).map(|access| &access.defaults)
+            }
+            PermissionScope::Account(account) => self.access.accounts.get(&account),
+        }
+    }
+
+    /// The permissions that a scope has unless it sets others.
+    pub fn inherited_permissions(&self, scope: PermissionScope) -> Permissions {
+        let above = match scope {
+            PermissionScope::Domain(domain) => self.lineage(domain).nth(1),
+            PermissionScope::Account(account) => self.account(account).and_then(|account| account.domain),
+        };
+        above.map_or_else(Permissions::default, |domain| self.default_permissions(domain))
+    }
+
+    /// The permissions of the accounts of a domain that set none of their own.
+    pub fn default_permissions(&self, domain: DomainId) -> Permissions {
+        let scope = PermissionScope::Domain(domain);
+        self.inherited_permissions(scope).with(self.permission_choices(scope))
+    }
+
+    /// Whether an account could change its own permissions, and therefore has them all.
+    pub fn is_unrestricted(&self, account: &Account) -> bool {
+        account.domain.is_none_or(|home| self.administers(account.id, home))
+    }
+
+    /// The permissions that apply to an account. Administrators and delegates can always use the
+    /// manager.
+    pub fn permissions(&self, id: AccountId) -> Permissions {
+        if self.account(id).is_some_and(|account| self.is_unrestricted(account)) {
+            return Permissions { aliases: OWN_ALIASES_MAX, ..Permissions::default() };
+        }
+        let scope = PermissionScope::Account(id);
+        let permissions = self.inherited_permissions(scope).with(self.permission_choices(scope));
+        Permissions { manager: permissions.manager || self.is_staff(id), ..permissions }
+    }
+
+    /// Checks that an account has a permission.
+    ///
+    /// # Errors
+    /// [`Denial::NotPermitted`] if it does not.
+    pub fn permit(&self, id: AccountId, permission: Permission) -> Result<(), Refusal> {
+        if self.permissions(id).has(permission) {
+            Ok(())
+        } else {
+            Err(Denial::NotPermitted(permission).into())
+        }
+    }
+
+    /// Whether an account may pass mail on to a destination, by any means. A destination is outside
+    /// unless it is in a domain that shares the account's plan.
+    pub fn may_forward_to(&self, account: &Account, to: &Destination) -> bool {
+        if self.permissions(account.id).forward_outside {
+            return true;
+        }
+        let there = match to {
+            Destination::Account(id) => self.account(*id).and_then(|other| other.domain),
+            Destination::Address(address) => self.names.get(&address.domain).copied(),
+        };
+        let root = |domain: Option<DomainId>| Some(self.root_of(self.domain(domain?)?));
+        root(there) == root(account.domain)
+    }
+}
+
+impl From<Denial> for Refusal {
+    fn from(denial: Denial) -> Refusal {
+        Refusal::Denied(denial)
+    }
+}

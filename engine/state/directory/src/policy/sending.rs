@@ -1,0 +1,238 @@
+//! The sending settings of domains and accounts: limits, DSN language, source address pool, MTA-STS
+//! policy, and the hold on an account's outgoing mail.
+//!
+//! Invariants:
+//! - The default limits are in each node's settings file, so no decision here depends on them.
+//! - A domain administrator's limit is kept apart from the operator's, and the lower one applies. An
+//!   administrator can therefore never raise a limit, whatever the defaults are.
+//! - Settings that equal the defaults have no row.
+
+use crate::store::tables::Directory;
+use estafette_types::{AccountId, Domain, DomainId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The value of a limit that is never reached.
+pub const UNLIMITED: u64 = u64::MAX;
+/// The largest `max_age` of an MTA-STS policy (RFC 8461 §3.2).
+pub(crate) const MTA_STS_AGE_MAX_SECONDS: u32 = 31_557_600;
+/// The longest name of a source address pool, in bytes.
+pub(crate) const POOL_NAME_MAX_BYTES: usize = 64;
+
+static DOMAIN_DEFAULTS: DomainSending = DomainSending::DEFAULT;
+static ACCOUNT_DEFAULTS: AccountSending =
+    AccountSending { limits: SendingLimits::NONE, hold: None, released_ms: 0 };
+
+/// A quantity that can be limited. The order of the variants is part of the row format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum SendingLimit {
+    /// Messages with at least one remote recipient, in one hour.
+    MessagesPerHour,
+    /// Messages with at least one remote recipient, in 24 hours.
+    MessagesPerDay,
+    /// Remote recipients in one hour.
+    RecipientsPerHour,
+    /// Remote recipients in 24 hours.
+    RecipientsPerDay,
+    /// Remote recipients that the sending account has not written to before, in one hour.
+    NewRecipientsPerHour,
+    /// Remote recipients that the sending account has not written to before, in 24 hours.
+    NewRecipientsPerDay,
+    /// The size in bytes of a message to or from a domain. Accounts have no such limit.
+    MessageSize,
+}
+
+impl SendingLimit {
+    /// The limits on rates, which are all except [`SendingLimit::MessageSize`].
+    pub const RATES: [SendingLimit; 6] = [
+        SendingLimit::MessagesPerHour,
+        SendingLimit::MessagesPerDay,
+        SendingLimit::RecipientsPerHour,
+        SendingLimit::RecipientsPerDay,
+        SendingLimit::NewRecipientsPerHour,
+        SendingLimit::NewRecipientsPerDay,
+    ];
+
+    /// The name in the API, the settings file and the audit log, such as `messages_per_hour`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            SendingLimit::MessagesPerHour => "messages_per_hour",
+            SendingLimit::MessagesPerDay => "messages_per_day",
+            SendingLimit::RecipientsPerHour => "recipients_per_hour",
+            SendingLimit::RecipientsPerDay => "recipients_per_day",
+            SendingLimit::NewRecipientsPerHour => "new_recipients_per_hour",
+            SendingLimit::NewRecipientsPerDay => "new_recipients_per_day",
+            SendingLimit::MessageSize => "max_message_size",
+        }
+    }
+}
+
+/// The limits that are set for one domain or account.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SendingLimits {
+    /// Set by an operator. Each replaces the default of the settings file.
+    pub operator: BTreeMap<SendingLimit, u64>,
+    /// Set by a domain administrator. Each applies only while it is lower than the operator's.
+    pub administrator: BTreeMap<SendingLimit, u64>,
+}
+
+impl SendingLimits {
+    const NONE: SendingLimits = SendingLimits { operator: BTreeMap::new(), administrator: BTreeMap::new() };
+
+    /// The limit that the operator allows, given the `default` of the settings file.
+    pub fn ceiling(&self, limit: SendingLimit, default: u64) -> u64 {
+        self.operator.get(&limit).copied().unwrap_or(default)
+    }
+
+    /// The limit in force, given the `default` of the settings file. It may be [`UNLIMITED`].
+    pub fn effective(&self, limit: SendingLimit, default: u64) -> u64 {
+        self.ceiling(limit, default).min(self.administrator.get(&limit).copied().unwrap_or(UNLIMITED))
+    }
+}
+
+/// New values of limits. `None` removes the value that the actor's role has set.
+pub type LimitChanges = Vec<(SendingLimit, Option<u64>)>;
+
+/// The language of the DSNs that a domain's senders receive.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Language {
+    /// English.
+    #[default]
+    En,
+    /// French.
+    Fr,
+}
+
+impl Language {
+    /// The language tag (RFC 5646).
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Language::En => "en",
+            Language::Fr => "fr",
+        }
+    }
+}
+
+/// The `mode` of an MTA-STS policy (RFC 8461 §5).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MtaStsMode {
+    /// Senders treat the domain as having no policy.
+    None,
+    /// Senders report TLS failures, but deliver nevertheless.
+    #[default]
+    Testing,
+    /// Senders deliver only over TLS with a valid certificate.
+    Enforce,
+}
+
+impl MtaStsMode {
+    /// The word in a policy file.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            MtaStsMode::None => "none",
+            MtaStsMode::Testing => "testing",
+            MtaStsMode::Enforce => "enforce",
+        }
+    }
+}
+
+/// The MTA-STS policy that is published for a hosted domain (RFC 8461 §3.2).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MtaSts {
+    /// What senders do when TLS fails.
+    pub mode: MtaStsMode,
+    /// How long senders may cache the policy. The default is one week.
+    pub max_age_seconds: u32,
+}
+
+/// The sending settings of a domain. A subdomain has its own.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DomainSending {
+    /// The limits on all accounts of the domain together, and on the message size.
+    pub limits: SendingLimits,
+    /// The language of DSNs.
+    pub language: Language,
+    /// The name of the source address pool; `None` for the default pool.
+    pub pool: Option<String>,
+    /// The published MTA-STS policy.
+    pub mta_sts: MtaSts,
+}
+
+impl DomainSending {
+    const DEFAULT: DomainSending = DomainSending {
+        limits: SendingLimits::NONE,
+        language: Language::En,
+        pool: None,
+        mta_sts: MtaSts { mode: MtaStsMode::Testing, max_age_seconds: 7 * 24 * 3600 },
+    };
+}
+
+impl Default for DomainSending {
+    fn default() -> DomainSending {
+        DomainSending::DEFAULT
+    }
+}
+
+/// The fields of [`DomainSending`] to update. `None` leaves a field unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DomainSendingChange {
+    /// The limits to set or remove.
+    pub limits: LimitChanges,
+    /// The language of DSNs.
+    pub language: Option<Language>,
+    /// The source address pool, which only an operator may choose. `Some(None)` is the default pool.
+    pub pool: Option<Option<String>>,
+    /// The mode of the MTA-STS policy.
+    pub mta_sts_mode: Option<MtaStsMode>,
+    /// The lifetime of the MTA-STS policy.
+    pub mta_sts_max_age_seconds: Option<u32>,
+}
+
+/// The hold on an account's outgoing mail, which is accepted and queued but not sent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SendingHold {
+    /// The start of the hold: log time, in milliseconds since the Unix epoch.
+    pub since_ms: u64,
+    /// Who placed the hold: a username, `console`, or `system` for hijack detection.
+    pub by: String,
+    /// The reason, for the operator.
+    pub reason: String,
+}
+
+/// The sending settings of an account.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountSending {
+    /// The account's limits. Those of its domain apply as well.
+    pub limits: SendingLimits,
+    /// The hold on its outgoing mail, if any.
+    pub hold: Option<SendingHold>,
+    /// The log time at which the last hold ended; 0 for never.
+    pub released_ms: u64,
+}
+
+impl Directory {
+    /// The sending settings of a domain, which are the defaults if none were changed.
+    pub fn domain_sending(&self, domain: DomainId) -> &DomainSending {
+        self.domain_sending.get(&domain).unwrap_or(&DOMAIN_DEFAULTS)
+    }
+
+    /// [`Directory::domain_sending`] by name or domain alias; `None` if the domain is not hosted.
+    pub fn sending_of(&self, name: &Domain) -> Option<&DomainSending> {
+        self.names.get(name).map(|domain| self.domain_sending(*domain))
+    }
+
+    /// The sending settings of an account, which are the defaults if none were changed.
+    pub fn account_sending(&self, account: AccountId) -> &AccountSending {
+        self.account_sending.get(&account).unwrap_or(&ACCOUNT_DEFAULTS)
+    }
+
+    /// The hold on an account's outgoing mail, if there is one.
+    pub fn sending_hold(&self, account: AccountId) -> Option<&SendingHold> {
+        self.account_sending(account).hold.as_ref()
+    }
+
+    /// All accounts whose outgoing mail is held, in ID order.
+    pub fn sending_holds(&self) -> impl Iterator<Item = (AccountId, &SendingHold)> {
+        self.account_sending.iter().filter_map(|(account, sending)| Some((*account, sending.hold.as_ref()?)))
+    }
+}

@@ -1,0 +1,648 @@
+//! Expands an address to its recipients, through domain aliases, aliases, groups, forwards,
+//! catch-alls and finally Bcc lists.
+//!
+//! Expansion is a depth-first search that visits each account and alias once. It always terminates,
+//! and a loop loses no mail: the back edge is skipped and reported in [`Targets::loops`]. The
+//! limits are [`DEPTH_MAX`], [`STEPS_MAX`] and [`TARGETS_MAX`].
+//!
+//! The same search over an [`Overlay`] detects a loop before a change is saved.
+
+pub(crate) mod explain;
+
+use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
+use crate::refusal::Refusal;
+use crate::store::tables::{Directory, LocalPartEntry};
+use estafette_types::{AccountId, Address, Domain, DomainId, ShardId};
+use std::collections::HashSet;
+
+/// The deepest nesting of aliases and accounts.
+pub const DEPTH_MAX: usize = 32;
+/// The most edges that one resolution follows.
+pub const STEPS_MAX: usize = 100_000;
+/// The most mailboxes and external addresses in one resolution.
+pub const TARGETS_MAX: usize = 10_000;
+/// The most dead ends, and the most loops, that are kept for the log.
+const REMARKS_MAX: usize = 16;
+
+/// The result of resolving an address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Resolution {
+    /// The address has at least one recipient.
+    Deliver(Targets),
+    /// The domain is not hosted here.
+    NotLocal,
+    /// The user is unknown (550 5.1.1).
+    Unknown,
+    /// The address is disabled, or the account accepts no mail (550 5.2.1).
+    Disabled,
+    /// The domain is suspended (450 4.2.1).
+    Suspended,
+    /// The alias rejects all mail (550 5.7.1).
+    Bounce,
+    /// The address expands only to itself (550 5.4.6).
+    Loop,
+    /// The expansion exceeds a limit (550 5.4.6).
+    TooMany,
+}
+
+/// The recipients of a message, without duplicates.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Targets {
+    /// The account that has the resolved address; `None` for an alias.
+    pub named: Option<AccountId>,
+    /// Local mailboxes.
+    pub mailboxes: Vec<MailboxTarget>,
+    /// External addresses.
+    pub outside: Vec<OutsideTarget>,
+    /// A few of the undeliverable destinations, for the log.
+    pub dead_ends: Vec<String>,
+    /// A few of the names at which the expansion looped, for the log.
+    pub loops: Vec<String>,
+}
+
+/// A local recipient.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MailboxTarget {
+    /// The recipient's account.
+    pub account: AccountId,
+    /// The shard that holds the account's mailboxes.
+    pub shard: ShardId,
+    /// The detail of `user+detail@` (RFC 5233), which may name a folder.
+    pub detail: Option<String>,
+    /// Whether this is a Bcc recipient. Those never get spam.
+    pub is_bcc: bool,
+}
+
+/// An external recipient.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OutsideTarget {
+    /// The address.
+    pub address: Address,
+    /// The alias or account that sends the message there.
+    pub via: Via,
+    /// Whether this is a Bcc recipient.
+    pub is_bcc: bool,
+}
+
+/// The feature that sends a message to an external address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Via {
+    /// An alias.
+    Alias(AliasId),
+    /// A group.
+    Group(AccountId),
+    /// An account's forward.
+    Forwarding(AccountId),
+    /// The Bcc list of one of the account's addresses.
+    Copy(AccountId),
+    /// A bounce to an SRS address, which returns to the original sender.
+    Srs,
+}
+
+/// A vertex of the expansion graph.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(crate) enum Node {
+    Account(AccountId),
+    Alias(AliasId),
+}
+
+/// The directory as it would be after a pending change to some records.
+#[derive(Clone, Copy)]
+pub(crate) struct Overlay<'a> {
+    pub(crate) directory: &'a Directory,
+    pub(crate) account: Option<&'a Account>,
+    pub(crate) alias: Option<&'a Alias>,
+    pub(crate) domain: Option<&'a HostedDomain>,
+    pub(crate) domain_alias: Option<(&'a Domain, DomainId)>,
+    /// Treats suspended domains and disabled addresses as enabled, because they may be enabled
+    /// later.
+    pub(crate) all_on: bool,
+}
+
+/// The name by which an account was reached.
+#[derive(Clone, Debug, Default)]
+struct Name {
+    /// The lower-case local part; `None` if reached by username or catch-all.
+    local: Option<String>,
+    detail: Option<String>,
+}
+
+enum Found {
+    Node(Node, Name),
+    NotLocal,
+    Nobody,
+    Disabled,
+    Suspended,
+}
+
+impl<'a> Overlay<'a> {
+    pub(crate) fn plain(directory: &'a Directory) -> Overlay<'a> {
+        Overlay { directory, account: None, alias: None, domain: None, domain_alias: None, all_on: false }
+    }
+
+    /// An overlay for checking a change before it is saved.
+    pub(crate) fn saving(directory: &'a Directory) -> Overlay<'a> {
+        Overlay { all_on: true, ..Overlay::plain(directory) }
+    }
+
+    fn account(&self, id: AccountId) -> Option<&'a Account> {
+        match self.account {
+            Some(account) if account.id == id => Some(account),
+            _ => self.directory.account(id).map(AsRef::as_ref),
+        }
+    }
+
+    fn alias(&self, id: AliasId) -> Option<&'a Alias> {
+        match self.alias {
+            Some(alias) if alias.id == id => Some(alias),
+            _ => self.directory.alias(id).map(AsRef::as_ref),
+        }
+    }
+
+    fn domain(&self, id: DomainId) -> Option<&'a HostedDomain> {
+        match self.domain {
+            Some(domain) if domain.id == id => Some(domain),
+            _ => self.directory.domains.get(&id).map(|entry| entry.record.as_ref()),
+        }
+    }
+
+    fn domain_named(&self, name: &Domain) -> Option<DomainId> {
+        match self.domain_alias {
+            Some((other, id)) if other == name => Some(id),
+            _ => self.directory.names.get(name).copied(),
+        }
+    }
+
+    fn holder(&self, domain: DomainId, folded: &str) -> LocalPartEntry {
+        let entry = self.directory.domains.get(&domain);
+        let mut holder = entry.map(|e| self.directory.holder(e.record.id, folded)).unwrap_or_default();
+        if let Some(account) = self.account.filter(|a| a.domain == Some(domain)) {
+            if account.addresses.iter().any(|a| a.local.folded() == folded) {
+                holder.account = Some(account.id);
+            } else if holder.account == Some(account.id) {
+                holder.account = None;
+            }
+        }
+        if let Some(alias) = self.alias.filter(|a| a.domain == domain && a.local.folded() == folded) {
+            holder.alias = Some(alias.id);
+        }
+        holder
+    }
+
+    fn find(&self, address: &Address) -> Found {
+        let Some(domain) = self.domain_named(&address.domain).and_then(|id| self.domain(id)) else {
+            return Found::NotLocal;
+        };
+        if (domain.suspended || self.directory.changing.contains(&domain.id)) && !self.all_on {
+            return Found::Suspended;
+        }
+        let folded = address.local.folded();
+        let exact = self.held(domain, &folded, None);
+        if !matches!(exact, Found::Nobody) {
+            return exact;
+        }
+        if let Some((user, detail)) =
+            self.directory.settings.detail_separator.and_then(|sep| address.local.as_str().split_once(sep))
+            && !user.is_empty()
+        {
+            let base = self.held(domain, &user.to_lowercase(), Some(detail));
+            if !matches!(base, Found::Nobody) {
+                return base;
+            }
+        }
+        match domain.catch_all {
+            Some(CatchAll::Account(id)) => Found::Node(Node::Account(id), Name::default()),
+            Some(CatchAll::Alias(id)) => Found::Node(Node::Alias(id), Name::default()),
+            None => Found::Nobody,
+        }
+    }
+
+    fn held(&self, domain: &HostedDomain, folded: &str, detail: Option<&str>) -> Found {
+        let holder = self.holder(domain.id, folded);
+        let detail = detail.filter(|d| !d.is_empty()).map(str::to_owned);
+        let name = Name { local: Some(folded.to_owned()), detail };
+        match (holder.alias, holder.account) {
+            (Some(alias), _) => Found::Node(Node::Alias(alias), name),
+            (None, Some(id)) if self.all_on || self.is_enabled(id, folded) => {
+                Found::Node(Node::Account(id), name)
+            }
+            (None, Some(_)) => Found::Disabled,
+            (None, None) => Found::Nobody,
+        }
+    }
+
+    fn is_enabled(&self, account: AccountId, folded: &str) -> bool {
+        let addresses = self.account(account).map_or(&[][..], |a| &a.addresses);
+        addresses.iter().any(|a| a.enabled && a.local.folded() == folded)
+    }
+
+    /// The accounts that have the address enabled, with or without its detail.
+    fn holders(&self, domain: DomainId, address: &Address) -> impl Iterator<Item = AccountId> {
+        let separator = self.directory.settings.detail_separator;
+        let user = separator.and_then(|sep| address.local.as_str().split_once(sep)).map(|(user, _)| user);
+        let names = [Some(address.local.folded()), user.map(str::to_lowercase)];
+        names.into_iter().flatten().filter_map(move |name| {
+            let account = self.holder(domain, &name).account?;
+            self.is_enabled(account, &name).then_some(account)
+        })
+    }
+
+    /// The path by which mail to `start` reaches one of `goals`, if there is one.
+    pub(crate) fn path(&self, start: Node, goals: &[Node]) -> Result<Option<Vec<Node>>, Refusal> {
+        let mut walk = Walk::new(self);
+        walk.goals = goals;
+        walk.node(start, Name::default()).map_err(|TooMany| Refusal::TooManyTargets)?;
+        Ok(walk.goal)
+    }
+
+    /// The external addresses that `start` expands to.
+    pub(crate) fn outside(&self, start: Node) -> Result<Vec<Address>, Refusal> {
+        let mut walk = Walk::new(self);
+        walk.node(start, Name::default()).map_err(|TooMany| Refusal::TooManyTargets)?;
+        Ok(walk.targets.outside.into_iter().map(|target| target.address).collect())
+    }
+
+    /// Whether mail to `start` has any recipient.
+    pub(crate) fn delivers(&self, start: Node) -> bool {
+        let mut walk = Walk::new(self);
+        walk.node(start, Name::default()).is_ok() && !walk.targets.is_empty()
+    }
+
+    /// The accounts that `start` lists, directly or through aliases, but not as "everyone". `None` if
+    /// the expansion exceeds a limit.
+    pub(crate) fn listed_accounts(&self, start: Node) -> Option<Vec<AccountId>> {
+        let mut walk = Walk { stop_at_accounts: true, without_everyone: true, ..Walk::new(self) };
+        walk.node(start, Name::default()).ok()?;
+        Some(walk.targets.mailboxes.iter().map(|target| target.account).collect())
+    }
+
+    /// Whether an account's permissions let it pass mail on to a destination.
+    fn may_pass(&self, account: &Account, to: &Destination) -> bool {
+        self.all_on || self.directory.may_forward_to(account, to)
+    }
+
+    /// Refuses if mail to `node` would return to it.
+    pub(crate) fn check_loop(&self, node: Node) -> Result<(), Refusal> {
+        match self.path(node, &[node])? {
+            Some(path) => {
+                Err(Refusal::AliasLoop { path: path.into_iter().map(|node| self.name(node)).collect() })
+            }
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn name(&self, node: Node) -> String {
+        match node {
+            Node::Account(id) => self.account(id).map_or_else(|| id.to_string(), |a| a.username.to_string()),
+            Node::Alias(id) => self.alias(id).map_or_else(
+                || id.to_string(),
+                |alias| match self.domain(alias.domain) {
+                    Some(domain) => format!("{}@{}", alias.local, domain.name),
+                    None => alias.local.to_string(),
+                },
+            ),
+        }
+    }
+}
+
+/// The expansion exceeded a limit.
+struct TooMany;
+
+struct Walk<'a> {
+    overlay: &'a Overlay<'a>,
+    goals: &'a [Node],
+    goal: Option<Vec<Node>>,
+    /// Treats accounts as final recipients, ignoring their groups and forwards.
+    stop_at_accounts: bool,
+    without_everyone: bool,
+    path: Vec<Node>,
+    done: HashSet<Node>,
+    outside: HashSet<&'a Address>,
+    /// The accounts, with the local part used, whose Bcc lists are still to be expanded.
+    copied: Vec<(AccountId, String)>,
+    is_copying: bool,
+    steps: usize,
+    targets: Targets,
+    bounced: bool,
+    disabled: bool,
+    suspended: bool,
+    /// Whether a recipient is in a domain that is only partly written. All of the mail then waits.
+    changing: bool,
+}
+
+impl<'a> Walk<'a> {
+    fn new(overlay: &'a Overlay<'a>) -> Walk<'a> {
+        Walk {
+            overlay,
+            goals: &[],
+            goal: None,
+            stop_at_accounts: false,
+            without_everyone: false,
+            path: Vec::new(),
+            done: HashSet::new(),
+            outside: HashSet::new(),
+            copied: Vec::new(),
+            is_copying: false,
+            steps: 0,
+            targets: Targets::default(),
+            bounced: false,
+            disabled: false,
+            suspended: false,
+            changing: false,
+        }
+    }
+
+    fn destination(&mut self, destination: &'a Destination, via: Via) -> Result<(), TooMany> {
+        let address = match destination {
+            Destination::Account(id) => return self.node(Node::Account(*id), Name::default()),
+            Destination::Address(address) => address,
+        };
+        match self.overlay.find(address) {
+            Found::Node(node, name) => return self.node(node, name),
+            Found::NotLocal => return self.send_out(address, via),
+            Found::Nobody => {}
+            Found::Disabled => self.disabled = true,
+            Found::Suspended => {
+                self.suspended = true;
+                self.note_domain(self.overlay.domain_named(&address.domain));
+            }
+        }
+        self.dead_end(address.to_string());
+        Ok(())
+    }
+
+    fn note_domain(&mut self, domain: Option<DomainId>) {
+        self.changing |= domain.is_some_and(|domain| self.overlay.directory.changing.contains(&domain));
+    }
+
+    fn send_out(&mut self, address: &'a Address, via: Via) -> Result<(), TooMany> {
+        if self.outside.insert(address) {
+            let is_bcc = self.is_copying;
+            self.targets.outside.push(OutsideTarget { address: address.clone(), via, is_bcc });
+        }
+        self.within_limits()
+    }
+
+    fn within_limits(&self) -> Result<(), TooMany> {
+        let targets = self.targets.mailboxes.len() + self.targets.outside.len();
+        if targets > TARGETS_MAX || self.steps > STEPS_MAX { Err(TooMany) } else { Ok(()) }
+    }
+
+    fn node(&mut self, node: Node, name: Name) -> Result<(), TooMany> {
+        self.steps += 1;
+        self.within_limits()?;
+        if !self.path.is_empty() && self.goal.is_none() && self.goals.contains(&node) {
+            let mut path = self.path.clone();
+            path.push(node);
+            self.goal = Some(path);
+        }
+        if self.path.contains(&node) {
+            if self.targets.loops.len() < REMARKS_MAX {
+                self.targets.loops.push(self.overlay.name(node));
+            }
+            return Ok(());
+        }
+        if self.done.contains(&node) {
+            return Ok(());
+        }
+        if self.path.len() >= DEPTH_MAX {
+            return Err(TooMany);
+        }
+        self.path.push(node);
+        let expanded = match node {
+            Node::Account(id) => self.account(id, name),
+            Node::Alias(id) => self.alias(id, name),
+        };
+        self.path.pop();
+        self.done.insert(node);
+        expanded
+    }
+
+    fn alias(&mut self, id: AliasId, name: Name) -> Result<(), TooMany> {
+        let Some(alias) = self.overlay.alias(id) else { return Ok(()) };
+        if alias.options.bounce {
+            self.bounced = true;
+            return Ok(());
+        }
+        for destination in &alias.destinations {
+            self.destination(destination, Via::Alias(id))?;
+        }
+        if alias.options.deliver_locally
+            && let Some(account) = self.overlay.holder(alias.domain, &alias.local.folded()).account
+        {
+            self.node(Node::Account(account), name)?;
+        }
+        if alias.options.everyone && !self.without_everyone {
+            self.everyone(alias.domain)?;
+        }
+        Ok(())
+    }
+
+    /// Expands to every account of the domain except groups.
+    fn everyone(&mut self, domain: DomainId) -> Result<(), TooMany> {
+        let Some(entry) = self.overlay.directory.domains.get(&domain) else { return Ok(()) };
+        for id in &entry.accounts {
+            if self.overlay.account(*id).is_some_and(|account| !account.services.group) {
+                self.node(Node::Account(*id), Name::default())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Expands Bcc lists. This comes last, so that a direct recipient is never demoted to a Bcc
+    /// recipient. Mutual Bcc lists are not a loop.
+    fn bcc(&mut self) -> Result<(), TooMany> {
+        self.is_copying = true;
+        while let Some((id, local)) = self.copied.pop() {
+            let bcc = self.overlay.directory.user_rules(id).and_then(|user_rules| user_rules.bcc.get(&local));
+            for destination in bcc.into_iter().flatten() {
+                if self.overlay.account(id).is_some_and(|from| self.overlay.may_pass(from, destination)) {
+                    self.destination(destination, Via::Copy(id))?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Expands an address and its Bcc lists. If those exceed a limit, the message is delivered
+    /// without them.
+    fn whole(mut self, node: Node, name: Name) -> Resolution {
+        let walked = self.node(node, name);
+        if walked.is_ok() && self.bcc().is_err() {
+            self.targets.without_bcc();
+        }
+        self.finish(walked)
+    }
+
+    fn account(&mut self, id: AccountId, name: Name) -> Result<(), TooMany> {
+        let Some(account) = self.overlay.account(id) else { return Ok(()) };
+        let Some(shard) = account.shard else {
+            self.dead_end(account.username.to_string());
+            return Ok(());
+        };
+        self.note_domain(account.domain);
+        let domain = account.domain.and_then(|domain| self.overlay.domain(domain));
+        if domain.is_none_or(|domain| domain.suspended) && !self.overlay.all_on {
+            self.suspended = true;
+            self.dead_end(account.username.to_string());
+            return Ok(());
+        }
+        let mut passed = false;
+        let may_copy = account.services.redirect && !self.stop_at_accounts;
+        if !self.stop_at_accounts {
+            for (destination, pass) in account.passes_to() {
+                if !self.overlay.may_pass(account, destination) {
+                    self.dead_end(self.overlay.directory.destination_name(destination));
+                    continue;
+                }
+                passed = true;
+                let via = match pass {
+                    Pass::Group => Via::Group(id),
+                    Pass::Forwarding => Via::Forwarding(id),
+                };
+                self.destination(destination, via)?;
+            }
+        }
+        // Mail that may not be passed on to any of the destinations stays in the mailbox.
+        let keeps = account.keeps() || (account.services.mailbox && !passed);
+        if may_copy && (passed || keeps) {
+            self.copied.extend(name.local.clone().map(|local| (id, local)));
+        }
+        if keeps || self.stop_at_accounts {
+            let (detail, is_bcc) = (name.detail, self.is_copying);
+            self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_bcc });
+        } else if !passed {
+            self.disabled = true;
+            self.dead_end(account.username.to_string());
+        }
+        self.within_limits()
+    }
+
+    fn dead_end(&mut self, name: String) {
+        if self.targets.dead_ends.len() < REMARKS_MAX {
+            self.targets.dead_ends.push(name);
+        }
+    }
+
+    fn finish(self, walked: Result<(), TooMany>) -> Resolution {
+        match walked {
+            Err(TooMany) => Resolution::TooMany,
+            Ok(()) if self.changing => Resolution::Suspended,
+            Ok(()) if !(self.targets.mailboxes.is_empty() && self.targets.outside.is_empty()) => {
+                Resolution::Deliver(self.targets)
+            }
+            Ok(()) if self.bounced => Resolution::Bounce,
+            Ok(()) if self.suspended => Resolution::Suspended,
+            Ok(()) if self.disabled => Resolution::Disabled,
+            Ok(()) if !self.targets.loops.is_empty() => Resolution::Loop,
+            Ok(()) => Resolution::Unknown,
+        }
+    }
+}
+
+impl Directory {
+    /// Expands an address to its recipients.
+    pub fn resolve(&self, address: &Address) -> Resolution {
+        let overlay = Overlay::plain(self);
+        match overlay.find(address) {
+            Found::NotLocal => Resolution::NotLocal,
+            Found::Nobody => Resolution::Unknown,
+            Found::Disabled => Resolution::Disabled,
+            Found::Suspended => Resolution::Suspended,
+            Found::Node(node, name) => {
+                let mut walk = Walk::new(&overlay);
+                walk.targets.named = match node {
+                    Node::Account(id) => Some(id),
+                    Node::Alias(_) => None,
+                };
+                walk.whole(node, name)
+            }
+        }
+    }
+
+    /// The domain that receives mail to `postmaster` without a domain.
+    pub fn postmaster_domain(&self) -> Option<&HostedDomain> {
+        let chosen = self.settings.postmaster_domain.and_then(|id| self.domains.get(&id));
+        chosen.or_else(|| self.domains.values().next()).map(|entry| entry.record.as_ref())
+    }
+
+    /// Expands `postmaster` without a domain (RFC 5321 §4.5.1).
+    pub fn resolve_postmaster(&self) -> Resolution {
+        let Some(domain) = self.postmaster_domain() else { return Resolution::Unknown };
+        let overlay = Overlay::plain(self);
+        match overlay.held(domain, "postmaster", None) {
+            Found::Node(node, name) => Walk::new(&overlay).whole(node, name),
+            _ => Resolution::Unknown,
+        }
+    }
+
+    /// Whether an account may use an address as its sender; see [`Directory::owners`].
+    pub fn owns(&self, account: AccountId, address: &Address) -> bool {
+        self.owners(address).contains(&account)
+    }
+
+    /// The accounts that may use an address as their sender. It must be an enabled address of the
+    /// account, possibly with a domain alias or a detail, or an alias that expands to that account
+    /// alone.
+    pub fn owners(&self, address: &Address) -> Vec<AccountId> {
+        let overlay = Overlay::plain(self);
+        let Some(domain) = overlay.domain_named(&address.domain).and_then(|id| overlay.domain(id)) else {
+            return Vec::new();
+        };
+        // A catch-all does not allow sending as any address.
+        let without = HostedDomain { catch_all: None, ..domain.clone() };
+        let overlay = Overlay { domain: Some(&without), ..overlay };
+        match overlay.find(address) {
+            Found::Node(Node::Account(id), _) => vec![id],
+            Found::Node(node, _) => {
+                let mut walk = Walk::new(&overlay);
+                walk.stop_at_accounts = true;
+                let walked = walk.node(node, Name::default());
+                let sole = walk.targets.sole().filter(|_| walked.is_ok());
+                // An alias with local delivery shares its address with an account.
+                overlay.holders(domain.id, address).chain(sole).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
+impl Targets {
+    /// The accounts that receive or forward the message, sorted, excluding Bcc recipients.
+    pub fn accounts(&self) -> Vec<AccountId> {
+        let sent_on =
+            self.outside.iter().filter(|target| !target.is_bcc).filter_map(|target| match target.via {
+                Via::Forwarding(account) => Some(account),
+                Via::Alias(_) | Via::Group(_) | Via::Copy(_) | Via::Srs => None,
+            });
+        let mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
+        let mut accounts: Vec<_> = mailboxes.map(|mailbox| mailbox.account).chain(sent_on).collect();
+        accounts.sort_unstable();
+        accounts.dedup();
+        accounts
+    }
+
+    /// The only recipient apart from Bcc recipients, if that is a local account.
+    pub fn sole(&self) -> Option<AccountId> {
+        let mut mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
+        let first = mailboxes.next()?;
+        let is_sole = mailboxes.next().is_none() && self.outside.iter().all(|target| target.is_bcc);
+        is_sole.then_some(first.account)
+    }
+
+    /// The account that has the address, or the only account that an alias expands to.
+    pub fn addressee(&self) -> Option<AccountId> {
+        self.named.or_else(|| self.sole())
+    }
+
+    /// Whether there is no recipient.
+    pub fn is_empty(&self) -> bool {
+        self.mailboxes.is_empty() && self.outside.is_empty()
+    }
+
+    /// Removes the Bcc recipients.
+    pub fn without_bcc(&mut self) {
+        self.mailboxes.retain(|mailbox| !mailbox.is_bcc);
+        self.outside.retain(|target| !target.is_bcc);
+    }
+}

@@ -1,0 +1,266 @@
+//! Explains the expansion of an address, step by step, for "test an address".
+//!
+//! The search visits the same vertices in the same order as delivery does, which a property test
+//! checks. It ends after [`ROUTE_STEPS_MAX`] steps.
+
+use super::{DEPTH_MAX, Found, Name, Node, Overlay};
+use crate::model::{Account, Alias, Destination, Pass};
+use crate::store::tables::Directory;
+use estafette_types::{AccountId, Address, DomainId};
+use std::collections::HashSet;
+
+/// The most steps in one explanation.
+pub const ROUTE_STEPS_MAX: usize = 2_000;
+
+/// One vertex in the tree of an expansion.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RouteStep {
+    /// The index of the step that leads here, which is an earlier one; `None` for the first.
+    pub parent: Option<usize>,
+    /// Why the parent leads here.
+    pub reason: RouteReason,
+    /// The address as the parent names it; for a username, the account's primary address.
+    pub address: String,
+    /// The address of the alias or account that takes the mail, and how it was chosen, if that
+    /// address is another one.
+    pub taken_by: Option<(String, RouteMatch)>,
+    /// What becomes of the mail here.
+    pub outcome: RouteOutcome,
+    /// The account, if this step is one.
+    pub account: Option<AccountId>,
+    /// The hosted domain, unless the address is external.
+    pub domain: Option<DomainId>,
+}
+
+/// Why one step leads to the next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RouteReason {
+    /// It is the address that was tested.
+    Tested,
+    /// It is a destination of an alias.
+    Alias,
+    /// The alias also delivers to the account of the same address.
+    SameName,
+    /// The alias delivers to everyone in the domain.
+    Everyone,
+    /// It is a member of a group.
+    Group,
+    /// An account forwards to it.
+    Forward,
+    /// It gets a Bcc.
+    Bcc,
+}
+
+/// How an address matches an alias or account that has another one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RouteMatch {
+    /// It is a further address of the account, or it uses a domain alias.
+    OtherAddress,
+    /// It is a subaddress (RFC 5233).
+    Subaddress,
+    /// Nobody has it, so the catch-all applies.
+    CatchAll,
+}
+
+/// What becomes of mail at one step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RouteOutcome {
+    /// It is stored in the account's mailbox.
+    Mailbox,
+    /// It is sent to another server.
+    Outside,
+    /// It only goes on to the steps below.
+    Passed,
+    /// Nobody has the address.
+    Unknown,
+    /// The address is disabled, or the account neither stores nor forwards.
+    Disabled,
+    /// The domain is suspended.
+    Suspended,
+    /// The alias rejects mail.
+    Rejected,
+    /// The mail has already passed here, so this branch is skipped.
+    Loop,
+    /// Another branch leads here too. The mail arrives once.
+    Duplicate,
+}
+
+struct Explanation<'a> {
+    overlay: Overlay<'a>,
+    steps: Vec<RouteStep>,
+    path: Vec<Node>,
+    done: HashSet<Node>,
+    outside: HashSet<&'a Address>,
+    /// The steps whose Bcc lists are still to be expanded, with the account and the local part.
+    copied: Vec<(usize, AccountId, String)>,
+    truncated: bool,
+}
+
+impl Directory {
+    /// The steps by which mail to an address reaches its recipients, and whether some are left out.
+    pub fn explain(&self, address: &Address) -> (Vec<RouteStep>, bool) {
+        let mut walk = Explanation {
+            overlay: Overlay::plain(self),
+            steps: Vec::new(),
+            path: Vec::new(),
+            done: HashSet::new(),
+            outside: HashSet::new(),
+            copied: Vec::new(),
+            truncated: false,
+        };
+        walk.address(None, RouteReason::Tested, address);
+        while let Some((step, id, local)) = walk.copied.pop() {
+            for to in self.user_rules(id).and_then(|rules| rules.bcc.get(&local)).into_iter().flatten() {
+                walk.destination(step, RouteReason::Bcc, to);
+            }
+        }
+        (walk.steps, walk.truncated)
+    }
+}
+
+impl<'a> Explanation<'a> {
+    /// Adds a step, unless a limit is reached.
+    fn push(&mut self, parent: Option<usize>, reason: RouteReason, address: String) -> Option<usize> {
+        if self.steps.len() >= ROUTE_STEPS_MAX || self.path.len() > DEPTH_MAX {
+            self.truncated = true;
+            return None;
+        }
+        let outcome = RouteOutcome::Passed;
+        self.steps.push(RouteStep {
+            parent,
+            reason,
+            address,
+            taken_by: None,
+            outcome,
+            account: None,
+            domain: None,
+        });
+        Some(self.steps.len() - 1)
+    }
+
+    fn update(&mut self, step: usize, update: impl FnOnce(&mut RouteStep)) {
+        if let Some(step) = self.steps.get_mut(step) {
+            update(step);
+        }
+    }
+
+    fn destination(&mut self, parent: usize, reason: RouteReason, to: &'a Destination) {
+        match to {
+            Destination::Account(id) => self.by_username(parent, reason, *id, Name::default()),
+            Destination::Address(address) => self.address(Some(parent), reason, address),
+        }
+    }
+
+    fn by_username(&mut self, parent: usize, reason: RouteReason, id: AccountId, name: Name) {
+        let node = Node::Account(id);
+        if let Some(step) = self.push(Some(parent), reason, self.address_of(node)) {
+            self.node(step, node, name);
+        }
+    }
+
+    fn address_of(&self, node: Node) -> String {
+        let account = match node {
+            Node::Account(id) => self.overlay.account(id),
+            Node::Alias(_) => None,
+        };
+        let primary = account.and_then(|account| self.overlay.directory.primary_address(account));
+        primary.map_or_else(|| self.overlay.name(node), |address| address.to_string())
+    }
+
+    fn address(&mut self, parent: Option<usize>, reason: RouteReason, address: &'a Address) {
+        let Some(step) = self.push(parent, reason, address.to_string()) else { return };
+        let domain = self.overlay.domain_named(&address.domain);
+        self.update(step, |step| step.domain = domain);
+        let outcome = match self.overlay.find(address) {
+            Found::Node(node, name) => {
+                let own = self.address_of(node);
+                let how = match &name.local {
+                    None => RouteMatch::CatchAll,
+                    Some(local) if *local != address.local.folded() => RouteMatch::Subaddress,
+                    Some(_) => RouteMatch::OtherAddress,
+                };
+                if own.to_lowercase() != address.to_string().to_lowercase() {
+                    self.update(step, |step| step.taken_by = Some((own, how)));
+                }
+                return self.node(step, node, name);
+            }
+            Found::NotLocal if self.outside.insert(address) => RouteOutcome::Outside,
+            Found::NotLocal => RouteOutcome::Duplicate,
+            Found::Nobody => RouteOutcome::Unknown,
+            Found::Disabled => RouteOutcome::Disabled,
+            Found::Suspended => RouteOutcome::Suspended,
+        };
+        self.update(step, |step| step.outcome = outcome);
+    }
+
+    fn node(&mut self, step: usize, node: Node, name: Name) {
+        let (account, alias) = match node {
+            Node::Account(id) => (self.overlay.account(id), None),
+            Node::Alias(id) => (None, self.overlay.alias(id)),
+        };
+        let domain = account.and_then(|account| account.domain).or(alias.map(|alias| alias.domain));
+        self.update(step, |step| (step.account, step.domain) = (account.map(|account| account.id), domain));
+        let outcome = if self.path.contains(&node) {
+            RouteOutcome::Loop
+        } else if !self.done.insert(node) {
+            RouteOutcome::Duplicate
+        } else {
+            self.path.push(node);
+            let outcome = match (account, alias) {
+                (Some(account), _) => self.account(step, account, name),
+                (None, Some(alias)) => self.alias(step, alias, name),
+                (None, None) => RouteOutcome::Unknown,
+            };
+            self.path.pop();
+            outcome
+        };
+        self.update(step, |step| step.outcome = outcome);
+    }
+
+    fn alias(&mut self, step: usize, alias: &'a Alias, name: Name) -> RouteOutcome {
+        if alias.options.bounce {
+            return RouteOutcome::Rejected;
+        }
+        for to in &alias.destinations {
+            self.destination(step, RouteReason::Alias, to);
+        }
+        if alias.options.deliver_locally
+            && let Some(id) = self.overlay.holder(alias.domain, &alias.local.folded()).account
+        {
+            self.by_username(step, RouteReason::SameName, id, name);
+        }
+        let entry = self.overlay.directory.domains.get(&alias.domain).filter(|_| alias.options.everyone);
+        for id in entry.into_iter().flat_map(|entry| &entry.accounts) {
+            if self.truncated {
+                break;
+            }
+            if self.overlay.account(*id).is_some_and(|account| !account.services.group) {
+                self.by_username(step, RouteReason::Everyone, *id, Name::default());
+            }
+        }
+        RouteOutcome::Passed
+    }
+
+    fn account(&mut self, step: usize, account: &'a Account, name: Name) -> RouteOutcome {
+        if account.domain.and_then(|id| self.overlay.domain(id)).is_none_or(|domain| domain.suspended) {
+            return RouteOutcome::Suspended;
+        }
+        let mut passed = false;
+        for (to, pass) in account.passes_to() {
+            passed = true;
+            let reason = match pass {
+                Pass::Group => RouteReason::Group,
+                Pass::Forwarding => RouteReason::Forward,
+            };
+            self.destination(step, reason, to);
+        }
+        if account.services.redirect && (passed || account.keeps()) {
+            self.copied.extend(name.local.map(|local| (step, account.id, local)));
+        }
+        match (account.keeps(), passed) {
+            (true, _) => RouteOutcome::Mailbox,
+            (false, true) => RouteOutcome::Passed,
+            (false, false) => RouteOutcome::Disabled,
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Remembers which records changed lately, so that an index outside the directory can follow it.
+//!
+//! The journal is local to a node and is never stored. A reader that has fallen behind by more than
+//! the journal keeps, or whose directory was replaced, must start afresh.
+
+use crate::model::{AliasId, PlanId, PlanSource};
+use crate::store::rows::{Record, RecordName};
+use crate::store::tables::Directory;
+use estafette_types::{AccountId, DomainId};
+use std::collections::VecDeque;
+use std::fmt;
+
+/// The number of entries that the journal of a small directory keeps.
+pub const JOURNAL_MIN: usize = 16_384;
+/// A large directory keeps one entry for so many accounts. A change to a whole domain then forces no
+/// rebuild, unless following it would cost about as much.
+const ACCOUNTS_PER_ENTRY: usize = 4;
+
+/// A record that was added, changed or removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Touched {
+    /// An account.
+    Account(AccountId),
+    /// An alias.
+    Alias(AliasId),
+    /// A domain or one of its domain aliases.
+    Domain(DomainId),
+    /// A plan.
+    Plan(PlanId),
+}
+
+#[derive(Default)]
+pub(crate) struct Journal {
+    /// The position of the first entry.
+    start: u64,
+    entries: VecDeque<Touched>,
+}
+
+/// Directories with equal records are equal, whatever their history.
+impl PartialEq for Journal {
+    fn eq(&self, _: &Journal) -> bool {
+        true
+    }
+}
+
+impl fmt::Debug for Journal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Journal").finish_non_exhaustive()
+    }
+}
+
+impl Journal {
+    /// An empty journal in which no position of this one is valid.
+    pub(crate) fn successor(&self) -> Journal {
+        Journal { start: self.end() + 1, entries: VecDeque::new() }
+    }
+
+    fn end(&self) -> u64 {
+        self.start + self.entries.len() as u64
+    }
+
+    fn push(&mut self, touched: Touched) {
+        self.entries.push_back(touched);
+    }
+
+    /// Drops the oldest entries beyond the limit for a directory of so many accounts.
+    fn trim(&mut self, accounts: usize) {
+        let excess = self.entries.len().saturating_sub(JOURNAL_MIN.max(accounts / ACCOUNTS_PER_ENTRY));
+        self.entries.drain(..excess);
+        self.start += excess as u64;
+    }
+}
+
+impl Directory {
+    /// The position after the latest change.
+    pub fn journal_position(&self) -> u64 {
+        self.journal.end()
+    }
+
+    /// The records that changed since `position`; `None` if the journal does not reach back so far.
+    pub fn touched_since(&self, position: u64) -> Option<impl Iterator<Item = Touched>> {
+        let skipped = usize::try_from(position.checked_sub(self.journal.start)?).ok()?;
+        (skipped <= self.journal.entries.len()).then(|| self.journal.entries.range(skipped..).copied())
+    }
+
+    /// Notes a record that is about to be set.
+    pub(crate) fn note_set(&mut self, record: &Record) {
+        match record {
+            Record::Account(account) => self.journal.push(Touched::Account(account.id)),
+            Record::Alias(alias) => self.journal.push(Touched::Alias(alias.id)),
+            Record::DomainAlias(alias) => self.journal.push(Touched::Domain(alias.domain)),
+            Record::Plan(plan) => self.journal.push(Touched::Plan(plan.id)),
+            Record::Domain(domain) => {
+                self.note_domain(domain.id);
+                // A new name changes the addresses of everything in the domain.
+                if let Some(old) = self.domains.get(&domain.id).filter(|old| old.record.name != domain.name) {
+                    old.accounts.iter().for_each(|id| self.journal.push(Touched::Account(*id)));
+                    old.aliases.iter().for_each(|id| self.journal.push(Touched::Alias(*id)));
+                }
+                if let PlanSource::Plan(plan) = domain.plan_source {
+                    self.plan_domains.entry(plan).or_default().insert(domain.id);
+                }
+            }
+            _ => {}
+        }
+        self.journal.trim(self.accounts.len());
+    }
+
+    /// Notes a record that is about to be removed.
+    pub(crate) fn note_removal(&mut self, name: &RecordName) {
+        match name {
+            RecordName::Account(id) => self.journal.push(Touched::Account(*id)),
+            RecordName::Alias(id) => self.journal.push(Touched::Alias(*id)),
+            RecordName::Domain(id) => self.note_domain(*id),
+            RecordName::DomainAlias(name) => {
+                if let Some(domain) = self.names.get(name) {
+                    self.journal.push(Touched::Domain(*domain));
+                }
+            }
+            _ => {}
+        }
+        self.journal.trim(self.accounts.len());
+    }
+
+    /// Notes a domain, and takes it from the domains of its present plan.
+    fn note_domain(&mut self, id: DomainId) {
+        self.journal.push(Touched::Domain(id));
+        if let Some(PlanSource::Plan(plan)) = self.domain(id).map(|domain| domain.plan_source)
+            && let Some(domains) = self.plan_domains.get_mut(&plan)
+        {
+            domains.remove(&id);
+            if domains.is_empty() {
+                self.plan_domains.remove(&plan);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_journal_of_a_large_directory_covers_a_large_domain() {
+        let mut journal = Journal::default();
+        (0..20_000).for_each(|id| journal.push(Touched::Account(AccountId(id))));
+        journal.trim(1_000_000);
+        assert_eq!((journal.start, journal.end()), (0, 20_000));
+        journal.trim(1_000);
+        assert_eq!((journal.entries.len(), journal.end()), (JOURNAL_MIN, 20_000));
+    }
+}

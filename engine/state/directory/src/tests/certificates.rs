@@ -1,0 +1,132 @@
+//! Certificates, ACME accounts and the host names of nodes.
+
+use super::*;
+use crate::domain::certificates::{CertificateRecord, CertifiedHost};
+use crate::store::rows::Record;
+use crate::{
+    AuditQuery, CertificateChange, IssuanceCause, IssuanceFailure, NodeNames, SecretText, StoredCertificate,
+};
+use estafette_raft::NodeId;
+
+const HOST: &str = "mta-sts.example.org";
+
+fn certificate(imported: bool) -> StoredCertificate {
+    let (chain, key, issuer) = ("c".to_owned(), SecretText::new("secret".to_owned()), "i".to_owned());
+    StoredCertificate { chain, key, issuer, not_before_ms: 1, not_after_ms: 300, imported }
+}
+
+fn store(name: &str, imported: bool) -> CertificateChange {
+    CertificateChange::Store { names: vec![name.to_owned()], certificate: Box::new(certificate(imported)) }
+}
+
+fn failure() -> IssuanceFailure {
+    let cause = IssuanceCause::RateLimit;
+    IssuanceFailure { cause, message: "m".to_owned(), failed_orders: 2, at_ms: 3, retry_ms: 4 }
+}
+
+fn names() -> NodeNames {
+    NodeNames { hostname: "a".to_owned(), certificate_names: vec!["b".to_owned()] }
+}
+
+/// One change of each kind, all about the name `a`.
+fn changes() -> [CertificateChange; 7] {
+    let a = || "a".to_owned();
+    [
+        store("a", false),
+        CertificateChange::Remove { name: a() },
+        CertificateChange::Request { names: vec![a()], domain: None },
+        CertificateChange::Challenge { name: a(), key_authorization: "t.k".to_owned() },
+        CertificateChange::Fail { name: a(), failure: failure() },
+        CertificateChange::SetAccount { authority: a(), credentials: SecretText::new("secret".to_owned()) },
+        CertificateChange::SetNodeNames { node: NodeId(2), names: names() },
+    ]
+}
+
+#[test]
+fn records_survive_a_reload_and_secrets_stay_out_of_the_audit_log() {
+    let mut bench = Bench::new();
+    for change in changes() {
+        assert!(!format!("{change:?}").contains("secret"));
+        bench.done(Change::Certificate(change));
+        assert_eq!(bench.reloaded(), bench.directory);
+    }
+    let expected = CertifiedHost { name: "a".to_owned(), failure: Some(failure()), ..Default::default() };
+    assert_eq!(**bench.directory.certified_host("a").unwrap(), expected);
+    let entries =
+        crate::audit(&bench.rows, &AuditQuery { limit: 4, ..AuditQuery::default() }).unwrap().entries;
+    let actions: Vec<_> = entries.iter().map(|entry| entry.action.as_str()).collect();
+    assert_eq!(
+        actions,
+        ["certificate.account", "certificate.request", "certificate.delete", "certificate.store"]
+    );
+    assert!(!format!("{entries:?}").contains("secret"));
+}
+
+#[test]
+fn an_order_does_not_replace_an_imported_certificate() {
+    let mut bench = Bench::new();
+    for (imported, expected) in [(false, false), (true, true), (false, true)] {
+        bench.done(Change::Certificate(store(HOST, imported)));
+        assert_eq!(bench.directory.certified_host(HOST).unwrap().certificate, Some(certificate(expected)));
+    }
+    for name in ["", "Upper.example", "a..b", "a.*.b"] {
+        assert!(bench.ask(Change::Certificate(store(name, true))).is_err(), "{name}");
+    }
+}
+
+#[test]
+fn a_domain_administrator_may_only_request_names_of_its_domain() {
+    let mut bench = Bench::new();
+    let (own, administrator) = bench.domain("example.org");
+    let (other, _) = bench.domain("example.net");
+    let mut run = |change| bench.run(Actor::Account(administrator), Change::Certificate(change));
+    let request = |name: &str, domain| CertificateChange::Request { names: vec![name.to_owned()], domain };
+    assert_eq!(run(request(HOST, Some(own))), Ok(Reply::Done));
+    let foreign = "mta-sts.example.net";
+    let requests = [request(foreign, Some(own)), request(foreign, Some(other)), request(HOST, None)];
+    for change in requests.into_iter().chain(changes()) {
+        assert_eq!(run(change), Err(Refusal::NotAllowed));
+    }
+}
+
+/// Format fixtures, as in `fixtures.rs`: lines may be added, but never changed.
+#[test]
+fn encodings_are_stable() {
+    let encoded = changes().map(|change| hex::encode(postcard::to_allocvec(&change).unwrap()));
+    let expected = [
+        "00010161016306736563726574016901ac0200",
+        "010161",
+        "0201016100",
+        "03016103742e6b",
+        "04016102016d020304",
+        "05016106736563726574",
+        "06020161010162",
+    ];
+    assert_eq!(encoded, expected);
+    let host = CertifiedHost {
+        name: "a".to_owned(),
+        certificate: Some(certificate(true)),
+        challenge: Some("k".to_owned()),
+        failure: Some(failure()),
+        requested: true,
+    };
+    let (authority, credentials) = ("a".to_owned(), SecretText::new("k".to_owned()));
+    for (record, key, value) in [
+        (
+            CertificateRecord::Host(Box::new(host)),
+            "0061",
+            "0100016101016306736563726574016901ac020101016b0102016d02030401",
+        ),
+        (CertificateRecord::Account { authority, credentials }, "0161", "01010161016b"),
+        (
+            CertificateRecord::Node { node: NodeId(2), names: names() },
+            "020000000000000002",
+            "0102020161010162",
+        ),
+    ] {
+        let record = Record::Certificate(record);
+        let row = record.row().unwrap();
+        assert_eq!((hex::encode(&row.0), hex::encode(&row.1)), (format!("641e{key}"), value.to_owned()));
+        assert_eq!(Record::read(&row.0, &row.1).unwrap(), Some(record));
+    }
+}

@@ -1,0 +1,676 @@
+//! Format fixtures: rows, commands and responses as version 1 encodes them. They must stay
+//! readable.
+//!
+//! A failure here means that an encoding changed. Give the new encoding a new version byte and a
+//! new file, and keep reading the old one. Lines may be added to a file, but never changed.
+
+mod administration;
+
+use super::*;
+use crate::account::send_as::{SendAsRecord, SenderPattern};
+use crate::account::user_rules::UserRulesRecord;
+use crate::audit::{AuditEntry, AuditField};
+use crate::cluster::{
+    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement,
+};
+use crate::command::{AccountChange, DomainChange, NewCluster, NodeChange, Removed};
+use crate::login::password::PasswordHash;
+use crate::model::{Account, AccountAddress, Alias, CatchAll, Counters, Group, HostedDomain, Plan, Prefix};
+use crate::policy::filter::{FilterChange, FilterPolicy, FilterRecord, FilterScope, SpamMode};
+use crate::policy::sending::{
+    AccountSending, DomainSending, DomainSendingChange, Language, MtaSts, MtaStsMode, SendingHold,
+    SendingLimit, SendingLimits,
+};
+use crate::refusal::LimitKind;
+use crate::store::rows::{DomainAlias, Record, RecordName, audit_row, read_audit};
+use crate::{Applied, AutoReplyRule, Settings, SieveScript, UserRules};
+use estafette_raft::NodeId;
+use estafette_types::Username;
+use serde::de::DeserializeOwned;
+use std::collections::HashSet;
+use std::mem::discriminant;
+
+const ROWS: &str = include_str!("fixtures/rows_1.hex");
+const COMMANDS: &str = include_str!("fixtures/commands_1.hex");
+const RESPONSES: &str = include_str!("fixtures/responses_1.hex");
+
+/// The lines of a file, each in columns.
+fn lines(file: &str) -> Vec<Vec<&str>> {
+    file.lines().map(|line| line.split(' ').collect()).collect()
+}
+
+fn same(made: &[String], file: &str) {
+    let made = made.join("\n") + "\n";
+    assert!(made == file, "an encoding has changed; this is how it is now:\n{made}");
+}
+
+/// Counts an enum's variants from serde's error about an unknown one.
+fn variants<T: DeserializeOwned>() -> usize {
+    let error = serde_json::from_str::<T>("\"?\"").err().unwrap().to_string();
+    error.split('`').count() / 2 - 1
+}
+
+fn username(text: &str) -> Username {
+    Username::parse(text).unwrap()
+}
+
+fn account() -> Account {
+    Account {
+        id: AccountId(258),
+        username: username("example0001"),
+        domain: Some(DomainId(3)),
+        addresses: vec![
+            AccountAddress { local: local("Jan"), enabled: true },
+            AccountAddress { local: local("zoë"), enabled: false },
+        ],
+        real_name: "Jan Z".into(),
+        quota_bytes: Some(300),
+        password_hash: Some(PasswordHash::new("$argon2id$x")),
+        role: Role::DomainAdministrator,
+        services: Services { group: true, filter: false, ..Services::default() },
+        disabled: false,
+        locked: true,
+        shard: Some(ShardId(2)),
+        forwarding: Some(Box::new(Forwarding { to: vec![to("x@example.net")], keep_copy: true })),
+        group: Some(Box::new(Group { members: vec![Destination::Account(AccountId(9))], keep_copy: false })),
+        created_ms: 5,
+        password_ms: 1_700_000_000_000,
+    }
+}
+
+fn operator() -> Account {
+    Account {
+        id: AccountId(1),
+        username: username("admin"),
+        domain: None,
+        addresses: Vec::new(),
+        real_name: "".into(),
+        quota_bytes: None,
+        password_hash: None,
+        role: Role::Operator,
+        services: Services { mailbox: false, redirect: false, ..Services::default() },
+        disabled: true,
+        locked: false,
+        shard: None,
+        forwarding: None,
+        group: None,
+        created_ms: 0,
+        password_ms: 0,
+    }
+}
+
+fn domain() -> HostedDomain {
+    HostedDomain {
+        id: DomainId(3),
+        name: name("example.org"),
+        prefix: "example".into(),
+        plan_source: PlanSource::Plan(PlanId(300)),
+        description: "words".into(),
+        contact: Some(address("c@example.com")),
+        default_quota_bytes: 1 << 30,
+        administrator: AccountId(258),
+        suspended: true,
+        catch_all: Some(CatchAll::Account(AccountId(9))),
+        created_ms: 7,
+        created_by: "console".into(),
+    }
+}
+
+fn plan_fields() -> PlanFields {
+    PlanFields {
+        name: "big".into(),
+        storage_bytes: Some(1 << 40),
+        mailboxes: Some(300),
+        subdomains: Some(0),
+        aliases: None,
+    }
+}
+
+fn settings() -> Settings {
+    Settings { audit_days: 400, detail_separator: Some('+'), postmaster_domain: Some(DomainId(3)) }
+}
+
+fn alias() -> Alias {
+    Alias {
+        id: AliasId(300),
+        domain: DomainId(3),
+        local: local("info"),
+        destinations: vec![Destination::Account(AccountId(258)), to("Out.Side@example.net")],
+        options: AliasOptions { deliver_locally: true, bounce: false, everyone: true },
+        created_ms: 8,
+    }
+}
+
+fn records() -> Vec<Record> {
+    let sub = HostedDomain {
+        id: DomainId(4),
+        name: name("müller.example"),
+        plan_source: PlanSource::Subdomain { of: DomainId(3) },
+        contact: None,
+        suspended: false,
+        catch_all: Some(CatchAll::Alias(AliasId(300))),
+        ..domain()
+    };
+    let counters = Counters { plan: 2, domain: 3, account: 300, alias: 5, audit: 6, audit_from_ms: 70_000 };
+    vec![
+        Record::Counters(counters),
+        Record::Settings(settings()),
+        Record::Settings(Settings { audit_days: 1, detail_separator: None, postmaster_domain: None }),
+        Record::Shards(vec![ShardId(1), ShardId(300)]),
+        Record::Plan(Plan { id: PlanId(300), fields: plan_fields() }),
+        Record::Prefix(Prefix { name: "example".into(), next_number: 10_000, domain: Some(DomainId(3)) }),
+        Record::Prefix(Prefix { name: "old".into(), next_number: 1, domain: None }),
+        Record::Domain(domain()),
+        Record::Domain(sub),
+        Record::DomainAlias(DomainAlias { name: name("example.test"), domain: DomainId(3) }),
+        Record::Account(account()),
+        Record::Account(operator()),
+        Record::Alias(alias()),
+    ]
+}
+
+fn records_of_cluster() -> Vec<Record> {
+    let (key_hash, secret_hash) = ([7; 32], [9; 32]);
+    let node = |state| ClusterNode {
+        id: NodeId(300),
+        address: "n.example:7400".into(),
+        zone: "east".into(),
+        key_hash,
+        admitted_ms: 70_000,
+        state,
+    };
+    let token = JoinToken {
+        secret_hash,
+        expires_ms: 90_000,
+        zone: Some("east".into()),
+        created_ms: 80_000,
+        used_by: Some(NodeId(300)),
+    };
+    vec![
+        Record::Cluster(Cluster {
+            id: [5; 16],
+            authority_certificate: vec![1, 2],
+            authority_key: AuthorityKey::new(vec![3]),
+            replicas: 3,
+            replace_after_ms: 600_000,
+        }),
+        Record::Node(node(NodeState::Active)),
+        Record::Node(node(NodeState::Leaving)),
+        Record::Node(node(NodeState::Dead)),
+        Record::FormerNode(FormerNode { id: NodeId(2), key_hash, removed_ms: 70_000 }),
+        Record::JoinToken(JoinToken { zone: None, used_by: None, ..token.clone() }),
+        Record::JoinToken(token),
+        Record::Placement(Placement {
+            shard: ShardId(300),
+            replicas: vec![NodeId(1), NodeId(300)],
+            bootstrapped: true,
+        }),
+        Record::Placement(Placement { shard: ShardId(2), replicas: vec![NodeId(1)], bootstrapped: false }),
+        Record::Migration(migration()),
+        Record::LastShard(ShardId(300)),
+        Record::MigrationRate(300),
+        Record::LastMigration(70_000),
+        Record::Filter(FilterRecord { scope: FilterScope::Account(AccountId(258)), policy: filter_policy() }),
+        Record::UserRules(UserRulesRecord { account: AccountId(258), user_rules: user_rules() }),
+    ]
+}
+
+fn send_as() -> Record {
+    let grants = [("a@b.c", Some(DomainId(3))), ("@b.c", None), ("*", None)];
+    let grants = grants.map(|(text, bound)| (SenderPattern::parse(text).unwrap(), bound)).into();
+    Record::SendAs(SendAsRecord { account: AccountId(258), grants })
+}
+
+fn sending() -> Vec<Record> {
+    let limits = SendingLimits {
+        operator: SendingLimit::RATES.into_iter().zip(1..).collect(),
+        administrator: [(SendingLimit::MessageSize, 300)].into(),
+    };
+    let mta_sts = MtaSts { mode: MtaStsMode::Enforce, max_age_seconds: 300 };
+    let domain = DomainSending { limits, language: Language::Fr, pool: Some("p".into()), mta_sts };
+    let hold = Some(SendingHold { since_ms: 300, by: "a".into(), reason: "b".into() });
+    let account = AccountSending { limits: SendingLimits::default(), hold, released_ms: 5 };
+    vec![Record::DomainSending(DomainId(3), domain), Record::AccountSending(AccountId(258), account)]
+}
+
+fn changes_of_sending() -> Vec<Change> {
+    let account = AccountId(258);
+    let change = DomainSendingChange {
+        limits: vec![(SendingLimit::MessageSize, Some(300))],
+        language: Some(Language::En),
+        pool: Some(None),
+        mta_sts_mode: Some(MtaStsMode::Testing),
+        mta_sts_max_age_seconds: Some(300),
+    };
+    vec![
+        Change::ChangeDomainSending { domain: DomainId(3), change },
+        Change::ChangeAccountLimits { account, limits: vec![(SendingLimit::MessagesPerDay, None)] },
+        Change::HoldSending { account, reason: "a".into() },
+        Change::ReleaseSending { account },
+    ]
+}
+
+fn signing() -> Vec<Record> {
+    let key = |state| crate::DkimKey {
+        selector: "s".into(),
+        algorithm: crate::DkimAlgorithm::Ed25519,
+        private_key: signing::secret("k"),
+        public_key: vec![7],
+        state,
+        created_ms: 5,
+        since_ms: 300,
+    };
+    let keys =
+        [crate::DkimState::Pending, crate::DkimState::Active, crate::DkimState::Retired].map(key).into();
+    let srs =
+        crate::SrsSettings { disabled: true, domain: Some(name("a.b")), secrets: vec![signing::secret("k")] };
+    vec![Record::Dkim(crate::domain::dkim::DkimRecord { name: name("a.b"), keys }), Record::Srs(srs)]
+}
+
+fn changes_of_signing() -> Vec<Change> {
+    use crate::{DkimChange, SrsChange};
+    let (key, selector) = (|| signing::key("s", crate::DkimAlgorithm::Rsa), || "s".to_owned());
+    let dkim = [
+        DkimChange::Initialize(key()),
+        DkimChange::Add { key: key(), activate: true },
+        DkimChange::Confirm { selector: selector(), public_key: vec![7] },
+        DkimChange::Activate { selector: selector() },
+        DkimChange::Remove { selector: selector() },
+    ];
+    let srs = [
+        SrsChange::Initialize(signing::secret("k")),
+        SrsChange::AddSecrets(vec![signing::secret("k")]),
+        SrsChange::RemoveOldSecrets,
+        SrsChange::Update { enabled: Some(true), domain: Some(Some(name("a.b"))) },
+    ];
+    let dkim = dkim.map(|change| Change::Dkim { name: name("a.b"), change });
+    dkim.into_iter().chain(srs.map(Change::Srs)).collect()
+}
+
+fn user_rules() -> UserRules {
+    UserRules {
+        bcc: [("j".to_owned(), vec![to("x@example.net")])].into(),
+        responders: [("away".to_owned(), responder())].into(),
+        rules: Some(SieveScript::new("keep;".to_owned())),
+    }
+}
+
+fn filter_policy() -> FilterPolicy {
+    FilterPolicy {
+        mode: Some(SpamMode::Tag),
+        threshold_tenths: Some(300),
+        level: Some(7),
+        stages: [("bulk".to_owned(), false)].into(),
+        allow: ["a@example.org".to_owned()].into(),
+        deny: ["*.example".to_owned()].into(),
+        ..FilterPolicy::default()
+    }
+}
+
+fn migration() -> Migration {
+    Migration { account: AccountId(258), from: ShardId(1), to: ShardId(300), started_ms: 70_000 }
+}
+
+#[test]
+fn rows() {
+    let entry = |origin| AuditEntry {
+        time_ms: 70_000,
+        sequence: 300,
+        actor: "example0001".into(),
+        actor_account: Some(AccountId(258)),
+        origin,
+        action: "alias.create".into(),
+        object: "info@example.org".into(),
+        domain: Some(DomainId(3)),
+        fields: vec![AuditField { name: "to".into(), before: None, after: Some("x".into()) }],
+    };
+    let entries = origins().map(entry);
+    let records = [records(), records_of_cluster(), vec![send_as()], sending(), signing()].concat();
+    let record_rows = records.iter().map(|record| record.row().unwrap());
+    let made: Vec<_> = record_rows.chain(entries.iter().map(|entry| audit_row(entry).unwrap())).collect();
+    let made: Vec<_> =
+        made.iter().map(|(key, value)| format!("{} {}", hex::encode(key), hex::encode(value))).collect();
+    same(&made, ROWS);
+    for (number, line) in lines(ROWS).into_iter().enumerate() {
+        let (key, value) = (hex::decode(line[0]).unwrap(), hex::decode(line[1]).unwrap());
+        match records.get(number) {
+            Some(record) => assert_eq!(Record::read(&key, &value).unwrap().as_ref(), Some(record)),
+            None => assert_eq!(read_audit(&value).unwrap(), entries[number - records.len()]),
+        }
+    }
+    // Records, the audit (10) and records of the cluster. The later kinds are in `administration`.
+    let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| hex::decode(line[0]).unwrap()[1]).collect();
+    assert_eq!(kinds, (1..=26).collect());
+    let removed = RecordName::DomainAlias(name("example.test"));
+    assert!(lines(ROWS).iter().any(|line| hex::decode(line[0]).unwrap() == removed.key()));
+}
+
+fn origins() -> [Origin; 4] {
+    [
+        Origin::Internal,
+        Origin::LocalSocket,
+        Origin::Client([192, 0, 2, 7].into()),
+        Origin::Client([0x2001, 0xdb8, 0, 0, 0, 0, 0, 7].into()),
+    ]
+}
+
+fn changes_of_domains() -> Vec<Change> {
+    let new = NewDomain {
+        prefix: Some("ex".into()),
+        description: "words".into(),
+        contact: Some(address("c@example.com")),
+        default_quota_bytes: Some(300),
+        administrator: Administrator::Existing(AccountId(9)),
+        ..new_domain("sub.example.org", PlanSource::Subdomain { of: DomainId(3) })
+    };
+    let change = DomainChange {
+        description: Some("other".into()),
+        contact: Some(None),
+        default_quota_bytes: Some(300),
+        plan: Some(PlanId(2)),
+        suspended: Some(true),
+        administrator: Some(AccountId(9)),
+    };
+    vec![
+        Change::CreatePlan(plan_fields()),
+        Change::ChangePlan { plan: PlanId(300), fields: plan_fields() },
+        Change::DeletePlan { plan: PlanId(300) },
+        Change::CreateDomain(new_domain("example.org", PlanSource::Plan(PlanId(1)))),
+        Change::CreateDomain(new),
+        Change::ChangeDomain { domain: DomainId(300), change },
+        Change::ChangeDomain { domain: DomainId(3), change: DomainChange::default() },
+        Change::DeleteDomain { domain: DomainId(3) },
+        Change::AddDomainAlias { domain: DomainId(3), name: name("example.test") },
+        Change::RemoveDomainAlias { name: name("example.test") },
+        Change::SetCatchAll { domain: DomainId(3), to: Some(CatchAll::Alias(AliasId(4))) },
+        Change::SetShards { shards: vec![ShardId(1), ShardId(300)] },
+        Change::SetSettings(settings()),
+    ]
+}
+
+fn changes_of_accounts() -> Vec<Change> {
+    let hash = || Some(PasswordHash::new("$argon2id$x"));
+    let id = AccountId(258);
+    let new = NewAccount { quota: QuotaChoice::Bytes(300), password_hash: hash(), ..new_account("jan") };
+    let unlimited = NewAccount { quota: QuotaChoice::Unlimited, role: Role::Operator, ..new_account("zoë") };
+    let change = AccountChange {
+        real_name: Some("J".into()),
+        quota: Some(QuotaChoice::Default),
+        role: Some(Role::DomainAdministrator),
+        disabled: Some(true),
+        locked: Some(false),
+        primary: Some(local("j")),
+    };
+    vec![
+        Change::CreateAccount { domain: DomainId(3), account: new },
+        Change::CreateAccount { domain: DomainId(3), account: unlimited },
+        Change::CreateOperator { username: username("root"), real_name: "R".into(), password_hash: hash() },
+        Change::ChangeAccount { account: id, change },
+        Change::ChangeAccount { account: id, change: AccountChange::default() },
+        Change::DeleteAccount { account: id },
+        Change::AddAddress { account: id, local: local("j") },
+        Change::EnableAddress { account: id, local: local("j"), enabled: true },
+        Change::RemoveAddress { account: id, local: local("j") },
+        Change::SetPassword { account: id, password_hash: hash() },
+        Change::SetServices { account: id, services: account().services },
+        Change::SetForwarding { account: id, forwarding: account().forwarding.map(|box_| *box_) },
+        Change::ChangeMembers {
+            group: id,
+            add: vec![to("x@example.net")],
+            remove: vec![Destination::Account(AccountId(9))],
+            keep_copy: Some(true),
+        },
+        Change::CreateAlias(NewAlias {
+            domain: DomainId(3),
+            local: local("info"),
+            destinations: alias().destinations,
+            options: alias().options,
+        }),
+        Change::ChangeAlias { alias: AliasId(300), destinations: Vec::new(), options: alias().options },
+        Change::DeleteAlias { alias: AliasId(300) },
+        Change::AssignShard { account: id, shard: ShardId(300) },
+    ]
+}
+
+fn changes_of_cluster() -> Vec<Change> {
+    let (key_hash, secret_hash, node) = ([7; 32], [9; 32], NodeId(300));
+    let (address, zone) = (|| "n.example:7400".to_owned(), || "east".to_owned());
+    let new = NewCluster {
+        id: [5; 16],
+        authority_certificate: vec![1, 2],
+        authority_key: AuthorityKey::new(vec![3]),
+        node: NodeId(1),
+        address: address(),
+        zone: zone(),
+        key_hash,
+    };
+    let change = |change| Change::ChangeNode { node, change };
+    vec![
+        Change::InitCluster(new),
+        Change::CreateJoinToken { secret_hash, valid_ms: 300, zone: Some(zone()) },
+        Change::CreateJoinToken { secret_hash, valid_ms: 300, zone: None },
+        Change::RevokeJoinToken { secret_hash },
+        Change::AdmitNode { secret_hash, key_hash, address: address(), zone: zone() },
+        change(NodeChange::Address(address())),
+        change(NodeChange::Zone(zone())),
+        change(NodeChange::State(NodeState::Active)),
+        change(NodeChange::State(NodeState::Leaving)),
+        change(NodeChange::State(NodeState::Dead)),
+        Change::RemoveNode { node },
+        Change::PlaceShard { shard: ShardId(300), replicas: vec![NodeId(1), node] },
+        Change::AddShards { total: 300 },
+        Change::SetClusterSettings { replicas: 5, replace_after_ms: 300 },
+        Change::StartMigration { account: AccountId(258), to: ShardId(300) },
+        Change::FinishMigration(migration()),
+        Change::AbortMigration(migration()),
+        Change::RestartMigration(migration()),
+        Change::SetMigrationRate { kib_per_second: 300 },
+        Change::ChangeFilter { scope: FilterScope::Domain(DomainId(300)), change: filter_change() },
+        Change::SetBcc { account: AccountId(258), local: local("j"), to: vec![to("x@example.net")] },
+        Change::SetResponder {
+            account: AccountId(258),
+            name: "away".to_owned(),
+            responder: Some(Box::new(responder())),
+        },
+        Change::SetSieve { account: AccountId(258), rules: Some("keep;".to_owned()) },
+        Change::SetSendAs {
+            account: AccountId(258),
+            sender: SenderPattern::parse("a@b.c").unwrap(),
+            granted: true,
+        },
+    ]
+}
+
+fn responder() -> AutoReplyRule {
+    AutoReplyRule {
+        enabled: true,
+        from_ms: Some(300),
+        until_ms: None,
+        words: vec!["a".to_owned()],
+        subject: Some("b".to_owned()),
+        reply_to: Some(address("x@example.net")),
+        text: "c".to_owned(),
+        is_html: true,
+        files: vec!["d".to_owned()],
+        per_day: 300,
+        interval_ms: 600_000,
+        max_tracked: 1000,
+        forward_to: Some(Destination::Account(AccountId(9))),
+    }
+}
+
+fn filter_change() -> FilterChange {
+    FilterChange {
+        mode: Some(Some(SpamMode::Quarantine)),
+        threshold_tenths: Some(Some(300)),
+        level: Some(None),
+        stages: vec![("bulk".to_owned(), Some(false)), ("rules".to_owned(), None)],
+        allow: vec!["a@example.org".to_owned()],
+        deny: vec!["*.example".to_owned()],
+        unlist: vec!["b".to_owned()],
+    }
+}
+
+fn changes_of_manager() -> Vec<Change> {
+    let (account, domain) = (AccountId(258), DomainId(3));
+    vec![
+        Change::Hosting(crate::HostingChange::RestoreDomain { domain, plan: Some(PlanId(300)) }),
+        Change::Credential(crate::CredentialChange::RecordUse(vec![(account, 300)])),
+        Change::Owner { account, change: crate::OwnerChange::DeleteDisposable { alias: AliasId(300) } },
+        Change::SignIn { account, change: crate::SignInChange::RevokeToken { id: 300 } },
+        Change::Access(crate::AccessChange::AssignAdministrator { domain, account, assigned: true }),
+        Change::ChangeFilterOptions {
+            scope: FilterScope::Account(account),
+            change: filter_change(),
+            options: Box::default(),
+        },
+        Change::ImapImport { account, change: Box::new(crate::ImapImportChange::Cancel) },
+        Change::RenameDomain { domain, name: name("example.net") },
+        Change::MoveAccount { account, domain, local: local("j") },
+        Change::ActivateFormat { format: 300 },
+        Change::SetRebalancing(crate::Rebalancing { automatic: true, draining: vec![ShardId(300)] }),
+    ]
+}
+
+#[test]
+fn commands() {
+    let changes = [
+        changes_of_domains(),
+        changes_of_accounts(),
+        changes_of_cluster(),
+        changes_of_sending(),
+        changes_of_signing(),
+        vec![Change::Certificate(crate::CertificateChange::Remove { name: "a".into() })],
+        changes_of_manager(),
+    ]
+    .concat();
+    let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
+    assert_eq!(kinds.len(), variants::<Change>(), "a change has no line");
+    let actors = [Actor::System, Actor::Console, Actor::Account(AccountId(300))];
+    let from = actors.iter().cycle().zip(origins().into_iter().cycle());
+    let commands: Vec<Command> = changes
+        .into_iter()
+        .zip(from)
+        .map(|(change, (actor, origin))| Command { actor: *actor, origin, change })
+        .collect();
+    let line =
+        |command: &Command| format!("{} {}", command.change.code(), hex::encode(command.encode().unwrap()));
+    same(&commands.iter().map(line).collect::<Vec<_>>(), COMMANDS);
+    for (line, command) in lines(COMMANDS).iter().zip(&commands) {
+        assert_eq!(Command::decode(&hex::decode(line[1]).unwrap()).unwrap(), *command, "{}", line[0]);
+    }
+}
+
+fn replies() -> Vec<Reply> {
+    let name = username("example0001");
+    vec![
+        Reply::Done,
+        Reply::Plan(PlanId(300)),
+        Reply::Domain { id: DomainId(3), administrator: AccountId(258), username: name.clone() },
+        Reply::Account { id: AccountId(258), username: name },
+        Reply::Alias(AliasId(300)),
+        Reply::Removed(vec![
+            Removed { account: AccountId(258), shard: Some(ShardId(2)) },
+            Removed { account: AccountId(1), shard: None },
+        ]),
+        Reply::Node(NodeId(300)),
+        Reply::Shards(vec![ShardId(1), ShardId(300)]),
+    ]
+}
+
+fn refusals() -> Vec<Refusal> {
+    use Refusal::*;
+    let a = || "a".to_owned();
+    let limit = |limit| PlanLimit { limit, allowed: 1, used: 300, asked: u64::MAX };
+    vec![
+        UnknownPlan,
+        UnknownDomain,
+        UnknownAccount,
+        UnknownAlias,
+        UnknownAddress { address: a() },
+        UnknownShard { shard: 300 },
+        UnknownDestination { text: a() },
+        NameTaken { name: a() },
+        PrefixTaken { prefix: a() },
+        InvalidPrefix,
+        InvalidOperatorName,
+        InvalidDomain { name: a() },
+        InvalidText { field: a() },
+        limit(LimitKind::Mailboxes),
+        limit(LimitKind::Storage),
+        limit(LimitKind::Subdomains),
+        limit(LimitKind::Aliases),
+        PlanInUse { domains: 300 },
+        HasSubdomains,
+        NotSubdomain { name: a(), parent: "b".into() },
+        SubdomainPlan,
+        AliasLoop { path: vec![a(), "b".into(), a()] },
+        TooManyTargets,
+        TooMany { field: a(), max: 300 },
+        NoDestinations,
+        PrimaryAddress,
+        DefaultAddress { name: a() },
+        AdministratorNeeded { domain: a() },
+        LastOperator,
+        OtherDomain,
+        NoMailbox,
+        ShardInUse { shard: 300, accounts: 5 },
+        PasswordHash,
+        NotAllowed,
+        Exhausted,
+        IsCluster,
+        NoCluster,
+        UnknownNode { node: 300 },
+        NodeRemoved { node: 300 },
+        UnknownToken,
+        TokenUsed { node: 300 },
+        TokenExpired,
+        InvalidNodeAddress { address: a() },
+        NodeInUse { node: 300, shards: 5 },
+        NodeDead { node: 300 },
+        LastNode,
+        NoReplicas,
+        NodeTwice { node: 300 },
+        OutOfRange { field: a(), min: 1, max: 300 },
+        AccountMigrating { shard: 300 },
+        NotMigrating,
+        UnknownResponder { name: a() },
+        UnknownGrant { sender: a() },
+        UnknownDkimKey { selector: a() },
+        DkimKeyActive { selector: a() },
+        DkimKeyPending { selector: a() },
+        InvalidSelector,
+        Credential(crate::CredentialRefusal::InvalidLink),
+        Owner(crate::OwnerRefusal::ReservedName { name: a() }),
+        Denied(crate::Denial::ForwardOutside(a())),
+        FormatNotActive { format: 300 },
+    ]
+}
+
+#[test]
+fn responses() {
+    let replies: Vec<Reply> = replies();
+    let kinds: HashSet<_> = replies.iter().map(discriminant).collect();
+    assert_eq!(kinds.len(), variants::<Reply>(), "a reply has no line");
+    let refusals = refusals();
+    let kinds: HashSet<_> = refusals.iter().map(discriminant).collect();
+    assert_eq!(kinds.len(), variants::<Refusal>(), "a refusal has no line");
+    let all: Vec<Applied> = replies.into_iter().map(Ok).chain(refusals.into_iter().map(Err)).collect();
+    let line = |applied: &Applied| {
+        // The first column is only a label. It keeps the codes that were in use when the file was made.
+        let word = match applied {
+            Ok(_) => "done",
+            Err(Refusal::IsCluster) => "is-cluster",
+            Err(Refusal::NoCluster) => "no-cluster",
+            Err(Refusal::AccountMigrating { .. }) => "account-moving",
+            Err(Refusal::NotMigrating) => "not-moving",
+            Err(Refusal::UnknownResponder { .. }) => "unknown-responder",
+            Err(refusal) => refusal.code(),
+        };
+        format!("{word} {}", hex::encode(Reply::encode_applied(applied).unwrap()))
+    };
+    same(&all.iter().map(line).collect::<Vec<_>>(), RESPONSES);
+    for (line, applied) in lines(RESPONSES).iter().zip(&all) {
+        assert_eq!(Reply::decode_applied(&hex::decode(line[1]).unwrap()).unwrap(), *applied, "{}", line[0]);
+    }
+}

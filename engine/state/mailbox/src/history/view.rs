@@ -1,0 +1,356 @@
+//! [`History`]: the mailboxes as they were at a past moment, or the deleted emails, page by page.
+//!
+//! The messages of a mailbox and their versions are both ordered by UID, so a page is a merge of two
+//! scans. Its cost does not depend on how long ago the moment was.
+
+use super::{Deleted, Entry, Head, Queue, Record, Resolved, Version, decode, resolve};
+use crate::error::Error;
+use crate::flags::{Flags, KeywordSet, KeywordTable, SystemFlags};
+use crate::key::{AccountRef, Kind, Parsed, after};
+use crate::read::{self, damaged};
+use crate::rows::{MessageRow, SpecialUse};
+use estafette_storage::{BlobHash, Direction, Family, Read, Row, Scan, View};
+use estafette_types::{EmailId, MailboxId, MailboxName, Uid};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+/// The number of messages, listed or not, after which a page ends.
+const EXAMINED_MAX: usize = 200_000;
+
+/// The messages that a [`History`] lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// The emails that were deleted at or after this time, in the order of their deletion.
+    DeletedSince(u64),
+    /// The messages after all commands up to this time, by mailbox and UID. The time must not be
+    /// before [`crate::HistoryUsage::floor_ms`]. Both times are in ms since 1970.
+    Moment(u64),
+}
+
+/// A mailbox as it was.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PastMailbox {
+    /// Its name at the moment, or else its latest name.
+    pub name: MailboxName,
+    /// Its ID and name now. If it was deleted, those of a newer mailbox with the same name, if any.
+    pub current: Option<(MailboxId, MailboxName)>,
+}
+
+/// Where a listed message is now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CurrentLocation {
+    /// In the same mailbox.
+    Present,
+    /// Only in other mailboxes, of which one is not Trash.
+    Moved,
+    /// Only in Trash, or marked `\Deleted`.
+    Trashed,
+    /// In no mailbox since this time, in ms since 1970.
+    Deleted(u64),
+}
+
+/// A message as it was.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PastMessage {
+    /// Its place in the listing; see [`History::positions`].
+    pub position: u64,
+    /// The ID that its email has now.
+    pub email: EmailId,
+    /// The mailbox that it was in.
+    pub mailbox: MailboxId,
+    /// The flags that it had.
+    pub flags: Flags,
+    /// Its INTERNALDATE, in ms since 1970.
+    pub received_ms: i64,
+    /// The size in bytes.
+    pub size: u64,
+    /// The hash of the blob.
+    pub blob: BlobHash,
+    /// Where it is now.
+    pub current_location: CurrentLocation,
+}
+
+/// A part of a listing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HistoryPage {
+    /// The messages. There may be none although the listing goes on.
+    pub messages: Vec<PastMessage>,
+    /// The position at which the listing continues, if it does.
+    pub next: Option<u64>,
+}
+
+/// The state of one call of [`History::page`].
+struct Pager {
+    page: HistoryPage,
+    limit: usize,
+    examined: usize,
+    /// The keyword table that was used last.
+    table: Option<(MailboxId, KeywordTable)>,
+}
+
+impl Pager {
+    /// Whether the message at `position` is for the next page.
+    fn ends_at(&mut self, position: u64) -> bool {
+        self.examined += 1;
+        if self.page.messages.len() >= self.limit || self.examined > EXAMINED_MAX {
+            self.page.next = Some(position);
+        }
+        self.page.next.is_some()
+    }
+}
+
+/// One snapshot of an account's history. Drop it after one request, because it keeps old rows on disk.
+#[derive(Debug)]
+pub struct History {
+    rows: View,
+    at: AccountRef,
+    head: Head,
+    source: Source,
+    mailboxes: BTreeMap<MailboxId, PastMailbox>,
+    /// The mailboxes that exist now, other than Trash and the hidden ones.
+    ordinary: BTreeSet<MailboxId>,
+    /// The sequence number of the record of each deleted mailbox.
+    deletions: BTreeMap<MailboxId, u64>,
+}
+
+impl History {
+    /// Reads the mailboxes of a source. Emails that were erased or have expired are not listed.
+    ///
+    /// # Errors
+    /// [`Error`] if the store fails or a row is corrupt.
+    pub fn open(rows: View, at: AccountRef, source: Source) -> Result<History, Error> {
+        let moment = if let Source::Moment(time_ms) = source { Some(time_ms) } else { None };
+        let head = Head::read(&rows, at)?;
+        let (mut live, mut ordinary, mut mailboxes) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
+        for read::Listed { name, mailbox, special_use, .. } in read::mailboxes(&rows, at)? {
+            let Some((found, row)) = mailbox.filter(|(_, row)| !row.hidden) else { continue };
+            if special_use != Some(SpecialUse::Trash) {
+                ordinary.insert(found.mailbox);
+            }
+            if moment.is_none_or(|time_ms| row.created_ms <= time_ms) {
+                let current = Some((found.mailbox, name.clone()));
+                mailboxes.insert(found.mailbox, PastMailbox { name: name.clone(), current });
+            }
+            live.insert(name, found.mailbox);
+        }
+        let mut deletions = BTreeMap::new();
+        let names = Queue::Names.range(at, head.extent(Queue::Names).first, u64::MAX);
+        for row in rows.scan(Family::Row, names, Direction::Backward)? {
+            let (sequence, Entry { time_ms: until_ms, record }) = Entry::of(&row?)?;
+            let Record::Name { mailbox, name, created_ms, keywords } = record else { continue };
+            if keywords.is_some() {
+                deletions.insert(mailbox, sequence);
+            }
+            if moment.is_none_or(|time_ms| (created_ms..until_ms).contains(&time_ms)) {
+                let past =
+                    mailboxes.entry(mailbox).or_insert(PastMailbox { name: name.clone(), current: None });
+                // The first change after the moment is read last.
+                if moment.is_some() {
+                    past.name = name;
+                }
+            }
+        }
+        for past in mailboxes.values_mut().filter(|past| past.current.is_none()) {
+            past.current = live.get(&past.name).map(|id| (*id, past.name.clone()));
+        }
+        Ok(History { rows, at, head, source, mailboxes, ordinary, deletions })
+    }
+
+    /// The mailboxes at the moment, or else all that are known. Placeholders are left out.
+    pub fn mailboxes(&self) -> &BTreeMap<MailboxId, PastMailbox> {
+        &self.mailboxes
+    }
+
+    /// The positions of a mailbox in a [`Source::Moment`]: its ID, followed by 32 bits of UID.
+    pub fn positions(mailbox: MailboxId) -> RangeInclusive<u64> {
+        let first = u64::from(mailbox.0) << 32;
+        first..=(first | u64::from(u32::MAX))
+    }
+
+    /// Lists up to `limit` messages within a range of positions.
+    ///
+    /// # Errors
+    /// [`Error`] if the store fails or a row is corrupt.
+    pub fn page(
+        &self,
+        positions: RangeInclusive<u64>,
+        direction: Direction,
+        limit: usize,
+    ) -> Result<HistoryPage, Error> {
+        let mut pager = Pager { page: HistoryPage::default(), limit, examined: 0, table: None };
+        let (first, last) = positions.into_inner();
+        match self.source {
+            Source::DeletedSince(since_ms) => self.deleted(since_ms, first, last, direction, &mut pager)?,
+            Source::Moment(time_ms) => {
+                let mut mailboxes: Vec<MailboxId> = self.mailboxes.keys().copied().collect();
+                if direction == Direction::Backward {
+                    mailboxes.reverse();
+                }
+                for mailbox in mailboxes {
+                    let (start, end) = History::positions(mailbox).into_inner();
+                    let uid = |position: u64| Uid::new(u32::try_from(position.checked_sub(start)?).ok()?);
+                    if let (Some(low), Some(high)) = (uid(first.max(start + 1)), uid(last.min(end)))
+                        && low <= high
+                        && pager.page.next.is_none()
+                    {
+                        self.moment(time_ms, mailbox, (low, high), direction, &mut pager)?;
+                    }
+                }
+            }
+        }
+        Ok(pager.page)
+    }
+
+    fn deleted(
+        &self,
+        since_ms: u64,
+        first: u64,
+        last: u64,
+        direction: Direction,
+        pager: &mut Pager,
+    ) -> Result<(), Error> {
+        let first = first.max(self.head.extent(Queue::Deleted).first);
+        if first > last {
+            return Ok(());
+        }
+        for row in self.rows.scan(Family::Row, Queue::Deleted.range(self.at, first, last), direction)? {
+            let (sequence, Entry { time_ms, record }) = Entry::of(&row?)?;
+            if (time_ms < since_ms && direction == Direction::Backward) || pager.ends_at(sequence) {
+                break;
+            }
+            if let Record::Deleted(email) = record
+                && time_ms >= since_ms
+                && let Some(Deleted::Kept(kept)) = Deleted::read(&self.rows, self.at, email)?
+            {
+                self.list(sequence, kept.mailbox, kept.row, CurrentLocation::Deleted(time_ms), pager)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn moment(
+        &self,
+        time_ms: u64,
+        mailbox: MailboxId,
+        (first, last): (Uid, Uid),
+        direction: Direction,
+        pager: &mut Pager,
+    ) -> Result<(), Error> {
+        let at = self.at.mailbox(mailbox);
+        let scan = |range| self.rows.scan(Family::Row, range, direction);
+        let mut live = Lookahead::new(scan(at.message(first)..after(at.message(last)))?, message)?;
+        let mut past = Lookahead::new(scan(Version::range(self.at, mailbox, first, last))?, Version::of)?;
+        loop {
+            let uids = live.next.map(|one| one.0).into_iter().chain(past.next.map(|one| one.0));
+            let next = if direction == Direction::Forward { uids.min() } else { uids.max() };
+            let Some(uid) = next else { return Ok(()) };
+            let position = History::positions(mailbox).start() | u64::from(uid.value());
+            if pager.ends_at(position) {
+                return Ok(());
+            }
+            let mut found = live.take_if(|one| one.0 == uid)?.map(|(_, row)| row);
+            // The first change after the moment has the flags of the moment.
+            let mut oldest: Option<(u64, SystemFlags, KeywordSet)> = None;
+            while let Some((_, sequence, version)) = past.take_if(|one| one.0 == uid)? {
+                match version {
+                    Version::Removed { until_ms, row } => found = (until_ms > time_ms).then_some(row),
+                    Version::Flagged { until_ms, flags, keywords } => {
+                        if until_ms > time_ms && oldest.is_none_or(|(other, ..)| sequence < other) {
+                            oldest = Some((sequence, flags, keywords));
+                        }
+                    }
+                }
+            }
+            let Some(mut row) = found.filter(|row| row.save_date_ms <= time_ms) else { continue };
+            if let Some((_, flags, keywords)) = oldest {
+                (row.flags, row.keywords) = (flags, keywords);
+            }
+            if let Some((email, current_location)) = self.find(mailbox, row.email)? {
+                self.list(position, mailbox, MessageRow { email, ..row }, current_location, pager)?;
+            }
+        }
+    }
+
+    /// Finds the present ID and place of an email that was in `mailbox`.
+    fn find(&self, mailbox: MailboxId, email: EmailId) -> Result<Option<(EmailId, CurrentLocation)>, Error> {
+        let home = self.mailboxes.get(&mailbox).and_then(|past| past.current.as_ref()).map(|(id, _)| *id);
+        Ok(resolve(&self.rows, self.at, email)?.map(|resolved| match resolved {
+            Resolved::Kept(kept) => (kept.row.email, CurrentLocation::Deleted(kept.deleted_ms)),
+            Resolved::Live(email, row) => {
+                let places = || row.copies.iter().filter(|copy| copy.is_visible()).map(|copy| copy.mailbox);
+                let current_location = if places().any(|place| Some(place) == home) {
+                    CurrentLocation::Present
+                } else if places().any(|place| self.ordinary.contains(&place)) {
+                    CurrentLocation::Moved
+                } else {
+                    CurrentLocation::Trashed
+                };
+                (email, current_location)
+            }
+        }))
+    }
+
+    fn list(
+        &self,
+        position: u64,
+        mailbox: MailboxId,
+        row: MessageRow,
+        current_location: CurrentLocation,
+        pager: &mut Pager,
+    ) -> Result<(), Error> {
+        let mut flags = Flags::from(row.flags);
+        if !row.keywords.is_empty() {
+            let table = match pager.table.take() {
+                Some((of, table)) if of == mailbox => table,
+                _ => self.keywords(mailbox)?,
+            };
+            flags.extend(table.names(row.keywords));
+            pager.table = Some((mailbox, table));
+        }
+        let MessageRow { email, internal_date_ms: received_ms, size, blob, .. } = row;
+        let message =
+            PastMessage { position, email, mailbox, flags, received_ms, size, blob, current_location };
+        pager.page.messages.push(message);
+        Ok(())
+    }
+
+    /// A keyword keeps its number, so the latest table of a mailbox serves all of its versions.
+    fn keywords(&self, mailbox: MailboxId) -> Result<KeywordTable, Error> {
+        let Some(sequence) = self.deletions.get(&mailbox) else {
+            return read::keywords(&self.rows, self.at.mailbox(mailbox));
+        };
+        let table = |value: &[u8]| match decode::<Entry>(value)?.record {
+            Record::Name { keywords, .. } => KeywordTable::decode(&keywords?),
+            _ => None,
+        };
+        let key = Queue::Names.key(self.at, *sequence);
+        Ok(read::row(&self.rows, Kind::HistoryQueue, key, table)?.unwrap_or_default())
+    }
+}
+
+fn message(row: &Row) -> Result<(Uid, MessageRow), Error> {
+    let uid = Parsed::of(&row.key).and_then(|key| key.uid());
+    uid.zip(MessageRow::decode(&row.value)).ok_or_else(|| damaged(Kind::Message, &row.key))
+}
+
+/// A scan whose next row is already decoded.
+struct Lookahead<'a, T> {
+    rows: Scan<'a>,
+    decode: fn(&Row) -> Result<T, Error>,
+    next: Option<T>,
+}
+
+impl<'a, T> Lookahead<'a, T> {
+    fn new(mut rows: Scan<'a>, decode: fn(&Row) -> Result<T, Error>) -> Result<Self, Error> {
+        let next = rows.next().transpose()?.as_ref().map(decode).transpose()?;
+        Ok(Lookahead { rows, decode, next })
+    }
+
+    fn take_if(&mut self, is_wanted: impl FnOnce(&T) -> bool) -> Result<Option<T>, Error> {
+        if !self.next.as_ref().is_some_and(is_wanted) {
+            return Ok(None);
+        }
+        let next = self.rows.next().transpose()?.as_ref().map(self.decode).transpose()?;
+        Ok(std::mem::replace(&mut self.next, next))
+    }
+}
