@@ -164,6 +164,7 @@ impl GroupClient {
     /// After [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`] or [`Error::TooLarge`],
     /// the proposal had no effect. After [`Error::Interrupted`] or a fatal error, its outcome is
     /// unknown.
+    #[crate::boxed]
     pub async fn propose(&self, proposal: Proposal, retry: Retry) -> Result<Bytes, Error> {
         self.propose_within(proposal, retry, self.timeouts.from_now()).await
     }
@@ -173,6 +174,7 @@ impl GroupClient {
     ///
     /// # Errors
     /// As for [`GroupClient::propose`].
+    #[crate::boxed]
     pub async fn propose_within(
         &self,
         proposal: Proposal,
@@ -198,6 +200,7 @@ impl GroupClient {
     /// # Errors
     /// [`Error::Unavailable`] if no leader responds in time, or a fatal error if the group has
     /// stopped.
+    #[crate::boxed]
     pub async fn read_barrier(&self) -> Result<(), Error> {
         let since = Instant::now();
         let barrier = async {
@@ -236,6 +239,7 @@ impl GroupRoute {
     ///
     /// # Errors
     /// As for [`GroupClient::propose`].
+    #[crate::boxed]
     pub async fn propose_within(
         &self,
         proposal: Proposal,

@@ -98,6 +98,7 @@ impl Group {
     ///
     /// # Errors
     /// As for [`Group::propose_until`].
+    #[crate::boxed]
     pub async fn propose(&self, proposal: Proposal) -> Result<Bytes, Error> {
         self.propose_until(proposal, Until::Readable).await
     }
@@ -111,6 +112,7 @@ impl Group {
     /// # Errors
     /// After [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`] or [`Error::TooLarge`],
     /// nothing was proposed. After [`Error::Interrupted`] or a fatal error, the outcome is unknown.
+    #[crate::boxed]
     pub async fn propose_until(&self, proposal: Proposal, until: Until) -> Result<Bytes, Error> {
         let (bytes, limit) = (proposal.command.len(), self.0.limits.command_bytes_max);
         if bytes > limit {
@@ -248,6 +250,7 @@ impl Group {
     /// # Errors
     /// [`Error::Unavailable`] if no leader responds in time, or a fatal error if the group has
     /// stopped.
+    #[crate::boxed]
     pub async fn read_barrier(&self) -> Result<(), Error> {
         #[cfg(feature = "planted")]
         if estafette_storage::planted::is("fresh-does-not-ask") {
@@ -337,6 +340,7 @@ impl Group {
     ///
     /// # Errors
     /// A fatal error if the group has stopped.
+    #[crate::boxed]
     pub async fn ready(&self) -> Result<(), Error> {
         let mut metrics = self.0.raft.metrics();
         loop {
@@ -383,6 +387,7 @@ impl Group {
     /// # Errors
     /// [`Error::Snapshot`] if the file cannot be written, or a fatal error if the group has
     /// stopped.
+    #[crate::boxed]
     pub async fn snapshot(&self) -> Result<(), Error> {
         let (folder, group) = (self.0.snapshots.clone(), self.id());
         let rows = self.rows().await?;
@@ -396,6 +401,7 @@ impl Group {
     ///
     /// # Errors
     /// [`Error::Storage`] if a read fails, or a fatal error if the group has stopped.
+    #[crate::boxed]
     pub async fn checksum(&self) -> Result<Checksum, Error> {
         let rows = self.rows().await?;
         self.blocking(move || snapshot::checksum(&rows)).await

@@ -69,6 +69,8 @@ mod tests;
 mod transport;
 mod types;
 
+use async_recursion::async_recursion as boxed;
+
 pub use blocking::{Cancelled, blocking};
 pub use client::{Deadline, Fault, FaultInjector, GroupClient, GroupRoute, Retry, Timeouts};
 pub use error::{Class, Error, SnapshotError};

@@ -171,6 +171,7 @@ impl Group {
     ///
     /// # Errors
     /// [`Error::NotLeader`] if no leader responds.
+    #[crate::boxed]
     pub async fn leader_status(&self) -> Result<Status, Error> {
         let group = self.id();
         match self.0.leader_state.leader() {
@@ -190,6 +191,7 @@ impl Group {
     /// # Errors
     /// [`Error::NotLeader`] if the leader is unknown or has changed, or [`Error::Members`] if the
     /// change fails.
+    #[crate::boxed]
     pub async fn reconfigure(&self, change: Reconfiguration) -> Result<(), Error> {
         match self.0.leader_state.leader() {
             Leader::Unknown => Err(Error::NotLeader { group: self.id(), leader: None }),

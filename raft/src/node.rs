@@ -106,6 +106,7 @@ impl Node {
     /// # Errors
     /// [`Error::AlreadyOpen`], or a fatal error if the log is corrupt, the state machine cannot
     /// load, or the store fails.
+    #[crate::boxed]
     pub async fn open(&self, group: GroupId, machine: Box<dyn Machine>) -> Result<Group, Error> {
         self.open_as(group, machine, true).await
     }
@@ -115,6 +116,7 @@ impl Node {
     ///
     /// # Errors
     /// As for [`Node::open`].
+    #[crate::boxed]
     pub async fn join(&self, group: GroupId, machine: Box<dyn Machine>) -> Result<Group, Error> {
         self.open_as(group, machine, false).await
     }
@@ -230,6 +232,7 @@ impl Node {
 
     /// Handles a request from a peer's [`Transport`] and returns the encoded response. `from` is
     /// the sender as authenticated by the transport.
+    #[crate::boxed]
     pub async fn serve(&self, from: NodeId, request: Bytes) -> Bytes {
         let Ok((request, tail)) = wire::read_request(request) else {
             tracing::warn!(%from, "cannot decode request from peer");
@@ -254,6 +257,7 @@ impl Node {
 
     /// Fetches a group's status from `node`, which may be this node. Returns `None` if the node
     /// does not respond or has no replica.
+    #[crate::boxed]
     pub async fn status_at(&self, node: NodeId, group: GroupId) -> Option<Status> {
         if node == self.id {
             return self.group(group).map(|group| group.status());
@@ -266,6 +270,7 @@ impl Node {
 
     /// Computes the checksum of the replica on `node`, which reads all of its rows. Returns `None`
     /// if the node does not respond or has no replica.
+    #[crate::boxed]
     pub async fn checksum_at(&self, node: NodeId, group: GroupId) -> Option<Checksum> {
         if node == self.id {
             return self.group(group)?.checksum().await.ok();
@@ -277,6 +282,7 @@ impl Node {
     }
 
     /// Returns whether `node` confirms that it has no missing blobs.
+    #[crate::boxed]
     pub async fn has_all_blobs(&self, node: NodeId) -> bool {
         if node == self.id {
             return self.client.has_all_blobs().unwrap_or(false);
@@ -291,6 +297,7 @@ impl Node {
     ///
     /// # Errors
     /// As for [`Group::reconfigure`].
+    #[crate::boxed]
     pub async fn reconfigure(
         &self,
         leader: NodeId,
@@ -312,6 +319,7 @@ impl Node {
     /// # Errors
     /// [`Error::Unavailable`] if the blob was not found and a peer did not respond, or
     /// [`Error::Full`] or another storage error if the blob cannot be spooled.
+    #[crate::boxed]
     pub async fn fetch(
         &self,
         group: GroupId,
@@ -335,6 +343,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Error::Unavailable`] if the peer does not respond or rejects the request.
+    #[crate::boxed]
     pub async fn fetch_small(&self, from: NodeId, wanted: &[BlobHash]) -> Result<Vec<NewBlob>, Error> {
         self.client.fetch_small(from, GroupId::CONTROL, wanted).await
     }
@@ -374,6 +383,7 @@ impl Node {
 
     /// Transfers the leadership of all groups to caught-up voters, and waits at most `within`. Call
     /// this before shutdown to avoid an election timeout, or when the disk is full.
+    #[crate::boxed]
     pub async fn transfer_leadership(&self, within: Duration) {
         let led = self.groups().into_iter().filter(|group| group.status().is_leader);
         let all = join_all(led.map(async |group| {
@@ -409,6 +419,7 @@ impl Node {
 
     /// Stops all groups, without waiting for space on a full disk. Acknowledged proposals are
     /// durable. The outcome of those in flight is unknown.
+    #[crate::boxed]
     pub async fn shutdown(&self) {
         self.store.set_waiting(false);
         let groups = std::mem::take(&mut *self.groups.lock());

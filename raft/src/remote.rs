@@ -63,6 +63,7 @@ impl RemoteGroup {
     ///
     /// # Errors
     /// As for [`crate::Group::propose`].
+    #[crate::boxed]
     pub async fn propose(&self, proposal: Proposal) -> Result<Bytes, Error> {
         let (bytes, limit) = (proposal.command.len(), self.0.limits.command_bytes_max);
         if bytes > limit {

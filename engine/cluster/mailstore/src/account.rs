@@ -107,6 +107,7 @@ impl MailStore {
     /// # Errors
     /// [`Refusal::StateMismatch`], [`Refusal::NoAccount`], [`Error::DiskFull`]; as
     /// [`MailStore::execute`], in which case the earlier entries have taken effect.
+    #[crate::boxed]
     pub async fn edit(
         &self,
         mut at: AccountRef,

@@ -87,6 +87,7 @@ impl MailStore {
 
     /// Fetches a blob from any node that has it. After each part, `throttle` is given its size in bytes
     /// and returns the time at which to request the next.
+    #[crate::boxed]
     pub async fn fetch_blob(
         &self,
         hash: BlobHash,
@@ -130,6 +131,7 @@ impl MailStore {
     }
 
     /// Writes fetched blobs with one fsync. Returns whether that succeeded; a failure is logged.
+    #[crate::boxed]
     pub async fn store_fetched(&self, fetched: Vec<NewBlob>) -> bool {
         let count = fetched.len();
         let mut batch = Batch::new();

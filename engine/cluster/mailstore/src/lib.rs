@@ -51,6 +51,8 @@ mod store;
 mod tickets;
 pub mod verify;
 
+use async_recursion::async_recursion as boxed;
+
 pub use account::AccountWatch;
 pub use blob_fetch::HEDGE_DELAY;
 pub use error::Error;

@@ -128,6 +128,7 @@ impl AccountLocator {
     /// # Errors
     /// [`Error::Raft`] if a group is unavailable, [`Error::NoShard`], or [`Error::Migrating`] if
     /// the cutover times out.
+    #[crate::boxed]
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
         let (deadline, mut backoff) = (self.shards.deadline(), BACKOFF);
         let mut at = self.of(at.account).unwrap_or(at);
@@ -185,6 +186,7 @@ impl AccountLocator {
     ///
     /// # Errors
     /// As [`Shards::mailbox`]. After [`Error::Migrating`] nothing was changed.
+    #[crate::boxed]
     pub async fn mailbox(
         &self,
         at: AccountRef,
@@ -199,6 +201,7 @@ impl AccountLocator {
     ///
     /// # Errors
     /// As [`AccountLocator::mailbox`].
+    #[crate::boxed]
     pub async fn mailbox_within(
         &self,
         at: AccountRef,
@@ -234,6 +237,7 @@ impl AccountLocator {
     ///
     /// # Errors
     /// [`Error::Raft`] or [`Error::NoShard`] if a group is unavailable.
+    #[crate::boxed]
     pub async fn reconcile(&self, at: AccountRef) -> Result<(), Error> {
         let mut fixup = self.fixup(at).await?;
         if matches!(fixup, Fixup::RemoveLater(_)) {
@@ -280,6 +284,7 @@ impl AccountLocator {
     ///
     /// # Errors
     /// [`Error::Raft`] or [`Error::NoShard`] if a group is unavailable.
+    #[crate::boxed]
     pub async fn clean_up_aborted(&self, migration: &Migration) -> Result<(), Error> {
         self.control.read_barrier().await?;
         let (is_over, home) = {
@@ -303,6 +308,7 @@ impl AccountLocator {
     ///
     /// # Errors
     /// As [`AccountLocator::mailbox`].
+    #[crate::boxed]
     pub async fn purge(&self, at: AccountRef) -> Result<(), Error> {
         let mut at = at;
         while let (home, Response::Purged { more: true }) =
@@ -317,6 +323,7 @@ impl AccountLocator {
     ///
     /// # Errors
     /// As [`Shards::mailbox`].
+    #[crate::boxed]
     pub async fn remove(&self, at: AccountRef, first: Action) -> Result<(), Error> {
         let mut action = first;
         while let Response::Purged { more: true } = self.shards.mailbox(at, action, Vec::new()).await? {

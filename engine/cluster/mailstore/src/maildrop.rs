@@ -66,6 +66,7 @@ impl MaildropSession {
     ///
     /// # Errors
     /// As [`MailStore::read_barrier`].
+    #[crate::boxed]
     pub async fn open(&mut self, account: AccountId) -> Result<Option<(UidValidity, Arc<Maildrop>)>, Error> {
         let Some(at) = self.mail.account_ref(account) else { return Ok(None) };
         let at = self.mail.session_barrier(at).await?;
@@ -96,6 +97,7 @@ impl MaildropSession {
     ///
     /// # Errors
     /// [`Error::Storage`] if its blob is damaged, or missing on all reachable nodes.
+    #[crate::boxed]
     pub async fn read(&mut self, uid: Uid, range: Range<u64>) -> Result<Option<Vec<Bytes>>, Error> {
         let begun = self.begun.filter(|(of, ..)| *of == uid && range.start > 0);
         let found = match (begun, self.inbox) {
@@ -147,6 +149,7 @@ impl MaildropSession {
     ///
     /// # Errors
     /// [`Error::Refused`] if the account was deleted; as [`MailStore::execute`].
+    #[crate::boxed]
     pub async fn delete(&self, mut uids: UidSet) -> Result<(), Error> {
         let inbox = self.inbox.ok_or(Error::Unexpected)?;
         while !uids.is_empty() {
@@ -161,6 +164,7 @@ impl MaildropSession {
     ///
     /// # Errors
     /// As [`MaildropSession::delete`].
+    #[crate::boxed]
     pub async fn mark_seen(&self, mut uids: UidSet) -> Result<(), Error> {
         let inbox = self.inbox.ok_or(Error::Unexpected)?;
         while !uids.is_empty() {

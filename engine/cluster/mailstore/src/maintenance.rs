@@ -155,6 +155,7 @@ impl MailStore {
 
     /// Deletes the mail of accounts that the directory has forgotten. Returns whether all is gone. The
     /// orphan cleanup removes what remains.
+    #[crate::boxed]
     pub async fn purge_accounts(&self, removed: Vec<Removed>) -> bool {
         let all = removed
             .into_iter()

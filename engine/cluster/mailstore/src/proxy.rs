@@ -19,6 +19,7 @@ pub const PROXY_TIMEOUT: Duration = Duration::from_millis(4_500);
 impl MailStore {
     /// Opens a stream to a node that serves the account, and returns that node's response to `head`.
     /// `None` if no node accepts it in time. `listener` labels the metric.
+    #[crate::boxed]
     pub async fn open_proxy(
         &self,
         service: StreamService,
@@ -72,6 +73,7 @@ impl MailStore {
     ///
     /// # Errors
     /// The reason for rejecting the session, which is sent to the other node.
+    #[crate::boxed]
     pub async fn accept_proxy(&self, account: AccountId) -> Result<AccountRef, String> {
         let mut at = self.account_ref(account);
         if at.is_none_or(|at| self.remote_location(at).is_some()) {

@@ -146,6 +146,7 @@ impl QueueClient {
     ///
     /// # Errors
     /// [`Error::NoQueue`], [`Error::NoShard`] or [`Error::Raft`] if no shard accepts it.
+    #[crate::boxed]
     pub async fn enqueue(&self, entry: NewQueueEntry, blobs: Vec<NewBlob>) -> Result<(), Error> {
         self.enqueue_avoiding(entry, None, blobs, &[], self.shards.deadline()).await
     }
@@ -155,6 +156,7 @@ impl QueueClient {
     ///
     /// # Errors
     /// As [`QueueClient::enqueue`].
+    #[crate::boxed]
     pub async fn enqueue_avoiding(
         &self,
         entry: NewQueueEntry,
@@ -177,6 +179,7 @@ impl QueueClient {
     ///
     /// # Errors
     /// As [`QueueClient::enqueue`].
+    #[crate::boxed]
     pub async fn enqueue_in(
         &self,
         shards: &[ShardId],
@@ -244,6 +247,7 @@ impl QueueClient {
     /// # Errors
     /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable. Earlier batches then
     /// remain applied.
+    #[crate::boxed]
     pub async fn execute(&self, shard: ShardId, commands: Vec<Command>) -> Result<u64, Error> {
         let mut changed = 0;
         for batch in Command::batches(commands) {
@@ -259,6 +263,7 @@ impl QueueClient {
     ///
     /// # Errors
     /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable.
+    #[crate::boxed]
     pub async fn retry(&self, key: EntryKey) -> Result<bool, Error> {
         let command = Command::RetryNow { id: key.id }.encode();
         Ok(self.propose(key.shard, &command).await? == Response::Changed)
@@ -268,6 +273,7 @@ impl QueueClient {
     ///
     /// # Errors
     /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable.
+    #[crate::boxed]
     pub async fn cancel(&self, key: EntryKey, bounce: bool) -> Result<bool, Error> {
         let command = Command::Remove { id: key.id, bounce }.encode();
         Ok(self.propose(key.shard, &command).await? == Response::Changed)

@@ -143,12 +143,14 @@ enum Response {
 
 impl MailStore {
     /// Returns the usage of each account, in order; `None` where no replica responds.
+    #[crate::boxed]
     pub async fn usage(&self, accounts: &[AccountRef]) -> Vec<Option<Usage>> {
         let unpack = |response| if let Response::Usage(all) = response { all } else { Vec::new() };
         self.query_accounts(accounts, Query::Usage, unpack).await
     }
 
     /// Returns the activity of each account, in order; `None` where no replica responds.
+    #[crate::boxed]
     pub async fn activity(&self, accounts: &[AccountRef]) -> Vec<Option<AccountActivity>> {
         let unpack = |response| if let Response::Activity(all) = response { all } else { Vec::new() };
         self.query_accounts(accounts, Query::Activity, unpack).await
@@ -183,6 +185,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; as [`MailStore::read_barrier`].
+    #[crate::boxed]
     pub async fn mailboxes(&self, at: AccountRef) -> Result<(Vec<MailboxInfo>, Usage), Error> {
         match self.query(at.shard, Query::Mailboxes(at.account)).await? {
             Response::Mailboxes(mailboxes, usage) => Ok((mailboxes, usage)),
@@ -194,6 +197,7 @@ impl MailStore {
     ///
     /// # Errors
     /// As [`MailStore::mailboxes`]; [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn mailbox_names(&self, at: AccountRef) -> Result<Vec<(MailboxId, MailboxName)>, Error> {
         match self.query(at.shard, Query::Names(at.account)).await? {
             Response::Names(names) => Ok(names),
@@ -205,6 +209,7 @@ impl MailStore {
     ///
     /// # Errors
     /// As [`MailStore::mailboxes`].
+    #[crate::boxed]
     pub async fn look_up(&self, at: AccountRef, lookups: Vec<Lookup>) -> Result<Vec<Option<String>>, Error> {
         match self.query(at.shard, Query::Lookups(at.account, lookups)).await? {
             Response::Lookups(answers) => Ok(answers),
@@ -216,6 +221,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds.
+    #[crate::boxed]
     pub async fn sign_ins(&self, at: AccountRef) -> Result<SignInHistory, Error> {
         match self.query(at.shard, Query::SignIns(at.account)).await? {
             Response::SignIns(history) => Ok(history),
@@ -227,6 +233,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    #[crate::boxed]
     pub async fn queue_count(&self, shard: ShardId) -> Result<Counters, Error> {
         match self.query(shard, Query::QueueCount).await? {
             Response::QueueCount(counters) => Ok(counters),
@@ -238,6 +245,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    #[crate::boxed]
     pub async fn queue_page(
         &self,
         shard: ShardId,
@@ -255,6 +263,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    #[crate::boxed]
     pub async fn queue_entry(&self, key: EntryKey) -> Result<Option<EntryInfo>, Error> {
         match self.query(key.shard, Query::QueueEntry(key.id)).await? {
             Response::QueueEntry(item) => Ok(item),
@@ -267,6 +276,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    #[crate::boxed]
     pub async fn queue_select(
         &self,
         shard: ShardId,
@@ -284,6 +294,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    #[crate::boxed]
     pub async fn queue_list(
         &self,
         shard: ShardId,
@@ -299,6 +310,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    #[crate::boxed]
     pub async fn queue_transcripts(&self, key: EntryKey) -> Result<Vec<Transcript>, Error> {
         match self.query(key.shard, Query::QueueTranscripts(key.id)).await? {
             Response::QueueTranscripts(transcripts) => Ok(transcripts),

@@ -365,6 +365,7 @@ impl Shards {
     ///
     /// # Errors
     /// [`Error::NoShard`]; as [`GroupClient::read_barrier`].
+    #[crate::boxed]
     pub async fn read_barrier(&self, shard: ShardId) -> Result<(), Error> {
         Ok(self.client(shard)?.read_barrier().await?)
     }
@@ -376,6 +377,7 @@ impl Shards {
     /// [`Error::Raft`] if the group is unavailable or the outcome is unknown
     /// ([`Error::is_uncertain`]); [`Error::NoShard`]. An invalid command is a
     /// [`Response::Refused`].
+    #[crate::boxed]
     pub async fn mailbox(
         &self,
         at: AccountRef,
@@ -416,6 +418,7 @@ impl Shards {
     ///
     /// # Errors
     /// As [`Shards::mailbox`].
+    #[crate::boxed]
     pub async fn deliveries(
         &self,
         shard: ShardId,
@@ -449,6 +452,7 @@ impl Shards {
     ///
     /// # Errors
     /// As [`Shards::mailbox`].
+    #[crate::boxed]
     pub async fn queue(
         &self,
         shard: ShardId,

@@ -30,6 +30,7 @@ impl MailStore {
 
     /// Removes the grants on an account's deleted mailboxes. They give no access, but count towards
     /// the limit. A failure is only logged, and the next call tries again.
+    #[crate::boxed]
     pub async fn prune_grants(&self, at: AccountRef) {
         let stale = match self.stale_grants(at).await {
             Ok(stale) if stale.is_empty() => return,

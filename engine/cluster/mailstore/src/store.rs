@@ -121,6 +121,7 @@ impl MailStore {
     }
 
     /// Lists the accounts of the shards that this node leads. This scans the directory.
+    #[crate::boxed]
     pub async fn led_accounts(&self) -> Vec<AccountRef> {
         let led: Vec<_> = self.shards.all().into_iter().filter(|shard| self.leads(*shard)).collect();
         let directory = self.directory().clone();
@@ -186,6 +187,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::Raft`] without a quorum, [`Error::NoShard`] if the shard is not local, [`Error::Migrating`].
+    #[crate::boxed]
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
         self.peers.require_quorum()?;
         Box::pin(self.locator.read_barrier(at)).await
@@ -213,6 +215,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::Raft`] (see [`Error::is_uncertain`]), [`Error::NoShard`], [`Error::Migrating`].
+    #[crate::boxed]
     pub async fn execute(
         &self,
         at: AccountRef,
@@ -227,6 +230,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::Refused`], for example over quota; as [`MailStore::execute`].
+    #[crate::boxed]
     pub async fn import(
         &self,
         at: AccountRef,
@@ -258,6 +262,7 @@ impl MailStore {
     ///
     /// # Errors
     /// As [`MailStore::read_barrier`] and [`MailStore::execute`].
+    #[crate::boxed]
     pub async fn open_account(&self, at: AccountRef) -> Result<Location, Error> {
         if let Some(remote) = self.remote_location(at) {
             return Ok(Location::Remote(remote));

@@ -18,6 +18,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::Raft`] (see [`Error::is_uncertain`]); [`Error::NoShard`].
+    #[crate::boxed]
     pub async fn change_ticket(&self, command: &Command) -> Result<Response, Error> {
         self.shards().ticket(self.ticket_shard()?, command).await
     }
@@ -26,6 +27,7 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::NoShard`] if no replica responds; [`Error::Tickets`].
+    #[crate::boxed]
     pub async fn tickets(&self, query: Query) -> Result<Answer, Error> {
         self.query_tickets(self.ticket_shard()?, query).await
     }
@@ -47,6 +49,7 @@ impl MailStore {
     ///
     /// # Errors
     /// As [`MailStore::tickets`] and [`MailStore::change_ticket`].
+    #[crate::boxed]
     pub async fn forget_purged_authors(&self) -> Result<(), Error> {
         let mut first = AccountId(0);
         while let Answer::Accounts(mut accounts) = self.tickets(Query::Accounts(first)).await? {

@@ -116,6 +116,7 @@ impl Guard {
     /// # Errors
     /// If the address is not permitted, `source` is not an address of this host in the same family,
     /// or the connection fails or takes longer than `timeout`.
+    #[crate::boxed]
     pub async fn connect(
         &self,
         mut address: SocketAddr,

@@ -95,6 +95,7 @@ impl Http {
     ///
     /// # Errors
     /// If no complete response arrives within `limits`.
+    #[crate::boxed]
     pub async fn get(&self, url: &str, limits: HttpLimits) -> Result<Response<Bytes>, HttpError> {
         let request = Request::get(parse(url)?.as_str()).body(Bytes::new());
         self.send(request.map_err(|_| HttpError::Url(url.to_owned()))?, limits).await
@@ -104,6 +105,7 @@ impl Http {
     ///
     /// # Errors
     /// If no complete response arrives within `limits`.
+    #[crate::boxed]
     pub async fn post(
         &self,
         url: &str,
@@ -119,6 +121,7 @@ impl Http {
     ///
     /// # Errors
     /// If no complete response arrives within `limits`.
+    #[crate::boxed]
     pub async fn send(
         &self,
         request: Request<Bytes>,

@@ -18,6 +18,7 @@ pub use http::{Http, HttpError, HttpLimits};
 pub use resolver::{Answer, DnsError, Dnssec, Mx, Resolver, Srv, Tlsa};
 pub use settings::{DnsSettings, EgressSettings};
 
+use async_recursion::async_recursion as boxed;
 use roots::Roots;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -18,6 +18,7 @@ use tokio::time::timeout;
 /// # Errors
 /// [`Error::Unreachable`] if no authenticated node responds in time, [`Error::Refused`] if the node
 /// rejects the request, or [`Error::Identity`] if TLS cannot be set up.
+#[crate::boxed]
 pub async fn request_join(
     address: &str,
     cluster: ClusterId,

@@ -55,6 +55,8 @@ mod streaming;
 mod streams;
 mod tls;
 
+use async_recursion::async_recursion as boxed;
+
 pub use authority::{Authority, NodeKey, PublicKey};
 pub use error::{Class, Error};
 pub use identity::Identity;

@@ -79,6 +79,7 @@ impl Mesh {
     ///
     /// # Errors
     /// [`Error::Identity`] if TLS cannot be set up or the listener has no local address.
+    #[crate::boxed]
     pub async fn start(
         identity: Identity,
         listener: TcpListener,
@@ -170,6 +171,7 @@ impl Mesh {
     }
 
     /// Closes all connections, notifies the peers, and waits a bounded time for completion.
+    #[crate::boxed]
     pub async fn shutdown(&self) {
         self.0.listening.abort();
         self.0.shared.end(&"the node is shutting down".into());

@@ -80,6 +80,7 @@ pub(super) async fn run(shards: Shards) {
 
 impl Shards {
     /// Proposes all waiting records. Those that fail wait for the next flush.
+    #[crate::boxed]
     pub async fn flush_log(&self) {
         let _turn = self.recorder().flushing.lock().await;
         let waiting = std::mem::take(&mut *self.recorder().waiting.lock());
@@ -88,6 +89,7 @@ impl Shards {
 
     /// Stores records before it returns, in `shard` or else in any. If the shard is unavailable,
     /// they are left to the [`Recorder`].
+    #[crate::boxed]
     pub async fn record_now(&self, shard: Option<ShardId>, records: Vec<Record>) {
         let command = Command::Record(records);
         let mut again = shard;

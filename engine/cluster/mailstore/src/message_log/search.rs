@@ -32,6 +32,7 @@ pub struct TracePage {
 
 impl MailStore {
     /// Searches the log.
+    #[crate::boxed]
     pub async fn search_log(&self, search: Search) -> Gathered<TracePage> {
         let mut unreachable = BTreeSet::new();
         let answers = self.ask_all(Query::Search(Box::new(search.clone())), &mut unreachable).await;
@@ -54,6 +55,7 @@ impl MailStore {
     }
 
     /// Returns the history of one message, as far as the viewer may see it.
+    #[crate::boxed]
     pub async fn trace(&self, id: QueueId, viewer: &Viewer) -> Gathered<Option<Trace>> {
         let mut unreachable = BTreeSet::new();
         let records = self.records(Query::Message(id), &mut unreachable).await;
@@ -61,6 +63,7 @@ impl MailStore {
     }
 
     /// Sums daily counters.
+    #[crate::boxed]
     pub async fn log_counters(&self, query: CountersQuery) -> Gathered<BTreeMap<Total, Counters>> {
         let (mut value, mut unreachable) = (BTreeMap::<Total, Counters>::new(), BTreeSet::new());
         for answer in self.ask_all(Query::Counters(query), &mut unreachable).await {
@@ -80,6 +83,7 @@ impl MailStore {
     }
 
     /// Like [`MailStore::has_local_receipt`], for all shards that respond.
+    #[crate::boxed]
     pub async fn has_receipt(&self, account: AccountId, id: QueueId, blob: &[u8; 32]) -> bool {
         let query = Query::Records(vec![Position { time_ms: id.time_ms(), id }]);
         self.records(query, &mut BTreeSet::new()).await.iter().any(|record| record.is_receipt(account, blob))

@@ -54,6 +54,7 @@ async fn sample(mail: &MailStore, shard: ShardId) -> Result<(), Error> {
 
 impl MailStore {
     /// Sums the daily storage figures, in bytes.
+    #[crate::boxed]
     pub async fn log_storage(&self, query: CountersQuery) -> Gathered<BTreeMap<Total, u64>> {
         let (mut value, mut unreachable) = (BTreeMap::<Total, u64>::new(), BTreeSet::new());
         for answer in self.ask_all(Query::Storage(query), &mut unreachable).await {

@@ -231,6 +231,7 @@ impl MailStore {
     }
 
     /// Returns the quarantines of a domain's accounts that are not empty, in no particular order.
+    #[crate::boxed]
     pub async fn quarantine_counts(&self, domain: DomainId) -> Gathered<Vec<QuarantineCount>> {
         let shards = self.directory().read().shards().to_vec();
         let queries = shards.into_iter().map(|shard| (shard, Query::Counts(domain))).collect();
@@ -244,6 +245,7 @@ impl MailStore {
 
     /// Lists the first `limit` messages beyond the cursor in the quarantines of `accounts`. Each
     /// account comes with a time that none of its messages exceeds, in ms since 1970.
+    #[crate::boxed]
     pub async fn quarantine_entries(
         &self,
         accounts: &[(AccountId, u64)],

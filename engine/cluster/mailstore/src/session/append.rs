@@ -60,6 +60,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::is_disk_full`], [`Refusal::OverQuota`].
+    #[crate::boxed]
     pub async fn spool(
         &self,
         spool: Option<Spool>,
@@ -82,6 +83,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::NoMailbox`], [`Refusal::OverQuota`], [`Error::is_disk_full`].
+    #[crate::boxed]
     pub async fn append(
         &mut self,
         name: &MailboxName,
@@ -104,6 +106,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::TooMuch`] if the batch is full, [`Refusal::OverQuota`], [`Error::is_disk_full`].
+    #[crate::boxed]
     pub async fn stage(
         &self,
         batch: &mut AppendBatch,
@@ -153,6 +156,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::NoMailbox`], [`Refusal::OverQuota`], [`Error::is_disk_full`].
+    #[crate::boxed]
     pub async fn append_all(
         &mut self,
         name: &MailboxName,
@@ -180,6 +184,7 @@ impl AccountSession {
     /// # Errors
     /// [`Refusal::Expunged`] if the old message is gone, [`Error::MailboxGone`]; as
     /// [`AccountSession::append_all`].
+    #[crate::boxed]
     pub async fn replace(
         &mut self,
         mailbox: MailboxId,

@@ -70,6 +70,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::is_disk_full`].
+    #[crate::boxed]
     pub async fn finish_spool(&self, mut spool: Spool, pieces: Vec<Bytes>) -> Result<NewBlob, Error> {
         blocking(move || spool.push(&pieces).and_then(|()| spool.finish())).await
     }
@@ -79,6 +80,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Relocated`]; [`Error::Storage`] if the blob is missing or damaged.
+    #[crate::boxed]
     pub async fn find_message(
         &self,
         name: MailboxName,
@@ -102,6 +104,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// As [`AccountSession::stage`]; [`Error::Storage`] if a fragment cannot be read.
+    #[crate::boxed]
     pub async fn stage_fragments(
         &mut self,
         batch: &mut AppendBatch,
@@ -144,6 +147,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Storage`] if the blob is lost or damaged.
+    #[crate::boxed]
     pub async fn read_stored(&mut self, hash: BlobHash, range: Range<u64>) -> Result<Vec<Bytes>, Error> {
         let parts = match self.read_ranges(vec![(hash, range.clone())]).await {
             Ok(parts) => parts,

@@ -56,6 +56,7 @@ impl AccountSession {
     /// # Errors
     /// [`Refusal::NoMailbox`] for the target, [`Refusal::OverQuota`], [`Refusal::Expunged`],
     /// [`Error::MailboxGone`].
+    #[crate::boxed]
     pub async fn copy(
         &mut self,
         mailbox: MailboxId,

@@ -78,6 +78,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`]; [`Error::Storage`] if the first message cannot be read.
+    #[crate::boxed]
     pub async fn fetch(
         &mut self,
         mailbox: MailboxId,
@@ -105,6 +106,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Storage`] if a blob is missing or damaged.
+    #[crate::boxed]
     pub async fn read_ranges(&self, ranges: Vec<(BlobHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
         let bytes: u64 = ranges.iter().map(|(_, range)| range.end.saturating_sub(range.start)).sum();
         self.read(bytes > INLINE_BYTES_MAX, move |snapshot| {

@@ -60,6 +60,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// As [`AccountSession::read_barrier`]; [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn watch_account(&mut self) -> Result<u64, Error> {
         let at = self.read_barrier().await?;
         self.account_watch.get_or_insert_with(|| Box::new(self.mail.watch_account(at.account)));
@@ -81,6 +82,7 @@ impl AccountSession {
     /// # Errors
     /// [`Refusal::TooMuch`] if the changes are trimmed or too many, or if the names in them take more
     /// than `budget_bytes`; [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn summarize_log(
         &self,
         since: u64,

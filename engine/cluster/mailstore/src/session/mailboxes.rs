@@ -60,6 +60,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn list(&mut self, detail: Detail) -> Result<Vec<Folder>, Error> {
         let at = self.read_barrier().await?;
         self.read(detail >= Detail::Counts, move |snapshot| snapshot.folders(at, detail)).await
@@ -69,6 +70,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::NoMailbox`].
+    #[crate::boxed]
     pub async fn status(&mut self, name: MailboxName, detail: Detail) -> Result<(MailboxId, Counts), Error> {
         let account = self.read_barrier().await?;
         self.read(detail == Detail::DeletedBytes, move |snapshot| {
@@ -82,6 +84,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Refused`] if the name or the special use is taken, or a limit is reached.
+    #[crate::boxed]
     pub async fn create(
         &mut self,
         name: MailboxName,
@@ -97,6 +100,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Refused`] for INBOX or an unknown name.
+    #[crate::boxed]
     pub async fn delete(&mut self, name: MailboxName) -> Result<(), Error> {
         if self.execute(Action::Delete { name }, Vec::new()).await? == (Response::Purged { more: true }) {
             self.mail.purge_later(self.at);
@@ -108,6 +112,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Refused`] if `from` is unknown or `to` exists.
+    #[crate::boxed]
     pub async fn rename(&mut self, from: MailboxName, to: MailboxName) -> Result<(), Error> {
         let response = self.execute(Action::Rename { from, to }, Vec::new()).await?;
         if let Response::Moving { from, to, mut rest } = response {
@@ -124,6 +129,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Refused`] if a limit is reached.
+    #[crate::boxed]
     pub async fn subscribe(&mut self, name: MailboxName, subscribed: bool) -> Result<(), Error> {
         self.execute(Action::Subscribe { name, subscribed }, Vec::new()).await.map(drop)
     }
@@ -133,6 +139,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::NoMailbox`].
+    #[crate::boxed]
     pub async fn annotations(&mut self, name: Option<&MailboxName>) -> Result<Vec<(String, Vec<u8>)>, Error> {
         let at = self.read_barrier().await?;
         let snapshot = Snapshot::now(&self.mail);
@@ -146,6 +153,7 @@ impl AccountSession {
     /// # Errors
     /// [`Refusal::NoMailbox`], [`Refusal::BadName`], [`Refusal::ValueTooLarge`],
     /// [`Refusal::TooManyAnnotations`].
+    #[crate::boxed]
     pub async fn set_annotations(
         &mut self,
         name: Option<&MailboxName>,
@@ -162,6 +170,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::NoMailbox`] if `mailbox` is given and does not exist.
+    #[crate::boxed]
     pub async fn quota(&mut self, mailbox: Option<&MailboxName>) -> Result<Quota, Error> {
         let at = self.read_barrier().await?;
         let snapshot = Snapshot::now(&self.mail);

@@ -94,6 +94,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Remote`] if this node does not hold that shard.
+    #[crate::boxed]
     pub async fn follow(&mut self) -> Result<(), Error> {
         let current = self.mail.account_ref(self.at.account).unwrap_or(self.at);
         if !self.mail.shards.is_local(current.shard) {
@@ -120,6 +121,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// The error to report instead.
+    #[crate::boxed]
     pub async fn recover(&mut self, error: Error) -> Result<(), Error> {
         match (&error, error.missing_blob()) {
             (Error::Relocated, _) => self.read_barrier().await.map(drop),
@@ -133,6 +135,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// As [`MailStore::read_barrier`].
+    #[crate::boxed]
     pub async fn read_barrier(&mut self) -> Result<AccountRef, Error> {
         let before = self.position();
         let at = self.mail.session_barrier(self.at).await?;

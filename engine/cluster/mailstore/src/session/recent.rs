@@ -23,6 +23,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn recent(&mut self, mailbox: MailboxId, uids: &UidSet, claim: bool) -> Result<UidSet, Error> {
         let from = |first: Uid| uids.intersection(&UidSet::range(first, Uid::MAX));
         let unclaimed = from(Snapshot::now(&self.mail).mailbox(self.mailbox(mailbox))?.first_recent);

@@ -131,6 +131,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::NoMailbox`].
+    #[crate::boxed]
     pub async fn select(&mut self, name: &MailboxName) -> Result<Selection, Error> {
         self.unselect();
         let account = self.read_barrier().await?;
@@ -153,6 +154,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Refusal::NoMailbox`], [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn peek(&self, name: MailboxName) -> Result<Selection, Error> {
         let account = self.at;
         self.read(false, move |snapshot| snapshot.selection(snapshot.named(account, &name)?.0, &name)).await
@@ -206,6 +208,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn changes(
         &self,
         mailbox: MailboxId,
@@ -228,6 +231,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn vanished(&self, mailbox: MailboxId, since: ModSeq) -> Result<UidSet, Error> {
         let at = self.mailbox(mailbox);
         self.read(true, move |snapshot| {

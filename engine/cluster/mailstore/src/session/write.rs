@@ -37,6 +37,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Refusal::TooManyKeywords`], [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn store_flags(
         &mut self,
         mailbox: MailboxId,
@@ -80,6 +81,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`].
+    #[crate::boxed]
     pub async fn expunge(&mut self, mailbox: MailboxId, uids: &UidSet) -> Result<Expunged, Error> {
         let (deleted, before) = {
             let (snapshot, at) = (Snapshot::now(&self.mail), self.mailbox(mailbox));
@@ -95,6 +97,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`].
+    #[crate::boxed]
     pub async fn discard(&mut self, mailbox: MailboxId, uids: UidSet) -> Result<Expunged, Error> {
         self.remove(mailbox, uids, false).await.map_err(selected_is_gone)
     }

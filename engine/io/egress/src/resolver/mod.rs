@@ -156,6 +156,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid or the look-up fails.
+    #[crate::boxed]
     pub async fn mx(&self, name: &str) -> Result<Answer<Mx>, DnsError> {
         let select = |data: &RData| match data {
             RData::MX(mx) => Some(Mx { preference: mx.preference, host: text(&mx.exchange) }),
@@ -168,6 +169,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid or the look-up fails.
+    #[crate::boxed]
     pub async fn a(&self, name: &str) -> Result<Answer<Ipv4Addr>, DnsError> {
         let select = |data: &RData| if let RData::A(a) = data { Some(a.0) } else { None };
         self.lookup(parse(name)?, RecordType::A, select).await
@@ -177,6 +179,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid or the look-up fails.
+    #[crate::boxed]
     pub async fn aaaa(&self, name: &str) -> Result<Answer<Ipv6Addr>, DnsError> {
         let select = |data: &RData| if let RData::AAAA(aaaa) = data { Some(aaaa.0) } else { None };
         self.lookup(parse(name)?, RecordType::AAAA, select).await
@@ -188,6 +191,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid, or a look-up fails and no address is found.
+    #[crate::boxed]
     pub async fn ips(&self, name: &str) -> Result<Answer<IpAddr>, DnsError> {
         let name = parse(name)?;
         let lookup = |kind| self.lookup(name.clone(), kind, RData::ip_addr);
@@ -206,6 +210,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid or the look-up fails.
+    #[crate::boxed]
     pub async fn tlsa(&self, name: &str) -> Result<Answer<Tlsa>, DnsError> {
         let select = |data: &RData| match data {
             RData::TLSA(tlsa) => Some(Tlsa {
@@ -223,6 +228,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid or the look-up fails.
+    #[crate::boxed]
     pub async fn txt(&self, name: &str) -> Result<Answer<String>, DnsError> {
         let select = |data: &RData| match data {
             RData::TXT(txt) => Some(String::from_utf8_lossy(&txt.txt_data.concat()).into_owned()),
@@ -235,6 +241,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid or the look-up fails.
+    #[crate::boxed]
     pub async fn cname(&self, name: &str) -> Result<Answer<String>, DnsError> {
         let select = |data: &RData| if let RData::CNAME(alias) = data { Some(text(&alias.0)) } else { None };
         self.lookup(parse(name)?, RecordType::CNAME, select).await
@@ -244,6 +251,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the name is invalid or the look-up fails.
+    #[crate::boxed]
     pub async fn srv(&self, name: &str) -> Result<Answer<Srv>, DnsError> {
         let select = |data: &RData| match data {
             RData::SRV(srv) => Some(Srv {
@@ -261,6 +269,7 @@ impl Resolver {
     ///
     /// # Errors
     /// If the look-up fails.
+    #[crate::boxed]
     pub async fn ptr(&self, address: IpAddr) -> Result<Answer<String>, DnsError> {
         let select = |data: &RData| if let RData::PTR(ptr) = data { Some(text(&ptr.0)) } else { None };
         self.lookup(address.to_canonical().into(), RecordType::PTR, select).await
