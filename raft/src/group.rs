@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Health;
 use futures_util::future::BoxFuture;
 use openraft::ReadPolicy;
@@ -76,14 +77,15 @@ pub enum Until {
 }
 
 /// A checksum of a group's whole state. It is equal on all replicas at the same index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Checksum {
     /// The index of the last applied entry.
-    pub index: Option<u64>,
+    #[n(0)] pub index: Option<u64>,
     /// The number of rows.
-    pub rows: u64,
+    #[n(1)] pub rows: u64,
     /// The BLAKE3 hash of all rows.
-    pub hash: [u8; 32],
+    #[cbor(n(2), with = "as_bytes")] pub hash: [u8; 32],
 }
 
 impl Group {

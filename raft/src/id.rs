@@ -2,10 +2,14 @@
 
 use std::fmt;
 
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 /// The ID of a Raft group, which has one log and one state machine. IDs are never reused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
+)]
+#[cbor(transparent)]
 pub struct GroupId(pub u32);
 
 /// The ID of the first shard group. Lower IDs are for groups that exist once per cluster.
@@ -37,7 +41,10 @@ impl fmt::Display for GroupId {
 }
 
 /// The ID of a node in the cluster. IDs are never reused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
+)]
+#[cbor(transparent)]
 pub struct NodeId(pub u64);
 
 impl fmt::Display for NodeId {

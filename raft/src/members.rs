@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use estafette_record::{Decode, Encode};
 use estafette_storage::Health;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Instant as _, ServerState};
@@ -17,42 +18,43 @@ use crate::{Channel, Group, GroupId, NodeId};
 const CAUGHT_UP_LAG_MAX: u64 = 64;
 
 /// The status of a group as one node sees it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Status {
     /// The ID of the group.
-    pub group: GroupId,
+    #[n(0)] pub group: GroupId,
     /// The current leader, if known.
-    pub leader: Option<NodeId>,
+    #[n(1)] pub leader: Option<NodeId>,
     /// Whether the reporting node is the leader.
-    pub is_leader: bool,
+    #[n(2)] pub is_leader: bool,
     /// The current term.
-    pub term: u64,
+    #[n(3)] pub term: u64,
     /// The index of the last entry in the log.
-    pub last: Option<u64>,
+    #[n(4)] pub last: Option<u64>,
     /// The index of the last applied entry. It is never behind a proposal that has returned on this
     /// node.
-    pub applied: Option<u64>,
+    #[n(5)] pub applied: Option<u64>,
     /// The index up to which the applied state is known to be durable without the log.
-    pub snapshot: Option<u64>,
+    #[n(6)] pub snapshot: Option<u64>,
     /// The index up to which entries have been purged from the log.
-    pub purged: Option<u64>,
+    #[n(7)] pub purged: Option<u64>,
     /// The number of voters in the effective membership.
-    pub voters: usize,
+    #[n(8)] pub voters: usize,
     /// All voters and learners, ordered by node ID.
-    pub members: Vec<MemberStatus>,
+    #[n(9)] pub members: Vec<MemberStatus>,
     /// The milliseconds since a quorum last responded to the leader. It is `None` unless this node
     /// leads a group of several voters.
-    pub quorum_ms: Option<u64>,
+    #[n(10)] pub quorum_ms: Option<u64>,
     /// Whether the group is running. If it is not, proposals return the cause.
-    pub running: bool,
+    #[n(11)] pub running: bool,
     /// Whether the group is in joint consensus, which needs a quorum of both the old and the new
     /// voters (Raft §6). It is false if the peer omits the field.
     #[serde(deserialize_with = "or_false")]
-    pub joint: bool,
+    #[n(12)] pub joint: bool,
     /// Whether the node's disk is too full to accept mail, so that it should not lead. It is false
     /// if the peer omits the field.
     #[serde(deserialize_with = "or_false")]
-    pub full: bool,
+    #[n(13)] pub full: bool,
 }
 
 /// Decodes an optional trailing field, which defaults to false.
@@ -61,28 +63,31 @@ fn or_false<'a, D: Deserializer<'a>>(deserializer: D) -> Result<bool, D::Error> 
 }
 
 /// The status of one member of a group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct MemberStatus {
     /// The ID of the member.
-    pub node: NodeId,
+    #[n(0)] pub node: NodeId,
     /// True for a voter and false for a learner.
-    pub is_voter: bool,
+    #[n(1)] pub is_voter: bool,
     /// The highest index known to be replicated on the member. Only the leader reports it.
-    pub match_index: Option<u64>,
+    #[n(2)] pub match_index: Option<u64>,
 }
 
 /// A change of a group's membership or leadership, which its leader executes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Reconfiguration {
     /// Adds a learner, which receives the log but does not vote. Does not wait for it to catch up.
-    AddLearner(NodeId),
+    #[n(0)] AddLearner(#[n(0)] NodeId),
     /// Replaces the set of voters, all of which must already be members. Former voters leave the
     /// group. Also completes a change that an earlier leader left unfinished.
-    SetVoters(BTreeSet<NodeId>),
+    #[n(1)] SetVoters(#[n(0)] BTreeSet<NodeId>),
     /// Removes a learner.
-    RemoveLearner(NodeId),
+    #[n(2)] RemoveLearner(#[n(0)] NodeId),
     /// Starts a leadership transfer to another voter. Does not wait for it to complete.
-    TransferLeadership(NodeId),
+    #[n(3)] TransferLeadership(#[n(0)] NodeId),
 }
 
 impl Status {

@@ -15,6 +15,7 @@
 //!   candidate for garbage collection.
 //! - `hash ‖ 0xFFFFFFFF ‖ holder` → version. This row is a hold.
 
+use estafette_record::{Decode, Encode, as_bytes};
 use std::fmt;
 
 use bytes::Bytes;
@@ -42,8 +43,9 @@ pub(crate) const HOLD_VALUE: [u8; 1] = [VERSION];
 pub(crate) const MARKER_VALUE: [u8; 1] = [VERSION];
 
 /// The BLAKE3-256 hash of a blob, which identifies it.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct BlobHash(pub [u8; 32]);
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
+#[cbor(transparent)]
+pub struct BlobHash(#[cbor(n(0), with = "as_bytes")] pub [u8; 32]);
 
 impl BlobHash {
     /// Hashes the concatenation of `pieces`.

@@ -1,5 +1,6 @@
 //! Mail addresses: local part and domain (RFC 5321 §4.1.2, RFC 6531 §3.3).
 
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -103,6 +104,8 @@ impl fmt::Display for Domain {
     }
 }
 
+estafette_record::as_text!(Domain, |domain| &domain.0);
+
 impl TryFrom<String> for Domain {
     type Error = AddressError;
     fn try_from(text: String) -> Result<Domain, AddressError> {
@@ -173,6 +176,8 @@ impl fmt::Display for LocalPart {
     }
 }
 
+estafette_record::as_text!(LocalPart, |local| &local.0);
+
 impl TryFrom<String> for LocalPart {
     type Error = AddressError;
     fn try_from(text: String) -> Result<LocalPart, AddressError> {
@@ -187,12 +192,13 @@ impl From<LocalPart> for String {
 }
 
 /// A mail address.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
 pub struct Address {
     /// Before the `@`.
-    pub local: LocalPart,
+    #[n(0)] pub local: LocalPart,
     /// After the `@`.
-    pub domain: Domain,
+    #[n(1)] pub domain: Domain,
 }
 
 impl Address {

@@ -1,16 +1,19 @@
 //! The SMTP envelope: sender, recipients and their parameters (RFC 5321 §2.3.1, RFC 3461).
 
 use crate::Address;
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The argument of MAIL FROM: an address, or the null sender of a DSN (RFC 5321 §4.5.5).
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum ReversePath {
     /// `<>`
-    Null,
+    #[n(0)] Null,
     /// `<local@domain>`
-    Address(Address),
+    #[n(1)] Address(#[n(0)] Address),
 }
 
 impl fmt::Display for ReversePath {
@@ -23,12 +26,14 @@ impl fmt::Display for ReversePath {
 }
 
 /// The argument of RCPT TO.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum ForwardPath {
     /// `<Postmaster>` without a domain (RFC 5321 §4.5.1): the postmaster of the server.
-    Postmaster,
+    #[n(0)] Postmaster,
     /// `<local@domain>`
-    Address(Address),
+    #[n(1)] Address(#[n(0)] Address),
 }
 
 impl fmt::Display for ForwardPath {
@@ -41,74 +46,82 @@ impl fmt::Display for ForwardPath {
 }
 
 /// The BODY parameter of MAIL FROM (RFC 6152, RFC 3030).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum BodyType {
     /// `7BIT`, which is the default.
     #[default]
-    SevenBit,
+    #[n(0)] SevenBit,
     /// `8BITMIME`
-    EightBitMime,
+    #[n(1)] EightBitMime,
     /// `BINARYMIME`
-    BinaryMime,
+    #[n(2)] BinaryMime,
 }
 
 /// The RET parameter, which selects the content that a bounce returns (RFC 3461 §4.3).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum DsnReturn {
     /// `FULL`
-    Full,
+    #[n(0)] Full,
     /// `HDRS`
-    Headers,
+    #[n(1)] Headers,
 }
 
 /// The NOTIFY parameter of a recipient (RFC 3461 §4.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum DsnNotify {
     /// `NEVER`
-    Never,
+    #[n(0)] Never,
     /// Any of `SUCCESS`, `FAILURE`, `DELAY`.
-    On {
+    #[n(1)] On {
         /// Send a DSN on delivery.
-        success: bool,
+        #[n(0)] success: bool,
         /// Send a DSN on permanent failure.
-        failure: bool,
+        #[n(1)] failure: bool,
         /// Send a DSN on delay.
-        delay: bool,
+        #[n(2)] delay: bool,
     },
 }
 
 /// A recipient as RCPT TO gave it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
 pub struct Recipient {
     /// The recipient address.
-    pub path: ForwardPath,
+    #[n(0)] pub path: ForwardPath,
     /// NOTIFY, when it was given.
-    pub notify: Option<DsnNotify>,
+    #[n(1)] pub notify: Option<DsnNotify>,
     /// ORCPT, decoded from xtext: address type and address (RFC 3461 §4.2).
-    pub original: Option<(String, String)>,
+    #[n(2)] pub original: Option<(String, String)>,
 }
 
 /// The arguments of MAIL and RCPT for one message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Envelope {
     /// MAIL FROM.
-    pub reverse_path: ReversePath,
+    #[n(0)] pub reverse_path: ReversePath,
     /// RCPT TO, in order.
-    pub recipients: Vec<Recipient>,
+    #[n(1)] pub recipients: Vec<Recipient>,
     /// SIZE in bytes, when it was given (RFC 1870).
-    pub declared_size: Option<u64>,
+    #[n(2)] pub declared_size: Option<u64>,
     /// BODY.
-    pub body_type: BodyType,
+    #[n(3)] pub body_type: BodyType,
     /// SMTPUTF8 was given (RFC 6531).
-    pub smtputf8: bool,
+    #[n(4)] pub smtputf8: bool,
     /// REQUIRETLS was given (RFC 8689).
-    pub require_tls: bool,
+    #[n(5)] pub require_tls: bool,
     /// RET, when it was given.
-    pub dsn_return: Option<DsnReturn>,
+    #[n(6)] pub dsn_return: Option<DsnReturn>,
     /// ENVID, decoded from xtext (RFC 3461 §4.4).
-    pub dsn_envelope_id: Option<String>,
+    #[n(7)] pub dsn_envelope_id: Option<String>,
     /// AUTH= of MAIL FROM, decoded from xtext (RFC 4954 §5).
-    pub auth: Option<String>,
+    #[n(8)] pub auth: Option<String>,
 }
 
 impl Recipient {

@@ -1,5 +1,6 @@
 //! Identifiers: of accounts, shards, mailboxes and messages.
 
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::num::NonZeroU32;
@@ -7,7 +8,8 @@ use std::num::NonZeroU32;
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident, $inner:ty) => {
         $(#[$doc])*
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
+        #[cbor(transparent)]
         pub struct $name(pub $inner);
 
         impl fmt::Display for $name {
@@ -49,7 +51,10 @@ number!(
 );
 
 /// A unique identifier of a message in a mailbox (RFC 9051 §2.3.1.1); never zero.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
+)]
+#[cbor(transparent)]
 pub struct Uid(pub NonZeroU32);
 
 impl Uid {
@@ -76,7 +81,10 @@ impl fmt::Display for Uid {
 }
 
 /// The unique identifier validity value of a mailbox (RFC 9051 §2.3.1.1); never zero.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
+)]
+#[cbor(transparent)]
 pub struct UidValidity(pub NonZeroU32);
 
 impl fmt::Display for UidValidity {
@@ -127,6 +135,8 @@ impl fmt::Display for Username {
         f.write_str(&self.0)
     }
 }
+
+estafette_record::as_text!(Username, |name| &name.0);
 
 impl TryFrom<String> for Username {
     type Error = UsernameError;

@@ -48,6 +48,8 @@ impl fmt::Display for Keyword {
     }
 }
 
+estafette_record::as_text!(Keyword, |keyword| &keyword.0);
+
 impl TryFrom<String> for Keyword {
     type Error = KeywordError;
     fn try_from(text: String) -> Result<Keyword, KeywordError> {

@@ -147,6 +147,8 @@ impl fmt::Display for MailboxName {
     }
 }
 
+estafette_record::as_text!(MailboxName, |name| &name.0);
+
 impl TryFrom<String> for MailboxName {
     type Error = NameError;
     fn try_from(text: String) -> Result<MailboxName, NameError> {

@@ -3,6 +3,7 @@
 //! An IPv4-mapped address such as `::ffff:192.0.2.1` counts as IPv4. Therefore `::/0` contains no
 //! IPv4 address.
 
+use estafette_record::{Decode, Encode};
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -78,6 +79,8 @@ impl fmt::Display for Network {
     }
 }
 
+estafette_record::as_text!(Network, |network| &network.to_string());
+
 impl TryFrom<String> for Network {
     type Error = NetworkError;
     fn try_from(text: String) -> Result<Network, NetworkError> {
@@ -92,8 +95,9 @@ impl From<Network> for String {
 }
 
 /// A list of networks, which may be empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 #[serde(transparent)]
+#[cbor(transparent)]
 pub struct Networks(Vec<Network>);
 
 /// The loopback, private, link-local and carrier-grade NAT ranges.

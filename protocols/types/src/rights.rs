@@ -1,5 +1,6 @@
 //! The rights of a user on a mailbox (RFC 4314 §2.1).
 
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::BitOr;
@@ -8,7 +9,8 @@ use std::ops::BitOr;
 const LETTERS: &str = "lrswipkxtea";
 
 /// A set of rights. It is displayed as their letters.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(transparent)]
 pub struct Rights(u16);
 
 /// A character that names no right.
@@ -95,14 +97,16 @@ impl fmt::Display for Rights {
 }
 
 /// A change of the rights of one user (RFC 4314 §3.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum RightsEdit {
     /// Replaces the rights.
-    Replace(Rights),
+    #[n(0)] Replace(#[n(0)] Rights),
     /// Adds rights.
-    Add(Rights),
+    #[n(1)] Add(#[n(0)] Rights),
     /// Removes rights.
-    Remove(Rights),
+    #[n(2)] Remove(#[n(0)] Rights),
 }
 
 impl RightsEdit {

@@ -1,28 +1,32 @@
 //! Enhanced mail system status codes (RFC 3463).
 
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The class of an enhanced status code (RFC 3463 §3.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum StatusClass {
     /// 2.X.X: success.
-    Success,
+    #[n(0)] Success,
     /// 4.X.X: transient failure.
-    Transient,
+    #[n(1)] Transient,
     /// 5.X.X: permanent failure.
-    Permanent,
+    #[n(2)] Permanent,
 }
 
 /// An enhanced status code: class, subject, detail (RFC 3463 §2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
 pub struct EnhancedStatus {
     /// The first number.
-    pub class: StatusClass,
+    #[n(0)] pub class: StatusClass,
     /// The second number, 0 to 999.
-    pub subject: u16,
+    #[n(1)] pub subject: u16,
     /// The third number, 0 to 999.
-    pub detail: u16,
+    #[n(2)] pub detail: u16,
 }
 
 impl EnhancedStatus {

@@ -6,6 +6,7 @@
 //! Invariant: runs ascend and are not adjacent, and `before` is the total length of earlier runs.
 
 use crate::Uid;
+use estafette_record::{Decode, DecodeError, Decoder, Encode, EncodeResult, Encoder, Write};
 use std::fmt;
 
 /// UIDs from `first` to `last`, both included.
@@ -247,8 +248,20 @@ impl FromIterator<Uid> for UidSet {
     }
 }
 
-/// As IMAP writes it: `1:4,7`.
 /// A set is encoded as the list of its runs.
+impl<C> Encode<C> for UidSet {
+    fn encode<W: Write>(&self, to: &mut Encoder<W>, context: &mut C) -> EncodeResult<W> {
+        to.array(self.runs().count() as u64)?;
+        self.runs().try_for_each(|run| run.encode(to, context))
+    }
+}
+
+impl<C> Decode<'_, C> for UidSet {
+    fn decode(from: &mut Decoder<'_>, context: &mut C) -> Result<UidSet, DecodeError> {
+        Vec::<(Uid, Uid)>::decode(from, context).map(UidSet::from_runs)
+    }
+}
+
 impl serde::Serialize for UidSet {
     fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.collect_seq(self.runs())
@@ -261,6 +274,7 @@ impl<'de> serde::Deserialize<'de> for UidSet {
     }
 }
 
+/// As IMAP writes it: `1:4,7`.
 impl fmt::Display for UidSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, (first, last)) in self.runs().enumerate() {
