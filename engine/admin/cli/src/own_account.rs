@@ -214,8 +214,8 @@ impl Preferences {
     async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let update = wire::PreferencesUpdate {
             language: self.language.map(|language| match language.as_str() {
-                "en" => Some(wire::PreferredLanguage::En),
-                "fr" => Some(wire::PreferredLanguage::Fr),
+                "en" => Some(wire::Language::En),
+                "fr" => Some(wire::Language::Fr),
                 _ => None,
             }),
             time_zone: self.time_zone.map(|zone| Some(zone).filter(|zone| zone != "auto")),

@@ -8,7 +8,7 @@
 //! - A field of type `Option<Option<T>>` distinguishes an omitted value (`None`) from an explicit
 //!   `null` (`Some(None)`).
 //! - Values are plain strings and numbers. The server validates them, so this crate depends on no
-//!   other crate of the engine.
+//!   crate of the engine but `estafette-model`, whose types it exports too.
 //!
 //! ```
 //! use estafette_api_types::PlanUpdate;
@@ -105,6 +105,7 @@ pub use domain::{
     NewDomain, PlanUsage,
 };
 pub use error::{ErrorBody, ErrorValue};
+pub use estafette_model::*;
 pub use filter::{
     Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterCheck, FilterPolicy,
     FilterPolicyUpdate, InheritedEntry, PolicySource, PolicySources, SpamAction, StageResult, StageScore,
@@ -130,7 +131,7 @@ pub use migration::{
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
     DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, EmptyTarget, LargestMessages,
-    MessageSummary, NewDisposableAlias, Preferences, PreferencesUpdate, PreferredLanguage, Theme,
+    MessageSummary, NewDisposableAlias, Preferences, PreferencesUpdate,
 };
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use quarantine::{
@@ -187,16 +188,5 @@ pub use user_rules::{
     ActiveSieveScript, Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript, SieveScriptInfo,
 };
 
-use serde::{Deserialize, Deserializer};
-
 /// The prefix of all paths except `/metrics`, `/health` and `/release`.
 pub const BASE_PATH: &str = "/api/v1";
-
-/// Deserializes `null` as `Some(None)`. An omitted field takes its default, which is `None`.
-fn nullable<'de, D, T>(deserializer: D) -> Result<Option<Option<T>>, D::Error>
-where
-    D: Deserializer<'de>,
-    T: Deserialize<'de>,
-{
-    Option::deserialize(deserializer).map(Some)
-}

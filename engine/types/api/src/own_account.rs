@@ -1,36 +1,15 @@
 //! What an owner manages in an account: preferences, delivery, disposable aliases, storage and the
 //! settings for mail clients.
 
+use crate::{Language, Theme};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// A language of the pages and of the mail that the server writes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum PreferredLanguage {
-    /// English.
-    En,
-    /// French.
-    Fr,
-}
-
-/// The colour scheme of the pages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Theme {
-    /// The scheme of the user's device.
-    System,
-    /// Dark text on a light background.
-    Light,
-    /// Light text on a dark background.
-    Dark,
-}
 
 /// The response of `/accounts/{account}/preferences`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Preferences {
     /// The language; `null` leaves the choice to the browser, and for mail to the domain.
-    pub language: Option<PreferredLanguage>,
+    pub language: Option<Language>,
     /// An IANA time zone such as `Europe/Paris`; `null` leaves the choice to the browser.
     pub time_zone: Option<String>,
     /// The colour scheme.
@@ -43,7 +22,7 @@ pub struct Preferences {
 pub struct PreferencesUpdate {
     /// The language; `null` removes the choice.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
-    pub language: Option<Option<PreferredLanguage>>,
+    pub language: Option<Option<Language>>,
     /// An IANA time zone; `null` removes the choice.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<Option<String>>,

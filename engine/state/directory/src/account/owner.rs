@@ -11,6 +11,7 @@ use crate::account::scripts::{ScriptChange, ScriptLibrary};
 use crate::model::{Alias, AliasId, Destination, Forwarding};
 use crate::policy::sending::Language;
 use crate::store::tables::Directory;
+pub use estafette_model::Theme;
 use estafette_types::{AccountId, LocalPart};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,18 +19,6 @@ use std::sync::Arc;
 
 /// The most disposable aliases of one account, whatever its permissions.
 pub const DISPOSABLE_MAX: u32 = 1_000;
-
-/// The colour scheme of the web pages.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Theme {
-    /// The scheme of the user's device.
-    #[default]
-    System,
-    /// Dark text on a light background.
-    Light,
-    /// Light text on a dark background.
-    Dark,
-}
 
 /// How pages and the server's own mail are presented to a user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,6 +8,7 @@
 //! - Settings that equal the defaults have no row.
 
 use crate::store::tables::Directory;
+pub use estafette_model::Language;
 use estafette_types::{AccountId, Domain, DomainId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -92,26 +93,6 @@ impl SendingLimits {
 
 /// New values of limits. `None` removes the value that the actor's role has set.
 pub type LimitChanges = Vec<(SendingLimit, Option<u64>)>;
-
-/// The language of the DSNs that a domain's senders receive.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Language {
-    /// English.
-    #[default]
-    En,
-    /// French.
-    Fr,
-}
-
-impl Language {
-    /// The language tag (RFC 5646).
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Language::En => "en",
-            Language::Fr => "fr",
-        }
-    }
-}
 
 /// The `mode` of an MTA-STS policy (RFC 8461 §5).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

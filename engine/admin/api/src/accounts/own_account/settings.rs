@@ -40,8 +40,8 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 fn to_wire(preferences: &Preferences) -> Json<wire::Preferences> {
     Json(wire::Preferences {
         language: preferences.language.map(|language| match language {
-            Language::En => wire::PreferredLanguage::En,
-            Language::Fr => wire::PreferredLanguage::Fr,
+            Language::En => wire::Language::En,
+            Language::Fr => wire::Language::Fr,
         }),
         time_zone: preferences.time_zone.clone(),
         theme: match preferences.theme {
@@ -100,8 +100,8 @@ async fn change_preferences(
     let before = api.directory().preferences(account).clone();
     input.time_zone.iter().flatten().try_for_each(|zone| check_time_zone(zone))?;
     let language = |language| match language {
-        wire::PreferredLanguage::En => Language::En,
-        wire::PreferredLanguage::Fr => Language::Fr,
+        wire::Language::En => Language::En,
+        wire::Language::Fr => Language::Fr,
     };
     let after = Preferences {
         language: input.language.map_or(before.language, |chosen| chosen.map(language)),

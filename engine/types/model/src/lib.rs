@@ -1,0 +1,63 @@
+//! The enums, settings and summaries that the state machines, the API and the CLI share
+//! (decision 080).
+//!
+//! A type has up to two independent forms. Its serde names are the JSON of the API, and its doc
+//! comments are the descriptions in the OpenAPI document. Its minicbor numbers are the stored form,
+//! and are never reused. Every field is shown to clients, so no type here holds a secret.
+//!
+//! ```
+//! use estafette_model::Language;
+//!
+//! assert_eq!(Language::ALL.map(Language::as_str), ["en", "fr"]);
+//! ```
+
+#![forbid(unsafe_code)]
+
+mod preferences;
+
+pub use preferences::*;
+
+use serde::{Deserialize, Deserializer};
+
+/// Deserializes `null` as `Some(None)`. An omitted field takes its default, which is `None`.
+///
+/// # Errors
+/// If the value is neither `null` nor a `T`.
+pub fn nullable<'de, D, T>(deserializer: D) -> Result<Option<Option<T>>, D::Error>
+where
+    D: Deserializer<'de>,
+    T: Deserialize<'de>,
+{
+    Option::deserialize(deserializer).map(Some)
+}
+
+/// Defines an enum without fields. Each variant gives its stored number, and its name in JSON, on
+/// the command line and in logs.
+macro_rules! named_enum {
+    (
+        $(#$attribute:tt)*
+        pub enum $type:ident { $($(#$inner:tt)* $variant:ident = ($number:tt, $name:tt),)+ }
+    ) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[derive(serde::Serialize, serde::Deserialize, utoipa::ToSchema, clap::ValueEnum)]
+        #[derive(minicbor::Encode, minicbor::Decode)]
+        #[cbor(index_only)]
+        $(#$attribute)*
+        pub enum $type {
+            $($(#$inner)* #[n($number)] #[serde(rename = $name)] #[value(name = $name)] $variant = $number,)+
+        }
+
+        impl $type {
+            /// All values, in the order of their definition.
+            pub const ALL: [$type; [$($number),+].len()] = [$($type::$variant),+];
+
+            /// The name in JSON, on the command line and in logs.
+            pub fn as_str(self) -> &'static str {
+                match self {
+                    $($type::$variant => $name,)+
+                }
+            }
+        }
+    };
+}
+use named_enum;
