@@ -27,6 +27,7 @@
 #![forbid(unsafe_code)]
 
 pub mod as_bytes;
+pub mod format;
 #[cfg(test)]
 mod tests;
 

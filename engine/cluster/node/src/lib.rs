@@ -176,7 +176,7 @@ impl Peers {
         let by_person = actor != Actor::System;
         let command = Command { actor, origin, change };
         self.directory.read().validate(&command)?;
-        let proposal = Proposal { command: Bytes::from(command.encode()?), blobs: Vec::new() };
+        let proposal = Proposal { command: Bytes::from(command.encode()), blobs: Vec::new() };
         // A retry of a committed change would be rejected as a conflict, which would mislead its author.
         let response = self.control.propose(proposal, Retry::NotIdempotent).await?;
         let reply = Reply::decode_applied(&response)??;

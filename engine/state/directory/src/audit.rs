@@ -10,8 +10,8 @@
 use crate::command::Origin;
 use crate::error::Error;
 use crate::store::rows::{RowSource, audit_index_key, audit_range, read_audit};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// The most entries that one query returns.
@@ -26,37 +26,39 @@ const FIELD_MAX: usize = 1_000;
 const FIELDS_MAX: usize = 100;
 
 /// The record of one applied change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AuditEntry {
     /// Log time, in milliseconds since the Unix epoch.
-    pub time_ms: u64,
+    #[n(0)] pub time_ms: u64,
     /// Increases by one with each change.
-    pub sequence: u64,
+    #[n(1)] pub sequence: u64,
     /// The username of the actor, or `system` or `console`.
-    pub actor: String,
+    #[n(2)] pub actor: String,
     /// The actor's account, if the actor was logged in.
-    pub actor_account: Option<AccountId>,
+    #[n(3)] pub actor_account: Option<AccountId>,
     /// Where the request came from.
-    pub origin: Origin,
+    #[n(4)] pub origin: Origin,
     /// The [`crate::Change::code`] of the change.
-    pub action: String,
+    #[n(5)] pub action: String,
     /// The name of the changed object.
-    pub object: String,
+    #[n(6)] pub object: String,
     /// The domain that the object belongs to.
-    pub domain: Option<DomainId>,
+    #[n(7)] pub domain: Option<DomainId>,
     /// The changed fields.
-    pub fields: Vec<AuditField>,
+    #[n(8)] pub fields: Vec<AuditField>,
 }
 
 /// The old and new value of one field.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AuditField {
     /// The field's name, such as `quota-bytes`.
-    pub name: String,
+    #[n(0)] pub name: String,
     /// `None` if the field was unset.
-    pub before: Option<String>,
+    #[n(1)] pub before: Option<String>,
     /// `None` if the field is now unset.
-    pub after: Option<String>,
+    #[n(2)] pub after: Option<String>,
 }
 
 /// The entries that an index lists.

@@ -1,13 +1,12 @@
 //! The directory's commands and replies.
 //!
-//! These types are stored in the Raft log. Add new variants of [`Change`] and [`Reply`] at the end.
-//! Changing an existing variant needs a new encoding version, and the old version must stay
-//! readable. [`Change::format`] must name a new cluster format for it, or older nodes would stop at it.
+//! These types are stored in the Raft log. Each variant of [`Change`] declares its cluster format
+//! in `format.rs`, so that no older node meets a command that it cannot read.
 
 use crate::account::owner::OwnerChange;
 use crate::account::send_as::SenderPattern;
 use crate::account::user_rules::AutoReplyRule;
-use crate::cluster::{AuthorityKey, FORMAT_FIRST, FORMAT_RECOMPRESSION, Migration, NodeState, Rebalancing};
+use crate::cluster::{AuthorityKey, Migration, NodeState, Rebalancing};
 use crate::domain::certificates::CertificateChange;
 use crate::domain::dkim::DkimChange;
 use crate::domain::srs::SrsChange;
@@ -24,6 +23,7 @@ use crate::policy::permissions::AccessChange;
 use crate::policy::sending::{DomainSendingChange, LimitChanges};
 use crate::refusal::Refusal;
 use estafette_raft::NodeId;
+use estafette_record::{Decode, Encode, as_bytes, nested_option};
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -40,609 +40,614 @@ pub struct At {
 }
 
 /// Who requests a change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Actor {
     /// The server itself, for example at first start or when placing shards.
-    System,
+    #[n(0)] System,
     /// The CLI on the control socket, which may do everything.
-    Console,
+    #[n(1)] Console,
     /// A logged-in account, whose permissions are checked.
-    Account(AccountId),
+    #[n(2)] Account(#[n(0)] AccountId),
 }
 
 /// Where a request came from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Origin {
     /// The server itself.
-    Internal,
+    #[n(0)] Internal,
     /// The control socket.
-    LocalSocket,
+    #[n(1)] LocalSocket,
     /// An API or ManageSieve client at this address.
-    Client(IpAddr),
+    #[n(2)] Client(#[n(0)] IpAddr),
 }
 
 /// A change, with its actor and origin for authorization and the audit log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Command {
     /// Who requests the change.
-    pub actor: Actor,
+    #[n(0)] pub actor: Actor,
     /// Where the request came from.
-    pub origin: Origin,
+    #[n(1)] pub origin: Origin,
     /// The requested change.
-    pub change: Change,
+    #[n(2)] pub change: Change,
 }
 
 /// A change to the directory.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Change {
     /// Creates a hosting plan.
-    CreatePlan(PlanFields),
+    #[n(0)] CreatePlan(#[n(0)] PlanFields),
     /// Replaces a plan's name and limits. Domains that exceed the new limits keep what they have.
-    ChangePlan {
+    #[n(1)] ChangePlan {
         /// The plan.
-        plan: PlanId,
+        #[n(0)] plan: PlanId,
         /// The new name and limits.
-        fields: PlanFields,
+        #[n(1)] fields: PlanFields,
     },
     /// Deletes a plan that no domain uses.
-    DeletePlan {
+    #[n(2)] DeletePlan {
         /// The plan.
-        plan: PlanId,
+        #[n(0)] plan: PlanId,
     },
     /// Creates a domain with its default addresses.
-    CreateDomain(NewDomain),
+    #[n(3)] CreateDomain(#[n(0)] NewDomain),
     /// Updates a domain.
-    ChangeDomain {
+    #[n(4)] ChangeDomain {
         /// The domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// The fields to update.
-        change: DomainChange,
+        #[n(1)] change: DomainChange,
     },
     /// Deletes a domain with its accounts, aliases and domain aliases. There is no undo.
-    DeleteDomain {
+    #[n(5)] DeleteDomain {
         /// The domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
     },
     /// Adds a domain alias: another domain name for the same addresses.
-    AddDomainAlias {
+    #[n(6)] AddDomainAlias {
         /// The domain that the alias refers to.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// The alias name.
-        name: Domain,
+        #[n(1)] name: Domain,
     },
     /// Removes a domain alias.
-    RemoveDomainAlias {
+    #[n(7)] RemoveDomainAlias {
         /// The alias name.
-        name: Domain,
+        #[n(0)] name: Domain,
     },
     /// Creates an account.
-    CreateAccount {
+    #[n(8)] CreateAccount {
         /// The domain of the account.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// The new account.
-        account: NewAccount,
+        #[n(1)] account: NewAccount,
     },
     /// Creates an operator, who has no address and no mailbox.
-    CreateOperator {
+    #[n(9)] CreateOperator {
         /// The login name. It must not end with a digit.
-        username: Username,
+        #[n(0)] username: Username,
         /// The person's full name.
-        real_name: String,
+        #[n(1)] real_name: String,
         /// A hash from [`crate::login::password::Hasher`]; `None` for no password.
-        password_hash: Option<PasswordHash>,
+        #[n(2)] password_hash: Option<PasswordHash>,
     },
     /// Updates an account.
-    ChangeAccount {
+    #[n(10)] ChangeAccount {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The fields to update.
-        change: AccountChange,
+        #[n(1)] change: AccountChange,
     },
     /// Deletes an account, and removes it from aliases, groups and forwards. There is no undo.
-    DeleteAccount {
+    #[n(11)] DeleteAccount {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
     },
     /// Adds an address to an account.
-    AddAddress {
+    #[n(12)] AddAddress {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The local part of the address.
-        local: LocalPart,
+        #[n(1)] local: LocalPart,
     },
     /// Enables or disables an address of an account.
-    EnableAddress {
+    #[n(13)] EnableAddress {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The local part of the address.
-        local: LocalPart,
+        #[n(1)] local: LocalPart,
         /// Whether mail to the address is accepted.
-        enabled: bool,
+        #[n(2)] enabled: bool,
     },
     /// Removes an address other than the primary one.
-    RemoveAddress {
+    #[n(14)] RemoveAddress {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The local part of the address.
-        local: LocalPart,
+        #[n(1)] local: LocalPart,
     },
     /// Sets or removes a password.
-    SetPassword {
+    #[n(15)] SetPassword {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// `None` removes the password, which prevents login.
-        password_hash: Option<PasswordHash>,
+        #[n(1)] password_hash: Option<PasswordHash>,
     },
     /// Enables or disables the services of an account.
-    SetServices {
+    #[n(16)] SetServices {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The new state of every service.
-        services: Services,
+        #[n(1)] services: Services,
     },
     /// Sets or removes an account's forward.
-    SetForwarding {
+    #[n(17)] SetForwarding {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// `None` removes the forward.
-        forwarding: Option<Forwarding>,
+        #[n(1)] forwarding: Option<Forwarding>,
     },
     /// Changes the members of a group.
-    ChangeMembers {
+    #[n(18)] ChangeMembers {
         /// The account that acts as the group.
-        group: AccountId,
+        #[n(0)] group: AccountId,
         /// Members to add. Duplicates are ignored.
-        add: Vec<Destination>,
+        #[n(1)] add: Vec<Destination>,
         /// Members to remove.
-        remove: Vec<Destination>,
+        #[n(2)] remove: Vec<Destination>,
         /// Whether the group's own mailbox gets a copy; `None` leaves this unchanged.
-        keep_copy: Option<bool>,
+        #[n(3)] keep_copy: Option<bool>,
     },
     /// Creates an alias.
-    CreateAlias(NewAlias),
+    #[n(19)] CreateAlias(#[n(0)] NewAlias),
     /// Replaces the destinations and options of an alias.
-    ChangeAlias {
+    #[n(20)] ChangeAlias {
         /// The alias.
-        alias: AliasId,
+        #[n(0)] alias: AliasId,
         /// The new destinations.
-        destinations: Vec<Destination>,
+        #[n(1)] destinations: Vec<Destination>,
         /// The new options.
-        options: AliasOptions,
+        #[n(2)] options: AliasOptions,
     },
     /// Deletes an alias.
-    DeleteAlias {
+    #[n(21)] DeleteAlias {
         /// The alias.
-        alias: AliasId,
+        #[n(0)] alias: AliasId,
     },
     /// Sets the catch-all, which receives mail to unknown addresses of a domain.
-    SetCatchAll {
+    #[n(22)] SetCatchAll {
         /// The domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// `None` removes the catch-all.
-        to: Option<CatchAll>,
+        #[n(1)] to: Option<CatchAll>,
     },
     /// Sets the list of shards.
-    SetShards {
+    #[n(23)] SetShards {
         /// Every shard that accounts may be assigned to.
-        shards: Vec<ShardId>,
+        #[n(0)] shards: Vec<ShardId>,
     },
     /// Assigns an account to a shard without copying its mail.
-    AssignShard {
+    #[n(24)] AssignShard {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The new shard.
-        shard: ShardId,
+        #[n(1)] shard: ShardId,
     },
     /// Replaces the directory's settings.
-    SetSettings(Settings),
+    #[n(25)] SetSettings(#[n(0)] Settings),
     /// Turns a standalone node into a cluster. Idempotent for the same cluster ID.
-    InitCluster(NewCluster),
+    #[n(26)] InitCluster(#[n(0)] NewCluster),
     /// Creates a join token. Idempotent for the same secret.
-    CreateJoinToken {
+    #[n(27)] CreateJoinToken {
         /// The hash of the secret. The secret itself is not stored.
-        secret_hash: [u8; 32],
+        #[cbor(n(0), with = "as_bytes")] secret_hash: [u8; 32],
         /// The token's lifetime in milliseconds, counted from log time.
-        valid_ms: u64,
+        #[n(1)] valid_ms: u64,
         /// The zone to assign to the joining node; `None` lets the node choose.
-        zone: Option<String>,
+        #[n(2)] zone: Option<String>,
     },
     /// Revokes an unused token. An unknown token is ignored.
-    RevokeJoinToken {
+    #[n(28)] RevokeJoinToken {
         /// The hash of the token's secret.
-        secret_hash: [u8; 32],
+        #[cbor(n(0), with = "as_bytes")] secret_hash: [u8; 32],
     },
     /// Admits a node. A retry with the same key gets the same node ID, even after the token has
     /// expired.
-    AdmitNode {
+    #[n(29)] AdmitNode {
         /// The hash of the token's secret.
-        secret_hash: [u8; 32],
+        #[cbor(n(0), with = "as_bytes")] secret_hash: [u8; 32],
         /// The hash of the node's public key.
-        key_hash: [u8; 32],
+        #[cbor(n(1), with = "as_bytes")] key_hash: [u8; 32],
         /// The advertised mesh address, as `host:port`. A retry updates it.
-        address: String,
+        #[n(2)] address: String,
         /// The failure domain, unless the token sets one. May be empty.
-        zone: String,
+        #[n(3)] zone: String,
     },
     /// Updates a node.
-    ChangeNode {
+    #[n(30)] ChangeNode {
         /// The node.
-        node: NodeId,
+        #[n(0)] node: NodeId,
         /// The fields to update.
-        change: NodeChange,
+        #[n(1)] change: NodeChange,
     },
     /// Removes a node on which no shard is placed. Idempotent.
-    RemoveNode {
+    #[n(31)] RemoveNode {
         /// The node.
-        node: NodeId,
+        #[n(0)] node: NodeId,
     },
     /// Sets the desired replicas of a shard, after its group has been bootstrapped; see
     /// [`crate::Directory::bootstrap_node`].
-    PlaceShard {
+    #[n(32)] PlaceShard {
         /// The shard.
-        shard: ShardId,
+        #[n(0)] shard: ShardId,
         /// At least one node, without duplicates.
-        replicas: Vec<NodeId>,
+        #[n(1)] replicas: Vec<NodeId>,
     },
     /// Adds shards with unused IDs until there are `total`.
-    AddShards {
+    #[n(33)] AddShards {
         /// The desired number of shards. No shard is ever removed.
-        total: u32,
+        #[n(0)] total: u32,
     },
     /// Updates the cluster's settings.
-    SetClusterSettings {
+    #[n(34)] SetClusterSettings {
         /// The replication factor of shards.
-        replicas: u8,
+        #[n(0)] replicas: u8,
         /// How long a node may be down before its replicas are replaced, in milliseconds.
-        replace_after_ms: u64,
+        #[n(1)] replace_after_ms: u64,
     },
     /// Starts a migration. The account stays in its shard until [`Change::FinishMigration`].
-    StartMigration {
+    #[n(35)] StartMigration {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The target shard.
-        to: ShardId,
+        #[n(1)] to: ShardId,
     },
     /// Records the cutover. The whole record must match, so that a late command cannot end a newer
     /// migration.
-    FinishMigration(Migration),
+    #[n(36)] FinishMigration(#[n(0)] Migration),
     /// Aborts a migration. The account stays in the source shard.
-    AbortMigration(Migration),
+    #[n(37)] AbortMigration(#[n(0)] Migration),
     /// Restarts a migration under a new `started_ms`, which fences commands of the previous
     /// attempt.
-    RestartMigration(Migration),
+    #[n(38)] RestartMigration(#[n(0)] Migration),
     /// Sets the rate limit of migrations.
-    SetMigrationRate {
+    #[n(39)] SetMigrationRate {
         /// KiB per second, for all migrations together.
-        kib_per_second: u32,
+        #[n(0)] kib_per_second: u32,
     },
     /// Updates a spam filter policy.
-    ChangeFilter {
+    #[n(40)] ChangeFilter {
         /// Whose policy it is.
-        scope: FilterScope,
+        #[n(0)] scope: FilterScope,
         /// The fields to update.
-        change: FilterChange,
+        #[n(1)] change: FilterChange,
     },
     /// Sets the Bcc recipients of an address.
-    SetBcc {
+    #[n(41)] SetBcc {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The local part of the address.
-        local: LocalPart,
+        #[n(1)] local: LocalPart,
         /// The recipients; an empty list removes them.
-        to: Vec<Destination>,
+        #[n(2)] to: Vec<Destination>,
     },
     /// Creates, replaces or removes an autoresponder.
-    SetResponder {
+    #[n(42)] SetResponder {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The autoresponder's name.
-        name: String,
+        #[n(1)] name: String,
         /// `None` removes the autoresponder.
-        responder: Option<Box<AutoReplyRule>>,
+        #[n(2)] responder: Option<Box<AutoReplyRule>>,
     },
     /// Replaces or removes an account's active Sieve script.
-    SetSieve {
+    #[n(43)] SetSieve {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The script, which the proposer has already parsed; `None` removes it.
-        rules: Option<String>,
+        #[n(1)] rules: Option<String>,
     },
     /// Grants or revokes the right to use other addresses as the sender.
-    SetSendAs {
+    #[n(44)] SetSendAs {
         /// The account that sends.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The addresses. A domain administrator may grant only those of its own domains.
-        sender: SenderPattern,
+        #[n(1)] sender: SenderPattern,
         /// False revokes the grant.
-        granted: bool,
+        #[n(2)] granted: bool,
     },
     /// Updates the sending settings of a domain.
-    ChangeDomainSending {
+    #[n(45)] ChangeDomainSending {
         /// The domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// The fields to update.
-        change: DomainSendingChange,
+        #[n(1)] change: DomainSendingChange,
     },
     /// Updates the sending limits of an account.
-    ChangeAccountLimits {
+    #[n(46)] ChangeAccountLimits {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The limits to set or remove.
-        limits: LimitChanges,
+        #[n(1)] limits: LimitChanges,
     },
     /// Holds the outgoing mail of an account. Idempotent.
-    HoldSending {
+    #[n(47)] HoldSending {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The reason, for the operator. May be empty.
-        reason: String,
+        #[n(1)] reason: String,
     },
     /// Ends the hold on the outgoing mail of an account. Idempotent.
-    ReleaseSending {
+    #[n(48)] ReleaseSending {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
     },
     /// Changes the DKIM keys of a domain or a domain alias.
-    Dkim {
+    #[n(49)] Dkim {
         /// The name that the keys sign for.
-        name: Domain,
+        #[n(0)] name: Domain,
         /// The change.
-        change: DkimChange,
+        #[n(1)] change: DkimChange,
     },
     /// Changes the settings or the secrets of SRS.
-    Srs(SrsChange),
+    #[n(50)] Srs(#[n(0)] SrsChange),
     /// Changes a TLS certificate, or the state of its issuance.
-    Certificate(CertificateChange),
+    #[n(51)] Certificate(#[n(0)] CertificateChange),
     /// Deletes with undo, restores, or changes what a plan or domain is offered.
-    Hosting(HostingChange),
+    #[n(52)] Hosting(#[n(0)] HostingChange),
     /// Changes a second factor, an app password, a recovery address or a single-use link.
-    Credential(CredentialChange),
+    #[n(53)] Credential(#[n(0)] CredentialChange),
     /// Changes the settings that an account's owner manages.
-    Owner {
+    #[n(54)] Owner {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The change.
-        change: OwnerChange,
+        #[n(1)] change: OwnerChange,
     },
     /// Changes the API tokens, the links or the session settings of an account.
-    SignIn {
+    #[n(55)] SignIn {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The change.
-        change: SignInChange,
+        #[n(1)] change: SignInChange,
     },
     /// Changes administrators, delegates or permissions.
-    Access(AccessChange),
-    /// Updates a spam filter policy and its options. It needs the rights of [`Change::ChangeFilter`].
-    ChangeFilterOptions {
-        /// Whose policy it is.
-        scope: FilterScope,
-        /// The fields to update.
-        change: FilterChange,
-        /// The options to update.
-        options: Box<crate::FilterOptionsChange>,
-    },
+    #[n(56)] Access(#[n(0)] AccessChange),
     /// Starts, pauses or ends the job that copies an account's mail from another IMAP server.
-    ImapImport {
+    #[n(57)] ImapImport {
         /// The account that gets the mail.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The change.
-        change: Box<crate::ImapImportChange>,
+        #[n(1)] change: Box<crate::ImapImportChange>,
     },
     /// Renames a domain. The old name becomes a domain alias.
-    RenameDomain {
+    #[n(58)] RenameDomain {
         /// The domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// The new name, which is free or an alias of this domain.
-        name: Domain,
+        #[n(1)] name: Domain,
     },
     /// Moves an account to another domain. Its old addresses become aliases.
-    MoveAccount {
+    #[n(59)] MoveAccount {
         /// The account.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// The new domain.
-        domain: DomainId,
+        #[n(1)] domain: DomainId,
         /// The local part of its address there.
-        local: LocalPart,
+        #[n(2)] local: LocalPart,
     },
     /// Raises the cluster format. The proposer has checked that every node supports it. Idempotent.
-    ActivateFormat {
+    #[n(60)] ActivateFormat {
         /// The new format.
-        format: u32,
+        #[n(0)] format: u32,
     },
     /// Chooses which accounts the cluster migrates by itself.
-    SetRebalancing(Rebalancing),
+    #[n(61)] SetRebalancing(#[n(0)] Rebalancing),
 }
 
 /// The arguments of [`Change::InitCluster`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewCluster {
     /// A random cluster ID.
-    pub id: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub id: [u8; 16],
     /// The certificate of the cluster CA, in DER.
-    pub authority_certificate: Vec<u8>,
+    #[cbor(n(1), with = "as_bytes")] pub authority_certificate: Vec<u8>,
     /// The private key of the cluster CA.
-    pub authority_key: AuthorityKey,
+    #[n(2)] pub authority_key: AuthorityKey,
     /// The ID of the first node.
-    pub node: NodeId,
+    #[n(3)] pub node: NodeId,
     /// The advertised mesh address, as `host:port`.
-    pub address: String,
+    #[n(4)] pub address: String,
     /// The failure domain. May be empty.
-    pub zone: String,
+    #[n(5)] pub zone: String,
     /// The hash of the node's public key.
-    pub key_hash: [u8; 32],
+    #[cbor(n(6), with = "as_bytes")] pub key_hash: [u8; 32],
 }
 
 /// The field of a node to update.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum NodeChange {
     /// The advertised mesh address, as `host:port`.
-    Address(String),
+    #[n(0)] Address(#[n(0)] String),
     /// The failure domain. May be empty.
-    Zone(String),
+    #[n(1)] Zone(#[n(0)] String),
     /// Whether replicas may be placed on the node.
-    State(NodeState),
+    #[n(2)] State(#[n(0)] NodeState),
 }
 
 /// The arguments of [`Change::CreateDomain`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewDomain {
     /// The domain name.
-    pub name: Domain,
+    #[n(0)] pub name: Domain,
     /// The prefix of the domain's usernames. If `None`, a unique one is derived from the name.
-    pub prefix: Option<String>,
+    #[n(1)] pub prefix: Option<String>,
     /// The domain's plan, or its parent domain.
-    pub plan_source: PlanSource,
+    #[n(2)] pub plan_source: PlanSource,
     /// A free-text description.
-    pub description: String,
+    #[n(3)] pub description: String,
     /// A contact address.
-    pub contact: Option<Address>,
+    #[n(4)] pub contact: Option<Address>,
     /// The default quota in bytes. If `None`, an equal share of the plan's storage.
-    pub default_quota_bytes: Option<u64>,
+    #[n(5)] pub default_quota_bytes: Option<u64>,
     /// The account that receives mail to the default addresses.
-    pub administrator: Administrator,
+    #[n(6)] pub administrator: Administrator,
 }
 
 /// The administrator of a new domain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Administrator {
     /// An account that is created with the domain. Its role is raised to domain administrator if
     /// lower.
-    New(NewAccount),
+    #[n(0)] New(#[n(0)] NewAccount),
     /// An account of the parent domain. Allowed only for subdomains.
-    Existing(AccountId),
+    #[n(1)] Existing(#[n(0)] AccountId),
 }
 
 /// The arguments of [`Change::CreateAccount`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewAccount {
     /// The local part of the primary address.
-    pub local: LocalPart,
+    #[n(0)] pub local: LocalPart,
     /// The person's full name.
-    pub real_name: String,
+    #[n(1)] pub real_name: String,
     /// The storage quota.
-    pub quota: QuotaChoice,
+    #[n(2)] pub quota: QuotaChoice,
     /// A hash from [`crate::login::password::Hasher`]; `None` for no password.
-    pub password_hash: Option<PasswordHash>,
+    #[n(3)] pub password_hash: Option<PasswordHash>,
     /// The account's permissions.
-    pub role: Role,
+    #[n(4)] pub role: Role,
     /// The shard, which the proposer chooses with [`crate::Directory::emptiest_shard`].
-    pub shard: ShardId,
+    #[n(5)] pub shard: ShardId,
 }
 
 /// A requested storage quota.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum QuotaChoice {
     /// The domain's default quota.
     #[default]
-    Default,
+    #[n(0)] Default,
     /// A quota in bytes.
-    Bytes(u64),
+    #[n(1)] Bytes(#[n(0)] u64),
     /// No quota. Allowed only if the plan has no storage limit.
-    Unlimited,
+    #[n(2)] Unlimited,
 }
 
 /// The arguments of [`Change::CreateAlias`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewAlias {
     /// The domain of the alias address.
-    pub domain: DomainId,
+    #[n(0)] pub domain: DomainId,
     /// The local part of the alias address.
-    pub local: LocalPart,
+    #[n(1)] pub local: LocalPart,
     /// Where mail to the alias is delivered.
-    pub destinations: Vec<Destination>,
+    #[n(2)] pub destinations: Vec<Destination>,
     /// Further delivery options.
-    pub options: AliasOptions,
+    #[n(3)] pub options: AliasOptions,
 }
 
 /// The fields of a domain to update. `None` leaves a field unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct DomainChange {
     /// A free-text description.
-    pub description: Option<String>,
+    #[n(0)] pub description: Option<String>,
     /// The contact address; `Some(None)` removes it.
-    pub contact: Option<Option<Address>>,
+    #[cbor(n(1), with = "nested_option")] pub contact: Option<Option<Address>>,
     /// The default quota in bytes.
-    pub default_quota_bytes: Option<u64>,
+    #[n(2)] pub default_quota_bytes: Option<u64>,
     /// A new plan, which must cover the current usage. Not allowed for subdomains.
-    pub plan: Option<PlanId>,
+    #[n(3)] pub plan: Option<PlanId>,
     /// Whether the domain is suspended.
-    pub suspended: Option<bool>,
+    #[n(4)] pub suspended: Option<bool>,
     /// A new administrator. Default addresses that point only to the old one are updated.
-    pub administrator: Option<AccountId>,
+    #[n(5)] pub administrator: Option<AccountId>,
 }
 
 /// The fields of an account to update. `None` leaves a field unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AccountChange {
     /// The person's full name.
-    pub real_name: Option<String>,
+    #[n(0)] pub real_name: Option<String>,
     /// The storage quota.
-    pub quota: Option<QuotaChoice>,
+    #[n(1)] pub quota: Option<QuotaChoice>,
     /// The account's permissions.
-    pub role: Option<Role>,
+    #[n(2)] pub role: Option<Role>,
     /// Whether login is disabled.
-    pub disabled: Option<bool>,
+    #[n(3)] pub disabled: Option<bool>,
     /// Whether delegates are denied access.
-    pub locked: Option<bool>,
+    #[n(4)] pub locked: Option<bool>,
     /// Makes one of the account's addresses the primary one.
-    pub primary: Option<LocalPart>,
+    #[n(5)] pub primary: Option<LocalPart>,
 }
 
 /// The result of an applied command.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Reply {
     /// The command returns no value.
-    Done,
+    #[n(0)] Done,
     /// The ID of the new plan.
-    Plan(PlanId),
+    #[n(1)] Plan(#[n(0)] PlanId),
     /// A domain was created.
-    Domain {
+    #[n(2)] Domain {
         /// The ID of the new domain.
-        id: DomainId,
+        #[n(0)] id: DomainId,
         /// The administrator's account.
-        administrator: AccountId,
+        #[n(1)] administrator: AccountId,
         /// The administrator's username.
-        username: Username,
+        #[n(2)] username: Username,
     },
     /// An account was created.
-    Account {
+    #[n(3)] Account {
         /// The ID of the new account.
-        id: AccountId,
+        #[n(0)] id: AccountId,
         /// The assigned username.
-        username: Username,
+        #[n(1)] username: Username,
     },
     /// The ID of the new alias.
-    Alias(AliasId),
+    #[n(4)] Alias(#[n(0)] AliasId),
     /// The deleted accounts, whose mailboxes can now be purged.
-    Removed(Vec<Removed>),
+    #[n(5)] Removed(#[n(0)] Vec<Removed>),
     /// The node that initialized or joined the cluster.
-    Node(NodeId),
+    #[n(6)] Node(#[n(0)] NodeId),
     /// The shards that were added.
-    Shards(Vec<ShardId>),
+    #[n(7)] Shards(#[n(0)] Vec<ShardId>),
 }
 
 /// A deleted account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Removed {
     /// The account.
-    pub account: AccountId,
+    #[n(0)] pub account: AccountId,
     /// The shard that holds its mailboxes. A migrating account is listed for both of its shards.
-    pub shard: Option<ShardId>,
+    #[n(1)] pub shard: Option<ShardId>,
 }
 
 /// The outcome of applying a command, which is the response of its log entry.
 pub type Applied = Result<Reply, Refusal>;
 
 impl Change {
-    /// The cluster format that must be active before this change may enter the log.
-    pub fn format(&self) -> u32 {
-        match self {
-            Change::SetRebalancing(_) => FORMAT_RECOMPRESSION,
-            _ => FORMAT_FIRST,
-        }
-    }
-
     /// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {
@@ -694,7 +699,7 @@ impl Change {
             Change::AbortMigration(_) => "account.move.abandon",
             Change::RestartMigration(_) => "account.move.postpone",
             Change::SetMigrationRate { .. } => "cluster.move-rate",
-            Change::ChangeFilter { .. } | Change::ChangeFilterOptions { .. } => "filter.change",
+            Change::ChangeFilter { .. } => "filter.change",
             Change::SetBcc { .. } => "account.copies",
             Change::SetResponder { .. } => "account.responder",
             Change::SetSieve { .. } => "account.rules",

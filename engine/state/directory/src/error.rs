@@ -3,21 +3,13 @@
 /// An error that is fatal for the directory on this node.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A row or command was written by a newer version.
-    #[error("{what} has version {version}, which this version of Estafette does not support")]
-    Version {
-        /// The kind of value.
-        what: &'static str,
-        /// The version found.
-        version: u8,
-    },
-    /// A row or command cannot be encoded or decoded.
-    #[error("{what} is damaged: {source}")]
+    /// A row or command cannot be decoded.
+    #[error("{what} is damaged, or was written by another version of Estafette: {source}")]
     Encoding {
         /// The kind of value.
         what: &'static str,
         /// The cause.
-        source: postcard::Error,
+        source: estafette_record::Error,
     },
     /// A row has an unknown kind or an undecodable value.
     #[error("the row with the key {key:02x?} cannot be read")]

@@ -33,6 +33,7 @@ mod command;
 mod decide;
 mod domain;
 mod error;
+mod format;
 mod hosting;
 mod info;
 mod login;
@@ -62,8 +63,7 @@ pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
 pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
 pub use cluster::{
-    AuthorityKey, Cluster, ClusterNode, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION, FormerNode,
-    JoinToken, Migration, NodeState, Placement, Rebalancing,
+    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement, Rebalancing,
 };
 pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
@@ -76,6 +76,7 @@ pub use domain::certificates::{
 pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
 pub use domain::srs::{SrsChange, SrsSettings};
 pub use error::Error;
+pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION};
 pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, PlanInfo, UsageInfo,

@@ -59,7 +59,7 @@ impl Machine for DirectoryMachine {
         if applied.is_ok() {
             self.view.notify(|observer, directory| notify(observer, directory, &command.change));
         }
-        Ok(Bytes::from(Reply::encode_applied(&applied).map_err(machine_error)?))
+        Ok(Bytes::from(Reply::encode_applied(&applied)))
     }
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
@@ -92,9 +92,7 @@ fn machine_error(error: Error) -> MachineError {
         Error::Dangling { .. } => {
             MachineError::Inconsistent("a directory record refers to one that does not exist")
         }
-        Error::Version { .. } | Error::Encoding { .. } => {
-            MachineError::Inconsistent("a record of the directory cannot be encoded")
-        }
+        Error::Encoding { .. } => MachineError::Inconsistent("a record of the directory cannot be decoded"),
     }
 }
 

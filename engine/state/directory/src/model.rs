@@ -1,8 +1,7 @@
 //! The directory's records, as held in memory and stored in rows.
-//!
-//! Changing the type or order of a field needs a new row version; see `rows.rs`.
 
 use crate::login::password::PasswordHash;
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -13,7 +12,8 @@ pub const DEFAULT_ADDRESSES: [&str; 4] = ["abuse", "hostmaster", "postmaster", "
 const GIB: u64 = 1 << 30;
 
 /// The ID of a plan. IDs are never reused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[cbor(transparent)]
 pub struct PlanId(pub u32);
 
 impl fmt::Display for PlanId {
@@ -23,7 +23,8 @@ impl fmt::Display for PlanId {
 }
 
 /// The ID of an alias. IDs are never reused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[cbor(transparent)]
 pub struct AliasId(pub u64);
 
 impl fmt::Display for AliasId {
@@ -33,27 +34,29 @@ impl fmt::Display for AliasId {
 }
 
 /// The name and limits of a hosting plan. A limit that is `None` is unlimited.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PlanFields {
     /// The plan's name, unique without regard to case.
-    pub name: String,
+    #[n(0)] pub name: String,
     /// The sum of the quotas of all mailboxes, in bytes.
-    pub storage_bytes: Option<u64>,
+    #[n(1)] pub storage_bytes: Option<u64>,
     /// The number of accounts with the mailbox service enabled.
-    pub mailboxes: Option<u32>,
+    #[n(2)] pub mailboxes: Option<u32>,
     /// The number of subdomains.
-    pub subdomains: Option<u32>,
+    #[n(3)] pub subdomains: Option<u32>,
     /// The number of aliases, excluding default addresses.
-    pub aliases: Option<u32>,
+    #[n(4)] pub aliases: Option<u32>,
 }
 
 /// A hosting plan.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Plan {
     /// The plan ID.
-    pub id: PlanId,
+    #[n(0)] pub id: PlanId,
     /// The name and limits.
-    pub fields: PlanFields,
+    #[n(1)] pub fields: PlanFields,
 }
 
 impl Plan {
@@ -80,82 +83,90 @@ impl Plan {
 }
 
 /// Where a domain's limits come from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum PlanSource {
     /// The domain has its own plan.
-    Plan(PlanId),
+    #[n(0)] Plan(#[n(0)] PlanId),
     /// The domain is a subdomain, and shares its parent's plan.
-    Subdomain {
+    #[n(1)] Subdomain {
         /// The parent, which is not itself a subdomain.
-        of: DomainId,
+        #[n(0)] of: DomainId,
     },
 }
 
 /// A domain for which this server accepts mail.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct HostedDomain {
     /// The domain ID.
-    pub id: DomainId,
+    #[n(0)] pub id: DomainId,
     /// The domain name.
-    pub name: Domain,
+    #[n(1)] pub name: Domain,
     /// The prefix of the domain's usernames: `example` gives `example0001`.
-    pub prefix: String,
+    #[n(2)] pub prefix: String,
     /// The domain's plan, or its parent domain.
-    pub plan_source: PlanSource,
+    #[n(3)] pub plan_source: PlanSource,
     /// A free-text description.
-    pub description: String,
+    #[n(4)] pub description: String,
     /// A contact address, which may be external.
-    pub contact: Option<Address>,
+    #[n(5)] pub contact: Option<Address>,
     /// The default quota of new accounts, in bytes.
-    pub default_quota_bytes: u64,
+    #[n(6)] pub default_quota_bytes: u64,
     /// The account that initially receives mail to the default addresses.
-    pub administrator: AccountId,
+    #[n(7)] pub administrator: AccountId,
     /// Whether mail is deferred and logins are refused.
-    pub suspended: bool,
+    #[n(8)] pub suspended: bool,
     /// The recipient of mail to unknown addresses.
-    pub catch_all: Option<CatchAll>,
+    #[n(9)] pub catch_all: Option<CatchAll>,
     /// The creation time: log time, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
+    #[n(10)] pub created_ms: u64,
     /// The creator: a username, `console` or `system`.
-    pub created_by: String,
+    #[n(11)] pub created_by: String,
 }
 
 /// The recipient of mail to a domain's unknown addresses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum CatchAll {
     /// An account.
-    Account(AccountId),
+    #[n(0)] Account(#[n(0)] AccountId),
     /// An alias of the same domain.
-    Alias(AliasId),
+    #[n(1)] Alias(#[n(0)] AliasId),
 }
 
 /// The permissions of an account, in ascending order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
 #[serde(rename_all = "kebab-case")]
+#[cbor(index_only)]
 pub enum Role {
     /// May manage its own account.
-    Owner,
+    #[n(0)] Owner,
     /// May manage its domain and that domain's subdomains.
-    DomainAdministrator,
+    #[n(1)] DomainAdministrator,
     /// May manage everything.
-    Operator,
+    #[n(2)] Operator,
 }
 
 /// The services that can be enabled or disabled per account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Services {
     /// Mail is stored. Without this service, the account only forwards.
-    pub mailbox: bool,
+    #[n(0)] pub mailbox: bool,
     /// The account's forward and Bcc recipients are active.
-    pub redirect: bool,
+    #[n(1)] pub redirect: bool,
     /// Mail is distributed to the group's members.
-    pub group: bool,
+    #[n(2)] pub group: bool,
     /// Autoresponders send replies.
-    pub autoresponders: bool,
+    #[n(3)] pub autoresponders: bool,
     /// Mail is filtered for spam.
-    pub filter: bool,
+    #[n(4)] pub filter: bool,
     /// Mail is scanned for viruses.
-    pub antivirus: bool,
+    #[n(5)] pub antivirus: bool,
 }
 
 impl Default for Services {
@@ -172,76 +183,82 @@ impl Default for Services {
 }
 
 /// An address of an account, within the account's domain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AccountAddress {
     /// The local part in its original case. Comparison ignores case.
-    pub local: LocalPart,
+    #[n(0)] pub local: LocalPart,
     /// If false, mail to the address is rejected, but the address stays reserved.
-    pub enabled: bool,
+    #[n(1)] pub enabled: bool,
 }
 
 /// A recipient of an alias, group or forward.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(flat)]
 pub enum Destination {
     /// A local account. The destination is removed when the account is deleted.
-    Account(AccountId),
+    #[n(0)] Account(#[n(0)] AccountId),
     /// A local or external address.
-    Address(Address),
+    #[n(1)] Address(#[n(0)] Address),
 }
 
 /// Forwards all mail of an account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Forwarding {
     /// At least one destination.
-    pub to: Vec<Destination>,
+    #[n(0)] pub to: Vec<Destination>,
     /// Whether the account's own mailbox also gets the message.
-    pub keep_copy: bool,
+    #[n(1)] pub keep_copy: bool,
 }
 
 /// The members of a distribution group.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Group {
     /// The members, in the order in which they were added.
-    pub members: Vec<Destination>,
+    #[n(0)] pub members: Vec<Destination>,
     /// Whether the account's own mailbox also gets the message.
-    pub keep_copy: bool,
+    #[n(1)] pub keep_copy: bool,
 }
 
 /// A user or operator account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Account {
     /// The account ID.
-    pub id: AccountId,
+    #[n(0)] pub id: AccountId,
     /// The login name, which never changes.
-    pub username: Username,
+    #[n(1)] pub username: Username,
     /// `None` for an operator without a mailbox, who has no addresses and no shard either.
-    pub domain: Option<DomainId>,
+    #[n(2)] pub domain: Option<DomainId>,
     /// The account's addresses, beginning with the primary one.
-    pub addresses: Vec<AccountAddress>,
+    #[n(3)] pub addresses: Vec<AccountAddress>,
     /// The person's full name.
-    pub real_name: Box<str>,
+    #[n(4)] pub real_name: Box<str>,
     /// The quota in bytes; `None` is unlimited.
-    pub quota_bytes: Option<u64>,
+    #[n(5)] pub quota_bytes: Option<u64>,
     /// `None` prevents login.
-    pub password_hash: Option<PasswordHash>,
+    #[n(6)] pub password_hash: Option<PasswordHash>,
     /// The account's permissions.
-    pub role: Role,
+    #[n(7)] pub role: Role,
     /// The enabled services.
-    pub services: Services,
+    #[n(8)] pub services: Services,
     /// Whether login is refused. Mail is still accepted.
-    pub disabled: bool,
+    #[n(9)] pub disabled: bool,
     /// Whether the account is closed to the delegates whose appointment says so.
-    pub locked: bool,
+    #[n(10)] pub locked: bool,
     /// The shard that holds the mailboxes.
-    pub shard: Option<ShardId>,
+    #[n(11)] pub shard: Option<ShardId>,
     /// The account's forward.
-    pub forwarding: Option<Box<Forwarding>>,
+    #[n(12)] pub forwarding: Option<Box<Forwarding>>,
     /// The members, if the account is a group.
-    pub group: Option<Box<Group>>,
+    #[n(13)] pub group: Option<Box<Group>>,
     /// The creation time: log time, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
+    #[n(14)] pub created_ms: u64,
     /// When the password was set, in log time; 0 for never.
-    pub password_ms: u64,
+    #[n(15)] pub password_ms: u64,
 }
 
 impl Account {
@@ -283,32 +300,34 @@ pub(crate) enum Pass {
 }
 
 /// The delivery options of an alias.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 #[serde(default)]
 pub struct AliasOptions {
     /// Also deliver to the account that has the same address.
-    pub deliver_locally: bool,
+    #[n(0)] pub deliver_locally: bool,
     /// Reject all mail.
-    pub bounce: bool,
+    #[n(1)] pub bounce: bool,
     /// Also deliver to every account of the domain.
-    pub everyone: bool,
+    #[n(2)] pub everyone: bool,
 }
 
 /// An address that delivers to a list of destinations.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Alias {
     /// The alias ID.
-    pub id: AliasId,
+    #[n(0)] pub id: AliasId,
     /// The domain of the address.
-    pub domain: DomainId,
+    #[n(1)] pub domain: DomainId,
     /// The local part. Comparison ignores case.
-    pub local: LocalPart,
+    #[n(2)] pub local: LocalPart,
     /// The destinations, which may be empty if an option is set.
-    pub destinations: Vec<Destination>,
+    #[n(3)] pub destinations: Vec<Destination>,
     /// The delivery options.
-    pub options: AliasOptions,
+    #[n(4)] pub options: AliasOptions,
     /// The creation time: log time, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
+    #[n(5)] pub created_ms: u64,
 }
 
 impl Alias {
@@ -337,23 +356,25 @@ pub(crate) fn is_default_name(local: &LocalPart) -> bool {
 }
 
 /// The username counter of a prefix. It outlives its domain, so that no username is reused.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Prefix {
-    pub(crate) name: String,
-    pub(crate) next_number: u32,
-    pub(crate) domain: Option<DomainId>,
+    #[n(0)] pub(crate) name: String,
+    #[n(1)] pub(crate) next_number: u32,
+    #[n(2)] pub(crate) domain: Option<DomainId>,
 }
 
 /// The next ID of each kind.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Counters {
-    pub(crate) plan: u32,
-    pub(crate) domain: u64,
-    pub(crate) account: u64,
-    pub(crate) alias: u64,
-    pub(crate) audit: u64,
+    #[n(0)] pub(crate) plan: u32,
+    #[n(1)] pub(crate) domain: u64,
+    #[n(2)] pub(crate) account: u64,
+    #[n(3)] pub(crate) alias: u64,
+    #[n(4)] pub(crate) audit: u64,
     /// Audit entries before this log time have been deleted.
-    pub(crate) audit_from_ms: u64,
+    #[n(5)] pub(crate) audit_from_ms: u64,
 }
 
 impl Default for Counters {
@@ -363,14 +384,15 @@ impl Default for Counters {
 }
 
 /// Settings that all nodes must agree on.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Settings {
     /// The retention of audit entries, in days (default 400).
-    pub audit_days: u32,
+    #[n(0)] pub audit_days: u32,
     /// The recipient delimiter in `user+detail@` (RFC 5233); `None` disables subaddressing.
-    pub detail_separator: Option<char>,
+    #[n(1)] pub detail_separator: Option<char>,
     /// The domain that receives mail to `postmaster` without a domain; by default the oldest.
-    pub postmaster_domain: Option<DomainId>,
+    #[n(2)] pub postmaster_domain: Option<DomainId>,
 }
 
 impl Default for Settings {

@@ -1,24 +1,27 @@
 //! The reasons for refusing a command, each with a message and a stable code.
 //!
-//! Refusals are stored as responses of log entries, so new variants go at the end.
+//! Refusals are stored as responses of log entries.
 
 use crate::login::credentials::CredentialRefusal;
 use crate::policy::permissions::Denial;
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// A limit of a plan.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 #[serde(rename_all = "kebab-case")]
+#[cbor(index_only)]
 pub enum LimitKind {
     /// Number of mailboxes.
-    Mailboxes,
+    #[n(0)] Mailboxes,
     /// Sum of quotas in bytes.
-    Storage,
+    #[n(1)] Storage,
     /// Number of subdomains.
-    Subdomains,
+    #[n(2)] Subdomains,
     /// Number of aliases.
-    Aliases,
+    #[n(3)] Aliases,
 }
 
 impl fmt::Display for LimitKind {
@@ -33,289 +36,291 @@ impl fmt::Display for LimitKind {
 }
 
 /// Why a command was refused. The directory is unchanged.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[cbor(flat)]
 pub enum Refusal {
     /// No plan has this ID or name.
     #[error("no such plan")]
-    UnknownPlan,
+    #[n(0)] UnknownPlan,
     /// No domain has this ID or name.
     #[error("no such domain")]
-    UnknownDomain,
+    #[n(1)] UnknownDomain,
     /// No account has this ID, username or address.
     #[error("no such account")]
-    UnknownAccount,
+    #[n(2)] UnknownAccount,
     /// No alias has this ID or address.
     #[error("no such alias")]
-    UnknownAlias,
+    #[n(3)] UnknownAlias,
     /// The account does not have this address.
     #[error("the account does not have the address {address}")]
-    UnknownAddress {
+    #[n(4)] UnknownAddress {
         /// The local part.
-        address: String,
+        #[n(0)] address: String,
     },
     /// The shard is not in the list of shards.
     #[error("shard {shard} does not exist")]
-    UnknownShard {
+    #[n(5)] UnknownShard {
         /// The shard.
-        shard: u32,
+        #[n(0)] shard: u32,
     },
     /// A destination is neither a local username nor an address.
     #[error("'{text}' is neither a local username nor an email address")]
-    UnknownDestination {
+    #[n(6)] UnknownDestination {
         /// The rejected text.
-        text: String,
+        #[n(0)] text: String,
     },
     /// The name or address is already in use.
     #[error("{name} is already in use")]
-    NameTaken {
+    #[n(7)] NameTaken {
         /// The name.
-        name: String,
+        #[n(0)] name: String,
     },
     /// The prefix belongs to another domain.
     #[error("the username prefix {prefix} is already in use")]
-    PrefixTaken {
+    #[n(8)] PrefixTaken {
         /// The prefix.
-        prefix: String,
+        #[n(0)] prefix: String,
     },
     /// The prefix has an invalid form.
     #[error("a prefix must have 1 to 32 lower-case letters and digits, and must start and end with a letter")]
-    InvalidPrefix,
+    #[n(9)] InvalidPrefix,
     /// The operator's name ends with a digit.
     #[error("an operator's name must not end with a digit; such names are reserved for accounts")]
-    InvalidOperatorName,
+    #[n(10)] InvalidOperatorName,
     /// The name is an address literal.
     #[error("{name} is not a valid domain name")]
-    InvalidDomain {
+    #[n(11)] InvalidDomain {
         /// The name.
-        name: String,
+        #[n(0)] name: String,
     },
     /// A text is too long, is empty where that is not allowed, or contains control characters.
     #[error("{field} is invalid: it is empty, too long or contains characters that are not allowed")]
-    InvalidText {
+    #[n(12)] InvalidText {
         /// The field's name.
-        field: String,
+        #[n(0)] field: String,
     },
     /// The change would exceed a limit of the plan.
     #[error("the plan allows {allowed} {limit}; {used} are in use and {asked} more were requested")]
-    PlanLimit {
+    #[n(13)] PlanLimit {
         /// The kind of limit.
-        limit: LimitKind,
+        #[n(0)] limit: LimitKind,
         /// The plan's limit.
-        allowed: u64,
+        #[n(1)] allowed: u64,
         /// The current usage.
-        used: u64,
+        #[n(2)] used: u64,
         /// The requested increase; `u64::MAX` for an unlimited quota.
-        asked: u64,
+        #[n(3)] asked: u64,
     },
     /// Domains still use the plan.
     #[error("the plan is in use by {domains} domain(s); assign them another plan first")]
-    PlanInUse {
+    #[n(14)] PlanInUse {
         /// The number of domains.
-        domains: u32,
+        #[n(0)] domains: u32,
     },
     /// The domain has subdomains.
     #[error("the domain has subdomains; delete them first")]
-    HasSubdomains,
+    #[n(15)] HasSubdomains,
     /// The name is not below the parent, or the parent is itself a subdomain.
     #[error("{name} cannot be a subdomain of {parent}")]
-    NotSubdomain {
+    #[n(16)] NotSubdomain {
         /// The requested name.
-        name: String,
+        #[n(0)] name: String,
         /// The parent domain.
-        parent: String,
+        #[n(1)] parent: String,
     },
     /// A subdomain cannot have its own plan.
     #[error("a subdomain shares its parent's plan; change the parent's plan instead")]
-    SubdomainPlan,
+    #[n(17)] SubdomainPlan,
     /// The change would create a mail loop.
     #[error("this would create a mail loop: {}", path.join(" → "))]
-    AliasLoop {
+    #[n(18)] AliasLoop {
         /// The names along the loop. The first and the last are equal.
-        path: Vec<String>,
+        #[n(0)] path: Vec<String>,
     },
     /// The address would expand to too many recipients, or through too many levels.
     #[error("the address would expand to too many recipients or through too many levels")]
-    TooManyTargets,
+    #[n(19)] TooManyTargets,
     /// A list is too long.
     #[error("too many {field}: the limit is {max}")]
-    TooMany {
+    #[n(20)] TooMany {
         /// The list's name.
-        field: String,
+        #[n(0)] field: String,
         /// The list's maximum length.
-        max: u64,
+        #[n(1)] max: u64,
     },
     /// An alias or forward would have no effect.
     #[error("at least one destination is required")]
-    NoDestinations,
+    #[n(21)] NoDestinations,
     /// The primary address cannot be removed.
     #[error("the primary address cannot be removed; make another one primary first")]
-    PrimaryAddress,
+    #[n(22)] PrimaryAddress,
     /// A default address cannot be removed.
     #[error("{name} is a required address; change its destinations instead")]
-    DefaultAddress {
+    #[n(23)] DefaultAddress {
         /// The local part.
-        name: String,
+        #[n(0)] name: String,
     },
     /// The account administers a domain.
     #[error("the account administers {domain}; assign another administrator first")]
-    AdministratorNeeded {
+    #[n(24)] AdministratorNeeded {
         /// The domain.
-        domain: String,
+        #[n(0)] domain: String,
     },
     /// No operator could log in any more.
     #[error("this is the last operator who can log in")]
-    LastOperator,
+    #[n(25)] LastOperator,
     /// The account or alias belongs to an unrelated domain.
     #[error("the account or alias belongs to another domain")]
-    OtherDomain,
+    #[n(26)] OtherDomain,
     /// The account is an operator without a mailbox.
     #[error("this operator has no addresses and no mailbox")]
-    NoMailbox,
+    #[n(27)] NoMailbox,
     /// A shard that is to be removed still has accounts.
     #[error("shard {shard} still has {accounts} accounts")]
-    ShardInUse {
+    #[n(28)] ShardInUse {
         /// The shard.
-        shard: u32,
+        #[n(0)] shard: u32,
         /// The number of accounts.
-        accounts: u64,
+        #[n(1)] accounts: u64,
     },
     /// The hash is not Argon2id in PHC string format.
     #[error("the password hash is not Argon2id in PHC form")]
-    PasswordHash,
+    #[n(29)] PasswordHash,
     /// The actor lacks the permission.
     #[error("permission denied")]
-    NotAllowed,
+    #[n(30)] NotAllowed,
     /// No IDs or usernames are left.
     #[error("no more IDs or usernames are available")]
-    Exhausted,
+    #[n(31)] Exhausted,
     /// The node already belongs to a cluster.
     #[error("this node already belongs to a cluster")]
-    IsCluster,
+    #[n(32)] IsCluster,
     /// The node is standalone.
     #[error("this node is not in a cluster; run `estafette cluster init` first")]
-    NoCluster,
+    #[n(33)] NoCluster,
     /// No node has or had this ID.
     #[error("node {node} does not exist")]
-    UnknownNode {
+    #[n(34)] UnknownNode {
         /// The node ID.
-        node: u64,
+        #[n(0)] node: u64,
     },
     /// The node was removed from the cluster.
     #[error("node {node} was removed from the cluster; it can rejoin only with an empty data directory")]
-    NodeRemoved {
+    #[n(35)] NodeRemoved {
         /// The node ID.
-        node: u64,
+        #[n(0)] node: u64,
     },
     /// No token has this secret.
     #[error("unknown join token: it is mistyped, revoked or long expired")]
-    UnknownToken,
+    #[n(36)] UnknownToken,
     /// Another node has used the token.
     #[error("the join token was already used by node {node}; create a new one")]
-    TokenUsed {
+    #[n(37)] TokenUsed {
         /// The node ID.
-        node: u64,
+        #[n(0)] node: u64,
     },
     /// The token has expired.
     #[error("the join token has expired; create a new one")]
-    TokenExpired,
+    #[n(38)] TokenExpired,
     /// The address is not `host:port`.
     #[error("'{address}' is not a valid node address; use host:port")]
-    InvalidNodeAddress {
+    #[n(39)] InvalidNodeAddress {
         /// The rejected text.
-        address: String,
+        #[n(0)] address: String,
     },
     /// Shards are still placed on the node.
     #[error("node {node} still holds {shards} shard(s)")]
-    NodeInUse {
+    #[n(40)] NodeInUse {
         /// The node ID.
-        node: u64,
+        #[n(0)] node: u64,
         /// The number of shards.
-        shards: u64,
+        #[n(1)] shards: u64,
     },
     /// A dead node cannot be given a replica.
     #[error("node {node} is marked dead and cannot receive replicas")]
-    NodeDead {
+    #[n(41)] NodeDead {
         /// The node ID.
-        node: u64,
+        #[n(0)] node: u64,
     },
     /// No active node would remain.
     #[error("no active node would be left")]
-    LastNode,
+    #[n(42)] LastNode,
     /// The list of replicas is empty.
     #[error("a shard needs at least one node")]
-    NoReplicas,
+    #[n(43)] NoReplicas,
     /// The list of replicas contains a node twice.
     #[error("node {node} is named twice")]
-    NodeTwice {
+    #[n(44)] NodeTwice {
         /// The node ID.
-        node: u64,
+        #[n(0)] node: u64,
     },
     /// A number is too small or too large.
     #[error("{field} must be from {min} to {max}")]
-    OutOfRange {
+    #[n(45)] OutOfRange {
         /// The field's name.
-        field: String,
+        #[n(0)] field: String,
         /// The minimum.
-        min: u64,
+        #[n(1)] min: u64,
         /// The maximum.
-        max: u64,
+        #[n(2)] max: u64,
     },
     /// The account is being migrated.
     #[error("the account is being migrated to shard {shard}")]
-    AccountMigrating {
+    #[n(46)] AccountMigrating {
         /// The target shard.
-        shard: u32,
+        #[n(0)] shard: u32,
     },
     /// The given migration is not in progress.
     #[error("this migration of the account is not in progress")]
-    NotMigrating,
+    #[n(47)] NotMigrating,
     /// The account has no autoresponder of this name.
     #[error("no auto-reply is named {name}")]
-    UnknownResponder {
+    #[n(48)] UnknownResponder {
         /// The name.
-        name: String,
+        #[n(0)] name: String,
     },
     /// The account has no such "send as" grant.
     #[error("the account has no grant to send as {sender}")]
-    UnknownGrant {
+    #[n(49)] UnknownGrant {
         /// The address or pattern.
-        sender: String,
+        #[n(0)] sender: String,
     },
     /// The domain has no DKIM key with this selector.
     #[error("the domain has no DKIM key with the selector {selector}")]
-    UnknownDkimKey {
+    #[n(50)] UnknownDkimKey {
         /// The selector.
-        selector: String,
+        #[n(0)] selector: String,
     },
     /// The active RSA key cannot be removed.
     #[error("the DKIM key {selector} signs the domain's mail; rotate to a new key first")]
-    DkimKeyActive {
+    #[n(51)] DkimKeyActive {
         /// The selector.
-        selector: String,
+        #[n(0)] selector: String,
     },
     /// Another key of the same algorithm is pending.
     #[error("the DKIM key {selector} is still pending; publish its record, or remove it")]
-    DkimKeyPending {
+    #[n(52)] DkimKeyPending {
         /// The selector of the pending key.
-        selector: String,
+        #[n(0)] selector: String,
     },
     /// The selector is not valid in the DNS.
     #[error("a selector consists of letters, digits, '-', '_' and '.', and must fit into a DNS name")]
-    InvalidSelector,
+    #[n(53)] InvalidSelector,
     /// A change of credentials was refused.
     #[error("{0}")]
-    Credential(CredentialRefusal),
+    #[n(54)] Credential(#[n(0)] CredentialRefusal),
     /// A refusal that concerns the settings of an account's owner.
     #[error(transparent)]
-    Owner(crate::account::owner::OwnerRefusal),
+    #[n(55)] Owner(#[n(0)] crate::account::owner::OwnerRefusal),
     /// The account is closed to the actor, or lacks a permission.
     #[error("{0}")]
-    Denied(Denial),
+    #[n(56)] Denied(#[n(0)] Denial),
     /// The change needs a cluster format that some node does not offer yet.
     #[error("this needs cluster format {format}; upgrade all nodes first, see `estafette cluster status`")]
-    FormatNotActive {
+    #[n(57)] FormatNotActive {
         /// The format that it needs.
-        format: u32,
+        #[n(0)] format: u32,
     },
 }
 

@@ -96,7 +96,7 @@ pub(super) fn run(data: &[u8]) {
         applied.expect("a good beginning");
     }
     for _ in 0..COMMANDS_MAX {
-        let Ok((command, after)) = postcard::take_from_bytes::<Command>(rest) else { break };
+        let Ok((command, after)) = estafette_record::decode_prefix::<Command>(rest) else { break };
         rest = after;
         at.time_ms += [0, 1, 1000, 86_400_000][rng.below(4)];
         at.index += 1;

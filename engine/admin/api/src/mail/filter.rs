@@ -47,6 +47,7 @@ fn scaled(field: &'static str, number: f64, factor: f64) -> Result<u16, ApiError
 }
 
 fn policy_change(input: wire::FilterPolicyUpdate) -> Result<FilterChange, ApiError> {
+    let options = options_change(&input)?;
     if let Some(unknown) = input.stages.keys().find(|stage| !stages::is_stage(stage)) {
         return Err(ApiError::invalid(
             "stages",
@@ -70,6 +71,7 @@ fn policy_change(input: wire::FilterPolicyUpdate) -> Result<FilterChange, ApiErr
         allow: input.allow,
         deny: input.deny,
         unlist: input.unlist,
+        options,
     })
 }
 
@@ -116,8 +118,7 @@ async fn set(
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
     check_entries("allow", &input.allow)?;
     check_entries("deny", &input.deny)?;
-    let options = Box::new(options_change(&input)?);
-    let change = Change::ChangeFilterOptions { scope, change: policy_change(input)?, options };
+    let change = Change::ChangeFilter { scope, change: policy_change(input)? };
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(Json(policy(api, scope)))
 }

@@ -112,7 +112,7 @@ impl Node {
 
     pub(crate) async fn change(&self, change: Change) -> Reply {
         let command = Command { actor: Actor::System, origin: Origin::Internal, change };
-        let proposal = Proposal { command: command.encode().unwrap().into(), blobs: Vec::new() };
+        let proposal = Proposal { command: command.encode().into(), blobs: Vec::new() };
         Reply::decode_applied(&self.control.propose(proposal).await.unwrap()).unwrap().unwrap()
     }
 

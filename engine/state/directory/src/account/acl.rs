@@ -8,8 +8,8 @@
 
 use crate::model::Account;
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId, MailboxId, Rights, RightsEdit};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -19,47 +19,52 @@ pub const ACL_ENTRIES_MAX: usize = 5_000;
 const ANYONE: &str = "anyone";
 
 /// The holder of a grant.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(flat)]
 pub enum Grantee {
     /// Every account of the owner's domain.
-    Anyone,
+    #[n(0)] Anyone,
     /// One account of the owner's domain.
-    Account(AccountId),
+    #[n(1)] Account(#[n(0)] AccountId),
 }
 
-/// A change to the grants on an account's mailboxes. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to the grants on an account's mailboxes.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum AclChange {
     /// Changes the rights of one grantee. An account needs the right `a` on the mailboxes, or must
     /// administer the domain.
-    Edit {
+    #[n(0)] Edit {
         /// The mailboxes, which the proposer has looked up.
-        mailboxes: Vec<MailboxId>,
+        #[n(0)] mailboxes: Vec<MailboxId>,
         /// Their name for the audit log.
-        name: String,
+        #[n(1)] name: String,
         /// The holder.
-        grantee: Grantee,
+        #[n(2)] grantee: Grantee,
         /// The change. A grant without rights is removed.
-        edit: RightsEdit,
+        #[n(3)] edit: RightsEdit,
     },
     /// Copies the grants on a mailbox to its new descendants. The server proposes this change.
-    Inherit {
+    #[n(1)] Inherit {
         /// The nearest ancestor that existed before.
-        parent: MailboxId,
+        #[n(0)] parent: MailboxId,
         /// The new mailboxes.
-        children: Vec<MailboxId>,
+        #[n(1)] children: Vec<MailboxId>,
     },
     /// Removes the grants on deleted mailboxes. The server proposes this change.
-    Forget(Vec<MailboxId>),
+    #[n(2)] Forget(#[n(0)] Vec<MailboxId>),
 }
 
 /// The stored grants on the mailboxes of one account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AclRecord {
-    pub(crate) owner: AccountId,
+    #[n(0)] pub(crate) owner: AccountId,
     /// The owner's domain. The record outlives the account until that is purged.
-    pub(crate) domain: DomainId,
-    pub(crate) grants: BTreeMap<(MailboxId, Grantee), Rights>,
+    #[n(1)] pub(crate) domain: DomainId,
+    #[n(2)] pub(crate) grants: BTreeMap<(MailboxId, Grantee), Rights>,
 }
 
 /// The records by owner, and their index by grantee.

@@ -7,140 +7,151 @@
 //! - Each start and each resumption has a new `run`, and reports of other runs are ignored.
 
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::AccountId;
-use serde::{Deserialize, Serialize};
 
-/// How the connection to the old server is protected. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// How the connection to the old server is protected.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum ImapSecurity {
     /// Implicit TLS (RFC 8314).
-    Tls,
+    #[n(0)] Tls,
     /// `STARTTLS`, which the server must offer.
-    StartTls,
+    #[n(1)] StartTls,
     /// No encryption. Only for operators.
-    None,
+    #[n(2)] None,
 }
 
 /// An account on the old server.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ImapSource {
     /// The server's name or IP address.
-    pub host: String,
+    #[n(0)] pub host: String,
     /// Its port.
-    pub port: u16,
+    #[n(1)] pub port: u16,
     /// The protection of the connection.
-    pub security: ImapSecurity,
+    #[n(2)] pub security: ImapSecurity,
     /// The login name of the account.
-    pub login: String,
+    #[n(3)] pub login: String,
     /// The master user whose password is given, if it is not the account's own.
-    pub master: Option<String>,
+    #[n(4)] pub master: Option<String>,
     /// Whether an operator has named the server, which may therefore be in a private network.
-    pub by_operator: bool,
+    #[n(5)] pub by_operator: bool,
 }
 
 /// An encrypted password.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SealedPassword {
     /// The hash of the key.
-    pub key_id: [u8; 32],
+    #[cbor(n(0), with = "as_bytes")] pub key_id: [u8; 32],
     /// The ciphertext with its authentication tag.
-    pub ciphertext: Vec<u8>,
+    #[cbor(n(1), with = "as_bytes")] pub ciphertext: Vec<u8>,
 }
 
-/// The state of a job. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The state of a job.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum ImapImportState {
     /// The job is copying mail, or waits for its turn.
-    Running,
+    #[n(0)] Running,
     /// The job waits to be resumed.
-    Paused,
+    #[n(1)] Paused,
     /// Everything was copied.
-    Done,
+    #[n(2)] Done,
     /// The pass has ended with errors.
-    Failed,
+    #[n(3)] Failed,
 }
 
 /// The progress in one folder.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct FolderProgress {
     /// The name of the mailbox.
-    pub name: String,
+    #[n(0)] pub name: String,
     /// The number of messages in the source.
-    pub total: u64,
+    #[n(1)] pub total: u64,
     /// The number of them that this or an earlier pass has copied.
-    pub done: u64,
+    #[n(2)] pub done: u64,
     /// Whether the mailbox has the source's UIDVALIDITY and UIDs.
-    pub keeps_uids: bool,
+    #[n(3)] pub keeps_uids: bool,
     /// The first error.
-    pub error: Option<String>,
+    #[n(4)] pub error: Option<String>,
 }
 
 /// The progress of a pass.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct ImapProgress {
     /// The number of messages in the source.
-    pub total: u64,
+    #[n(0)] pub total: u64,
     /// The number of them that this or an earlier pass has copied.
-    pub done: u64,
+    #[n(1)] pub done: u64,
     /// The number of messages that this pass has added.
-    pub added: u64,
+    #[n(2)] pub added: u64,
     /// The number of messages whose flags it has changed.
-    pub flagged: u64,
+    #[n(3)] pub flagged: u64,
     /// The number of messages that it has expunged.
-    pub expunged: u64,
+    #[n(4)] pub expunged: u64,
     /// The folders. If there are very many, those without an error are left out.
-    pub folders: Vec<FolderProgress>,
+    #[n(5)] pub folders: Vec<FolderProgress>,
     /// An error that concerns the whole account.
-    pub error: Option<String>,
+    #[n(6)] pub error: Option<String>,
 }
 
 /// A job.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ImapImport {
     /// The account that gets the mail.
-    pub account: AccountId,
+    #[n(0)] pub account: AccountId,
     /// The account on the old server.
-    pub source: ImapSource,
+    #[n(1)] pub source: ImapSource,
     /// The password, until the pass has ended.
-    pub password: Option<SealedPassword>,
+    #[n(2)] pub password: Option<SealedPassword>,
     /// Whether deletions in the source are carried over.
-    pub deletions: bool,
+    #[n(3)] pub deletions: bool,
     /// Identifies the latest start or resumption.
-    pub run: u64,
+    #[n(4)] pub run: u64,
     /// The state.
-    pub state: ImapImportState,
+    #[n(5)] pub state: ImapImportState,
     /// The start of the pass: log time, in milliseconds since the Unix epoch.
-    pub started_ms: u64,
+    #[n(6)] pub started_ms: u64,
     /// The time of the latest change or report.
-    pub updated_ms: u64,
+    #[n(7)] pub updated_ms: u64,
     /// The latest report.
-    pub progress: ImapProgress,
+    #[n(8)] pub progress: ImapProgress,
 }
 
-/// A change to the job of an account. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to the job of an account.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum ImapImportChange {
     /// Starts a pass, which replaces the account's job.
-    Start {
+    #[n(0)] Start {
         /// The account on the old server.
-        source: ImapSource,
+        #[n(0)] source: ImapSource,
         /// Its password, or that of the master user.
-        password: SealedPassword,
+        #[n(1)] password: SealedPassword,
         /// Whether deletions in the source are carried over.
-        deletions: bool,
+        #[n(2)] deletions: bool,
     },
     /// Pauses or resumes the job. A job that has ended stays as it is.
-    SetPaused(bool),
+    #[n(1)] SetPaused(#[n(0)] bool),
     /// Removes the job and its password. The mail stays.
-    Cancel,
+    #[n(2)] Cancel,
     /// Stores the progress of a run. The server proposes this change.
-    Report {
+    #[n(3)] Report {
         /// The run.
-        run: u64,
+        #[n(0)] run: u64,
         /// Whether the pass has ended.
-        ended: bool,
+        #[n(1)] ended: bool,
         /// The progress.
-        progress: ImapProgress,
+        #[n(2)] progress: ImapProgress,
     },
 }
 

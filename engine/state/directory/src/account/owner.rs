@@ -12,6 +12,7 @@ use crate::model::{Alias, AliasId, Destination, Forwarding};
 use crate::policy::sending::Language;
 use crate::store::tables::Directory;
 pub use estafette_model::Theme;
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, LocalPart};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,104 +22,111 @@ use std::sync::Arc;
 pub const DISPOSABLE_MAX: u32 = 1_000;
 
 /// How pages and the server's own mail are presented to a user.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Preferences {
     /// `None` leaves the choice to the browser, and for mail to the domain.
-    pub language: Option<Language>,
+    #[n(0)] pub language: Option<Language>,
     /// An IANA time zone name such as `Europe/Paris`; `None` leaves the choice to the browser.
-    pub time_zone: Option<String>,
+    #[n(1)] pub time_zone: Option<String>,
     /// The colour scheme.
-    pub theme: Theme,
+    #[n(2)] pub theme: Theme,
 }
 
 static NO_PREFERENCES: Preferences = Preferences { language: None, time_zone: None, theme: Theme::System };
 
 /// The fields of a disposable alias that its owner edits.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DisposableFields {
     /// A reminder of who was given the address.
-    pub note: String,
+    #[n(0)] pub note: String,
     /// When the alias stops accepting mail, in milliseconds since the Unix epoch.
-    pub expires_ms: Option<u64>,
+    #[n(1)] pub expires_ms: Option<u64>,
     /// If false, mail is rejected, but the address stays reserved.
-    pub enabled: bool,
+    #[n(2)] pub enabled: bool,
 }
 
 /// Marks an alias as managed by the account that it delivers to.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Disposable {
     /// The alias.
-    pub alias: AliasId,
+    #[n(0)] pub alias: AliasId,
     /// The account that receives its mail.
-    pub owner: AccountId,
+    #[n(1)] pub owner: AccountId,
     /// The note, the expiry time and the switch.
-    pub fields: DisposableFields,
+    #[n(2)] pub fields: DisposableFields,
     /// Whether the expiry has taken effect; see [`OwnerChange::ExpireDisposable`].
-    pub expired: bool,
+    #[n(3)] pub expired: bool,
 }
 
 /// The revision of an account's Sieve scripts, and the source that was last replaced or deleted.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SieveHistory {
     /// Increases by one with each change of the scripts.
-    pub revision: u64,
+    #[n(0)] pub revision: u64,
     /// The source of an earlier script, which the user can bring back.
-    pub previous: Option<String>,
+    #[n(1)] pub previous: Option<String>,
 }
 
 /// The preferences and the paused forward of an account.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct OwnerSettings {
-    pub(crate) preferences: Preferences,
-    pub(crate) paused_forwarding: Option<Forwarding>,
+    #[n(0)] pub(crate) preferences: Preferences,
+    #[n(1)] pub(crate) paused_forwarding: Option<Forwarding>,
 }
 
-/// A change to the settings that an owner manages. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to the settings that an owner manages.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum OwnerChange {
     /// Replaces the preferences.
-    SetPreferences(Preferences),
+    #[n(0)] SetPreferences(#[n(0)] Preferences),
     /// Creates a disposable alias in the account's domain.
-    CreateDisposable {
+    #[n(1)] CreateDisposable {
         /// The local part: lower-case ASCII letters, digits, `.`, `-` and `_`.
-        local: LocalPart,
+        #[n(0)] local: LocalPart,
         /// The note, the expiry time and the switch.
-        fields: DisposableFields,
+        #[n(1)] fields: DisposableFields,
     },
     /// Replaces the fields of a disposable alias. A new expiry time revives an expired alias.
-    ChangeDisposable {
+    #[n(2)] ChangeDisposable {
         /// The alias.
-        alias: AliasId,
+        #[n(0)] alias: AliasId,
         /// The new fields.
-        fields: DisposableFields,
+        #[n(1)] fields: DisposableFields,
     },
     /// Deletes a disposable alias, which frees its address.
-    DeleteDisposable {
+    #[n(3)] DeleteDisposable {
         /// The alias.
-        alias: AliasId,
+        #[n(0)] alias: AliasId,
     },
     /// Stops a disposable alias whose time has come. The server proposes this change.
-    ExpireDisposable {
+    #[n(4)] ExpireDisposable {
         /// The alias.
-        alias: AliasId,
+        #[n(0)] alias: AliasId,
         /// The expiry time that the proposer saw. If the owner has changed it since, the alias stays.
-        expires_ms: u64,
+        #[n(1)] expires_ms: u64,
     },
     /// Stops forwarding, and stores these destinations for later.
-    PauseForwarding(Forwarding),
+    #[n(5)] PauseForwarding(#[n(0)] Forwarding),
     /// Sets or removes the script [`crate::RULES_SCRIPT`], unless a script was changed in the meantime.
-    ReplaceSieve {
+    #[n(6)] ReplaceSieve {
         /// The [`SieveHistory::revision`] on which the edit is based.
-        revision: u64,
+        #[n(0)] revision: u64,
         /// The script, which the proposer has already parsed; `None` removes it.
-        script: Option<String>,
+        #[n(1)] script: Option<String>,
         /// Whether [`SieveHistory::previous`] stays, instead of receiving the replaced script.
-        keep_previous: bool,
+        #[n(2)] keep_previous: bool,
     },
     /// Changes the named Sieve scripts.
-    Script(ScriptChange),
+    #[n(7)] Script(#[n(0)] ScriptChange),
     /// Changes the grants on the account's mailboxes.
-    Acl(AclChange),
+    #[n(8)] Acl(#[n(0)] AclChange),
 }
 
 impl OwnerChange {
@@ -138,63 +146,65 @@ impl OwnerChange {
 }
 
 /// Why an [`OwnerChange`], or a change of an account's delivery, was refused.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[cbor(flat)]
 pub enum OwnerRefusal {
     /// The account would neither store mail nor pass it on to a valid recipient.
     #[error("mail would have nowhere to go; keep it in the mailbox or forward it to an existing address")]
-    NowhereToDeliver,
+    #[n(0)] NowhereToDeliver,
     /// The script was changed after the editor had read it.
     #[error("the rules were changed in the meantime; read them again and repeat the change")]
-    RulesChanged,
+    #[n(1)] RulesChanged,
     /// The name belongs to a role of the domain or to the server.
     #[error("the name {name} is reserved; choose another one")]
-    ReservedName {
+    #[n(2)] ReservedName {
         /// The local part.
-        name: String,
+        #[n(0)] name: String,
     },
     /// The name has characters that a disposable alias may not have.
     #[error(
         "the name may contain only the letters a to z, digits, '.', '-' and '_', and no recipient delimiter"
     )]
-    InvalidName,
+    #[n(3)] InvalidName,
     /// The account has as many disposable aliases as it may have.
     #[error("the account may have at most {max} disposable aliases")]
-    DisposableLimit {
+    #[n(4)] DisposableLimit {
         /// The limit.
-        max: u32,
+        #[n(0)] max: u32,
     },
     /// The account has no Sieve script of this name.
     #[error("there is no script named {name}")]
-    UnknownScript {
+    #[n(5)] UnknownScript {
         /// The name.
-        name: String,
+        #[n(0)] name: String,
     },
     /// The new name of a Sieve script is in use.
     #[error("a script named {name} already exists")]
-    ScriptExists {
+    #[n(6)] ScriptExists {
         /// The name.
-        name: String,
+        #[n(0)] name: String,
     },
     /// The active Sieve script cannot be deleted.
     #[error("the script {name} is active; deactivate it first")]
-    ScriptActive {
+    #[n(7)] ScriptActive {
         /// The name.
-        name: String,
+        #[n(0)] name: String,
     },
     /// The name of a Sieve script is empty, too long or has forbidden characters.
     #[error("the name of a script must be one line of 1 to 128 characters, other than '.' and '..'")]
-    InvalidScriptName,
+    #[n(8)] InvalidScriptName,
     /// The account has as many Sieve scripts as it may have.
     #[error("the account may have at most {max} scripts; delete one first")]
-    ScriptLimit {
+    #[n(9)] ScriptLimit {
         /// The limit.
-        max: u32,
+        #[n(0)] max: u32,
     },
     /// The Sieve scripts of the account would be too large in total.
     #[error("the scripts of an account may take at most {max_kib} KiB; delete or shorten one first")]
-    ScriptQuota {
+    #[n(10)] ScriptQuota {
         /// The limit in KiB.
-        max_kib: u32,
+        #[n(0)] max_kib: u32,
     },
 }
 

@@ -11,9 +11,9 @@ use crate::model::Destination;
 use crate::policy::permissions::Denial;
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode};
 use estafette_sieve::Script;
 use estafette_types::{AccountId, Address};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -27,33 +27,36 @@ pub const SCRIPTS_MAX_BYTES: u32 = 256 * 1024;
 const NAME_MAX_CHARS: usize = 128;
 
 /// The stored part of an account's scripts that is not in its [`UserRules`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ScriptLibrary {
     /// The name of the active script, if there is one and it is not [`RULES_SCRIPT`].
-    pub(crate) active_name: Option<String>,
-    pub(crate) inactive: BTreeMap<String, SieveScript>,
+    #[n(0)] pub(crate) active_name: Option<String>,
+    #[n(1)] pub(crate) inactive: BTreeMap<String, SieveScript>,
 }
 
-/// A change to the named scripts of an account. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to the named scripts of an account.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum ScriptChange {
     /// Creates or replaces a script. This does not change which script is active.
-    Put {
+    #[n(0)] Put {
         /// The name.
-        name: String,
+        #[n(0)] name: String,
         /// The source, which the proposer has already parsed.
-        script: String,
+        #[n(1)] script: String,
     },
     /// Makes the named script the active one. `None` leaves no script active.
-    Activate(Option<String>),
+    #[n(1)] Activate(#[n(0)] Option<String>),
     /// Deletes the named script, which must not be active.
-    Delete(String),
+    #[n(2)] Delete(#[n(0)] String),
     /// Renames a script. An active script stays active.
-    Rename {
+    #[n(3)] Rename {
         /// The present name.
-        from: String,
+        #[n(0)] from: String,
         /// The new name, which must be free.
-        to: String,
+        #[n(1)] to: String,
     },
 }
 

@@ -5,8 +5,8 @@
 
 use crate::model::Destination;
 use crate::store::tables::{Directory, Referrer};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, AddressError, Domain, DomainId, LocalPart};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -14,14 +14,16 @@ use std::fmt;
 pub(crate) const GRANTS_MAX: usize = 1_000;
 
 /// The sender addresses that a grant covers.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(flat)]
 pub enum SenderPattern {
     /// `user@domain`: one address. In a hosted domain, this includes its subaddresses.
-    Address(Address),
+    #[n(0)] Address(#[n(0)] Address),
     /// `@domain`: every address of a domain, but not of its subdomains.
-    Domain(Domain),
+    #[n(1)] Domain(#[n(0)] Domain),
     /// `*`: every address, as a gateway or a mailing list manager needs.
-    Any,
+    #[n(2)] Any,
 }
 
 impl SenderPattern {
@@ -77,10 +79,11 @@ impl fmt::Display for SenderPattern {
 pub(crate) type Grants = BTreeMap<SenderPattern, Option<DomainId>>;
 
 /// The stored grants of one account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SendAsRecord {
-    pub(crate) account: AccountId,
-    pub(crate) grants: Grants,
+    #[n(0)] pub(crate) account: AccountId,
+    #[n(1)] pub(crate) grants: Grants,
 }
 
 impl Directory {

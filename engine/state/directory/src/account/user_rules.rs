@@ -4,9 +4,9 @@
 //! the script and delivers to the inbox.
 
 use crate::model::Destination;
+use estafette_record::{Decode, Encode};
 use estafette_sieve::Script;
 use estafette_types::{AccountId, Address};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -28,46 +28,48 @@ pub const TRACKED_MAX: u32 = 1000;
 pub(crate) const FILES_MAX: usize = 20;
 
 /// The rules that are applied to an account's incoming mail.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct UserRules {
     /// The Bcc recipients of each address, by lower-case local part.
-    pub bcc: BTreeMap<String, Vec<Destination>>,
+    #[n(0)] pub bcc: BTreeMap<String, Vec<Destination>>,
     /// The autoresponders, by name.
-    pub responders: BTreeMap<String, AutoReplyRule>,
+    #[n(1)] pub responders: BTreeMap<String, AutoReplyRule>,
     /// The account's active Sieve script; see [`crate::SieveScripts`] for the others.
-    pub rules: Option<SieveScript>,
+    #[n(2)] pub rules: Option<SieveScript>,
 }
 
 /// An autoresponder (RFC 3834).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AutoReplyRule {
     /// Whether replies are sent.
-    pub enabled: bool,
+    #[n(0)] pub enabled: bool,
     /// The start of the active period, in milliseconds since the Unix epoch.
-    pub from_ms: Option<u64>,
+    #[n(1)] pub from_ms: Option<u64>,
     /// The exclusive end of the active period, in milliseconds since the Unix epoch.
-    pub until_ms: Option<u64>,
+    #[n(2)] pub until_ms: Option<u64>,
     /// Reply only if the subject or text contains one of these keywords. If empty, reply to all
     /// mail.
-    pub words: Vec<String>,
+    #[n(3)] pub words: Vec<String>,
     /// The reply's subject. If `None`, it is derived from the original subject.
-    pub subject: Option<String>,
+    #[n(4)] pub subject: Option<String>,
     /// The reply's `Reply-To` address.
-    pub reply_to: Option<Address>,
+    #[n(5)] pub reply_to: Option<Address>,
     /// The reply's body.
-    pub text: String,
+    #[n(6)] pub text: String,
     /// Whether the body is HTML.
-    pub is_html: bool,
+    #[n(7)] pub is_html: bool,
     /// The names of the account's stored files to attach.
-    pub files: Vec<String>,
+    #[n(8)] pub files: Vec<String>,
     /// The most replies to one address per day.
-    pub per_day: u32,
+    #[n(9)] pub per_day: u32,
     /// The minimum interval between replies to one address, in milliseconds.
-    pub interval_ms: u64,
+    #[n(10)] pub interval_ms: u64,
     /// The most addresses for which past replies are tracked.
-    pub max_tracked: u32,
+    #[n(11)] pub max_tracked: u32,
     /// A recipient who also gets the mail while the autoresponder is active.
-    pub forward_to: Option<Destination>,
+    #[n(12)] pub forward_to: Option<Destination>,
 }
 
 impl Default for AutoReplyRule {
@@ -99,12 +101,11 @@ impl AutoReplyRule {
 }
 
 /// A Sieve script (RFC 5228), parsed on first use.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(transparent)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct SieveScript {
-    text: String,
-    #[serde(skip)]
-    script: OnceLock<Option<Script>>,
+    #[n(0)] text: String,
+    #[cbor(skip)] script: OnceLock<Option<Script>>,
 }
 
 impl SieveScript {
@@ -141,7 +142,7 @@ impl UserRules {
 
     /// The encoded size in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        postcard::to_allocvec(self).map_or(usize::MAX, |bytes| bytes.len())
+        estafette_record::encode(self).len()
     }
 
     /// Whether no rule is set.
@@ -151,8 +152,9 @@ impl UserRules {
 }
 
 /// The stored user rules of one account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UserRulesRecord {
-    pub(crate) account: AccountId,
-    pub(crate) user_rules: UserRules,
+    #[n(0)] pub(crate) account: AccountId,
+    #[n(1)] pub(crate) user_rules: UserRules,
 }

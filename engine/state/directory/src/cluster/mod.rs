@@ -9,6 +9,8 @@ pub(crate) mod placement;
 
 use crate::store::tables::Directory;
 use estafette_raft::NodeId;
+use estafette_record::format::FORMAT_FIRST;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -21,8 +23,9 @@ const SOLE_NODE: NodeId = NodeId(1);
 const MIGRATION_RATE_KIB: u32 = 4 * 1024;
 
 /// The private key of the cluster CA, which signs node certificates. `Debug` does not reveal it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AuthorityKey(Vec<u8>);
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
+pub struct AuthorityKey(#[cbor(n(0), with = "as_bytes")] Vec<u8>);
 
 impl AuthorityKey {
     /// Wraps the serialized key.
@@ -43,30 +46,33 @@ impl fmt::Debug for AuthorityKey {
 }
 
 /// The identity and settings of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Cluster {
     /// A random ID, which node certificates contain.
-    pub id: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub id: [u8; 16],
     /// The certificate of the cluster CA, in DER.
-    pub authority_certificate: Vec<u8>,
+    #[cbor(n(1), with = "as_bytes")] pub authority_certificate: Vec<u8>,
     /// The CA's key. It is replicated so that any node can admit another.
-    pub authority_key: AuthorityKey,
+    #[n(2)] pub authority_key: AuthorityKey,
     /// The replication factor of shards (default 3), limited by the number of nodes.
-    pub replicas: u8,
+    #[n(3)] pub replicas: u8,
     /// How long a node may be down before its replicas are replaced (default 10 minutes).
-    pub replace_after_ms: u64,
+    #[n(4)] pub replace_after_ms: u64,
 }
 
 /// Whether replicas may be placed on a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
 #[serde(rename_all = "kebab-case")]
+#[cbor(index_only)]
 pub enum NodeState {
     /// The node accepts replicas.
-    Active,
+    #[n(0)] Active,
     /// The node is running, but is being drained of its replicas.
-    Leaving,
+    #[n(1)] Leaving,
     /// The reconciler or an operator declared the node dead. Other nodes take over its replicas.
-    Dead,
+    #[n(2)] Dead,
 }
 
 impl fmt::Display for NodeState {
@@ -80,46 +86,49 @@ impl fmt::Display for NodeState {
 }
 
 /// A member of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ClusterNode {
     /// The node ID.
-    pub id: NodeId,
+    #[n(0)] pub id: NodeId,
     /// The advertised mesh address, as `host:port`.
-    pub address: String,
+    #[n(1)] pub address: String,
     /// The failure domain. A node with an empty zone is a failure domain of its own.
-    pub zone: String,
+    #[n(2)] pub zone: String,
     /// The hash of the node's public key.
-    pub key_hash: [u8; 32],
+    #[cbor(n(3), with = "as_bytes")] pub key_hash: [u8; 32],
     /// When the node joined: log time, in milliseconds since the Unix epoch.
-    pub admitted_ms: u64,
+    #[n(4)] pub admitted_ms: u64,
     /// Whether replicas may be placed on the node.
-    pub state: NodeState,
+    #[n(5)] pub state: NodeState,
 }
 
 /// The tombstone of a removed node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct FormerNode {
     /// The node ID, which is never reused.
-    pub id: NodeId,
+    #[n(0)] pub id: NodeId,
     /// The hash of the node's public key, which may not join again.
-    pub key_hash: [u8; 32],
+    #[cbor(n(1), with = "as_bytes")] pub key_hash: [u8; 32],
     /// When the node was removed: log time, in milliseconds since the Unix epoch.
-    pub removed_ms: u64,
+    #[n(2)] pub removed_ms: u64,
 }
 
 /// The record of a token that admits one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct JoinToken {
     /// The hash of the token's secret.
-    pub secret_hash: [u8; 32],
+    #[cbor(n(0), with = "as_bytes")] pub secret_hash: [u8; 32],
     /// The log time at which the token expires, in milliseconds since the Unix epoch.
-    pub expires_ms: u64,
+    #[n(1)] pub expires_ms: u64,
     /// The zone to assign to the joining node.
-    pub zone: Option<String>,
+    #[n(2)] pub zone: Option<String>,
     /// When the token was created: log time, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
+    #[n(3)] pub created_ms: u64,
     /// The node that joined with the token.
-    pub used_by: Option<NodeId>,
+    #[n(4)] pub used_by: Option<NodeId>,
 }
 
 impl JoinToken {
@@ -130,49 +139,44 @@ impl JoinToken {
 }
 
 /// The desired replicas of a shard.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Placement {
     /// The shard.
-    pub shard: ShardId,
+    #[n(0)] pub shard: ShardId,
     /// At least one node, without duplicates.
-    pub replicas: Vec<NodeId>,
+    #[n(1)] pub replicas: Vec<NodeId>,
     /// False until the shard is first placed. Until then, its only node bootstraps the Raft group.
-    pub bootstrapped: bool,
+    #[n(2)] pub bootstrapped: bool,
 }
 
 /// An account migration. The account's record names `from` until the cutover.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Migration {
     /// The account that is migrated.
-    pub account: AccountId,
+    #[n(0)] pub account: AccountId,
     /// The source shard.
-    pub from: ShardId,
+    #[n(1)] pub from: ShardId,
     /// The target shard.
-    pub to: ShardId,
+    #[n(2)] pub to: ShardId,
     /// The start in log time, in milliseconds since the Unix epoch. It also identifies the
     /// migration, so it is raised where necessary to exceed that of every earlier one.
-    pub started_ms: u64,
+    #[n(3)] pub started_ms: u64,
 }
-
-/// The cluster format of a directory that has recorded none. A format is a set of log entries, rows
-/// and files. It is used only after every node has said that it supports it (decision 074).
-pub const FORMAT_FIRST: u32 = 1;
-/// The cluster format that adds recompressed blobs and [`Rebalancing`].
-pub const FORMAT_RECOMPRESSION: u32 = 2;
-/// The highest cluster format that this program supports.
-pub const FORMAT_NEWEST: u32 = FORMAT_RECOMPRESSION;
 
 /// How far a recovery advances the ID counters. The lost end of the log may have assigned IDs that the
 /// shards know.
 const ID_MARGIN: u32 = 100_000;
 
 /// Which accounts the cluster migrates by itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Rebalancing {
     /// Whether shards with few accounts are filled from those with many.
-    pub automatic: bool,
+    #[n(0)] pub automatic: bool,
     /// The shards that are being emptied, and get no new accounts.
-    pub draining: Vec<ShardId>,
+    #[n(1)] pub draining: Vec<ShardId>,
 }
 
 impl Default for Rebalancing {

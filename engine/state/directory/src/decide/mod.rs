@@ -13,6 +13,7 @@ use crate::refusal::Refusal;
 use crate::store::rows::{Record, RecordName, Rows, audit_range, audit_row};
 use crate::store::tables::{Directory, DomainEntry, LocalPartEntry};
 use crate::view::View;
+use estafette_record::format::ClusterFormat;
 use estafette_types::{AccountId, DomainId, LocalPart, ShardId};
 use std::sync::Arc;
 
@@ -366,10 +367,7 @@ impl Draft<'_> {
             Change::SetMigrationRate { kib_per_second } => self.set_migration_rate(*kib_per_second),
             Change::ActivateFormat { format } => Ok(self.activate_format(*format)),
             Change::SetRebalancing(rebalancing) => self.set_rebalancing(rebalancing),
-            Change::ChangeFilter { scope, change } => self.change_filter(*scope, change, None),
-            Change::ChangeFilterOptions { scope, change, options } => {
-                self.change_filter(*scope, change, Some(options))
-            }
+            Change::ChangeFilter { scope, change } => self.change_filter(*scope, change),
             Change::SetBcc { account, local, to } => self.set_bcc(*account, local, to),
             Change::SetResponder { account, name, responder } => {
                 self.set_responder(*account, name, responder.as_deref())

@@ -6,14 +6,15 @@
 
 use crate::store::tables::Directory;
 use estafette_raft::NodeId;
+use estafette_record::{Decode, Encode};
 use estafette_types::{Domain, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 /// A private key, or a document that contains one. `Debug` does not reveal it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
 pub struct SecretText(String);
 
 impl SecretText {
@@ -35,122 +36,129 @@ impl fmt::Debug for SecretText {
 }
 
 /// A certificate chain with its private key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct StoredCertificate {
     /// The chain in PEM, starting with the server's certificate.
-    pub chain: String,
+    #[n(0)] pub chain: String,
     /// The private key in PEM.
-    pub key: SecretText,
+    #[n(1)] pub key: SecretText,
     /// The distinguished name of the issuer.
-    pub issuer: String,
+    #[n(2)] pub issuer: String,
     /// The start of the validity, in milliseconds since the Unix epoch.
-    pub not_before_ms: u64,
+    #[n(3)] pub not_before_ms: u64,
     /// The end of the validity, in milliseconds since the Unix epoch.
-    pub not_after_ms: u64,
+    #[n(4)] pub not_after_ms: u64,
     /// Whether an operator imported the certificate. ACME never replaces such a certificate.
-    pub imported: bool,
+    #[n(5)] pub imported: bool,
 }
 
 /// What prevented the issuance of a certificate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum IssuanceCause {
     /// The name does not point at this server, so no order was placed.
-    Dns,
+    #[n(0)] Dns,
     /// The order failed.
-    Order,
+    #[n(1)] Order,
     /// The CA reported a rate limit.
-    RateLimit,
+    #[n(2)] RateLimit,
 }
 
 /// The last failed attempt to obtain a certificate.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct IssuanceFailure {
     /// The class of the failure.
-    pub cause: IssuanceCause,
+    #[n(0)] pub cause: IssuanceCause,
     /// The explanation for the operator.
-    pub message: String,
+    #[n(1)] pub message: String,
     /// The number of failed orders since the last successful one.
-    pub failed_orders: u32,
+    #[n(2)] pub failed_orders: u32,
     /// The time of the attempt, in milliseconds since the Unix epoch.
-    pub at_ms: u64,
+    #[n(3)] pub at_ms: u64,
     /// The earliest time of the next automatic attempt, in milliseconds since the Unix epoch.
-    pub retry_ms: u64,
+    #[n(4)] pub retry_ms: u64,
 }
 
 /// The certificate of a host name, and the state of its issuance.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct CertifiedHost {
     /// The host name. That of an imported certificate may begin with `*.`.
-    pub name: String,
+    #[n(0)] pub name: String,
     /// The current certificate.
-    pub certificate: Option<StoredCertificate>,
+    #[n(1)] pub certificate: Option<StoredCertificate>,
     /// The key authorization of the pending ACME challenge (RFC 8555 §8.1), which is public.
-    pub challenge: Option<String>,
+    #[n(2)] pub challenge: Option<String>,
     /// The failure of the last attempt.
-    pub failure: Option<IssuanceFailure>,
+    #[n(3)] pub failure: Option<IssuanceFailure>,
     /// Whether a person has asked for an attempt that has not ended yet.
-    pub requested: bool,
+    #[n(4)] pub requested: bool,
 }
 
 /// The host names that a node takes from its settings.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NodeNames {
     /// The node's own host name.
-    pub hostname: String,
+    #[n(0)] pub hostname: String,
     /// The names for which the node needs certificates by ACME.
-    pub certificate_names: Vec<String>,
+    #[n(1)] pub certificate_names: Vec<String>,
 }
 
-/// The argument of [`crate::Change::Certificate`]. It is stored in the Raft log, so add new variants
-/// at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The argument of [`crate::Change::Certificate`].
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum CertificateChange {
     /// Stores a certificate under each of the names, which ends their attempts.
-    Store {
+    #[n(0)] Store {
         /// The host names.
-        names: Vec<String>,
+        #[n(0)] names: Vec<String>,
         /// The certificate.
-        certificate: Box<StoredCertificate>,
+        #[n(1)] certificate: Box<StoredCertificate>,
     },
     /// Removes the record of a name. An unknown name is ignored.
-    Remove {
+    #[n(1)] Remove {
         /// The host name.
-        name: String,
+        #[n(0)] name: String,
     },
     /// Asks for an immediate attempt to obtain certificates.
-    Request {
+    #[n(2)] Request {
         /// The host names.
-        names: Vec<String>,
+        #[n(0)] names: Vec<String>,
         /// The domain directly below which all the names lie. A domain administrator must give it.
-        domain: Option<DomainId>,
+        #[n(1)] domain: Option<DomainId>,
     },
     /// Publishes a challenge, so that any node can answer it.
-    Challenge {
+    #[n(3)] Challenge {
         /// The host name.
-        name: String,
+        #[n(0)] name: String,
         /// The key authorization.
-        key_authorization: String,
+        #[n(1)] key_authorization: String,
     },
     /// Ends an attempt without a certificate.
-    Fail {
+    #[n(4)] Fail {
         /// The host name.
-        name: String,
+        #[n(0)] name: String,
         /// The reason.
-        failure: IssuanceFailure,
+        #[n(1)] failure: IssuanceFailure,
     },
     /// Stores the account at a CA.
-    SetAccount {
+    #[n(5)] SetAccount {
         /// The URL of the CA's ACME directory.
-        authority: String,
+        #[n(0)] authority: String,
         /// The account's URL and private key.
-        credentials: SecretText,
+        #[n(1)] credentials: SecretText,
     },
     /// Records the host names of a node.
-    SetNodeNames {
+    #[n(6)] SetNodeNames {
         /// The node.
-        node: NodeId,
+        #[n(0)] node: NodeId,
         /// Its names.
-        names: NodeNames,
+        #[n(1)] names: NodeNames,
     },
 }
 
@@ -179,11 +187,13 @@ impl CertificateChange {
 }
 
 /// The content of a row.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum CertificateRecord {
-    Host(Box<CertifiedHost>),
-    Account { authority: String, credentials: SecretText },
-    Node { node: NodeId, names: NodeNames },
+    #[n(0)] Host(#[n(0)] Box<CertifiedHost>),
+    #[n(1)] Account { #[n(0)] authority: String, #[n(1)] credentials: SecretText },
+    #[n(2)] Node { #[n(0)] node: NodeId, #[n(1)] names: NodeNames },
 }
 
 /// Identifies a row.

@@ -9,16 +9,17 @@
 //! Keys are opaque here. The proposer has generated or validated them.
 
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::Domain;
-use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The most keys of one name, including retired ones.
 pub(crate) const DKIM_KEYS_MAX: usize = 32;
 
 /// A private key or a shared secret. `Debug` does not reveal it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SigningSecret(Vec<u8>);
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
+pub struct SigningSecret(#[cbor(n(0), with = "as_bytes")] Vec<u8>);
 
 impl SigningSecret {
     /// Wraps the bytes.
@@ -39,12 +40,14 @@ impl fmt::Debug for SigningSecret {
 }
 
 /// The type of a DKIM key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 pub enum DkimAlgorithm {
     /// RSA with SHA-256 (RFC 6376).
-    Rsa,
+    #[n(0)] Rsa,
     /// Ed25519 with SHA-256 (RFC 8463).
-    Ed25519,
+    #[n(1)] Ed25519,
 }
 
 impl DkimAlgorithm {
@@ -58,14 +61,16 @@ impl DkimAlgorithm {
 }
 
 /// The stage in the life of a DKIM key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum DkimState {
     /// The key waits for its record to appear in the DNS.
-    Pending,
+    #[n(0)] Pending,
     /// The key signs mail.
-    Active,
+    #[n(1)] Active,
     /// Another key has replaced it. Mail in transit may still carry its signatures.
-    Retired,
+    #[n(2)] Retired,
 }
 
 impl DkimState {
@@ -80,66 +85,70 @@ impl DkimState {
 }
 
 /// A stored DKIM key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DkimKey {
     /// The selector, in lower case (RFC 6376 §3.1).
-    pub selector: String,
+    #[n(0)] pub selector: String,
     /// The type of the key.
-    pub algorithm: DkimAlgorithm,
+    #[n(1)] pub algorithm: DkimAlgorithm,
     /// The private key in DER.
-    pub private_key: SigningSecret,
+    #[n(2)] pub private_key: SigningSecret,
     /// The bytes that `p=` publishes.
-    pub public_key: Vec<u8>,
+    #[cbor(n(3), with = "as_bytes")] pub public_key: Vec<u8>,
     /// Whether the key signs.
-    pub state: DkimState,
+    #[n(4)] pub state: DkimState,
     /// The log time of its creation or import, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
+    #[n(5)] pub created_ms: u64,
     /// The log time at which it entered its state.
-    pub since_ms: u64,
+    #[n(6)] pub since_ms: u64,
 }
 
 /// A key to add.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewDkimKey {
     /// The selector: one or more DNS labels.
-    pub selector: String,
+    #[n(0)] pub selector: String,
     /// The type of the key.
-    pub algorithm: DkimAlgorithm,
+    #[n(1)] pub algorithm: DkimAlgorithm,
     /// The private key in DER.
-    pub private_key: SigningSecret,
+    #[n(2)] pub private_key: SigningSecret,
     /// The bytes that `p=` publishes.
-    pub public_key: Vec<u8>,
+    #[cbor(n(3), with = "as_bytes")] pub public_key: Vec<u8>,
 }
 
 /// A change to the DKIM keys of one name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum DkimChange {
     /// Adds the first RSA key, which is active at once. It is refused with
     /// [`crate::Refusal::NameTaken`] if there is one, so of several nodes only one succeeds.
-    Initialize(NewDkimKey),
+    #[n(0)] Initialize(#[n(0)] NewDkimKey),
     /// Adds a pending key. An RSA key is active at once if there is no other.
-    Add {
+    #[n(1)] Add {
         /// The key.
-        key: NewDkimKey,
+        #[n(0)] key: NewDkimKey,
         /// Makes the key active in any case, and retires the one that it replaces.
-        activate: bool,
+        #[n(1)] activate: bool,
     },
     /// Activates a pending key whose record was found in the DNS.
-    Confirm {
+    #[n(2)] Confirm {
         /// The selector of the key.
-        selector: String,
+        #[n(0)] selector: String,
         /// The key that was found, because the selector may have been reused since the look-up.
-        public_key: Vec<u8>,
+        #[cbor(n(1), with = "as_bytes")] public_key: Vec<u8>,
     },
     /// Activates a pending or retired key without regard to the DNS.
-    Activate {
+    #[n(3)] Activate {
         /// The selector of the key.
-        selector: String,
+        #[n(0)] selector: String,
     },
     /// Deletes a key other than the active RSA key.
-    Remove {
+    #[n(4)] Remove {
         /// The selector of the key.
-        selector: String,
+        #[n(0)] selector: String,
     },
 }
 
@@ -154,10 +163,11 @@ impl DkimChange {
 }
 
 /// The stored keys of one name, oldest first.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DkimRecord {
-    pub(crate) name: Domain,
-    pub(crate) keys: Vec<DkimKey>,
+    #[n(0)] pub(crate) name: Domain,
+    #[n(1)] pub(crate) keys: Vec<DkimKey>,
 }
 
 impl DkimKey {

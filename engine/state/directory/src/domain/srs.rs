@@ -4,8 +4,8 @@
 
 use crate::domain::dkim::SigningSecret;
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::Domain;
-use serde::{Deserialize, Serialize};
 
 /// The most secrets. Each one makes a guessed hash more likely to be accepted.
 pub(crate) const SRS_SECRETS_MAX: usize = 8;
@@ -13,33 +13,36 @@ pub(crate) const SRS_SECRETS_MAX: usize = 8;
 pub(crate) const SRS_SECRET_MAX_BYTES: u64 = 1024;
 
 /// How the senders of forwarded mail are rewritten.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SrsSettings {
     /// Whether senders are left unchanged. Bounces to earlier addresses are returned even so.
-    pub disabled: bool,
+    #[n(0)] pub disabled: bool,
     /// The domain of rewritten senders; `None` for the domain of the forwarding address.
-    pub domain: Option<Domain>,
+    #[n(1)] pub domain: Option<Domain>,
     /// The first secret makes new addresses, and all are accepted. There is none until one is
     /// needed.
-    pub secrets: Vec<SigningSecret>,
+    #[n(2)] pub secrets: Vec<SigningSecret>,
 }
 
 /// A change to the [`SrsSettings`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum SrsChange {
     /// Sets the first secret. It is refused with [`crate::Refusal::NameTaken`] if there is one, so
     /// of several nodes only one succeeds.
-    Initialize(SigningSecret),
+    #[n(0)] Initialize(#[n(0)] SigningSecret),
     /// Puts secrets in front of the present ones.
-    AddSecrets(Vec<SigningSecret>),
+    #[n(1)] AddSecrets(#[n(0)] Vec<SigningSecret>),
     /// Deletes all secrets but the first.
-    RemoveOldSecrets,
+    #[n(2)] RemoveOldSecrets,
     /// Updates the settings. `None` leaves a field unchanged.
-    Update {
+    #[n(3)] Update {
         /// Whether senders are rewritten.
-        enabled: Option<bool>,
+        #[n(0)] enabled: Option<bool>,
         /// The SRS domain; `Some(None)` removes it.
-        domain: Option<Option<Domain>>,
+        #[cbor(n(1), with = "nested_option")] domain: Option<Option<Domain>>,
     },
 }
 

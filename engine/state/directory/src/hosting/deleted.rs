@@ -4,47 +4,50 @@ use super::HostingChange;
 use crate::domain::dkim::DkimRecord;
 use crate::model::{Account, Alias, HostedDomain};
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Domain, DomainId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Who deleted something, and when.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DeletionNote {
     /// Log time, in milliseconds since the Unix epoch.
-    pub time_ms: u64,
+    #[n(0)] pub time_ms: u64,
     /// A username, `console` or `system`.
-    pub by: String,
+    #[n(1)] pub by: String,
     /// Whether that actor had the permissions of an operator.
-    pub by_operator: bool,
+    #[n(2)] pub by_operator: bool,
 }
 
 /// An account as it was when it was deleted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DeletedAccount {
     /// The account.
-    pub account: Account,
+    #[n(0)] pub account: Account,
     /// The deletion.
-    pub note: DeletionNote,
+    #[n(1)] pub note: DeletionNote,
     /// Whether it went with its domain. It is then restored and purged only with the domain.
-    pub with_domain: bool,
+    #[n(2)] pub with_domain: bool,
     /// The target of a migration that the deletion aborted, which may hold a part of the mail.
-    pub(crate) migrating_to: Option<ShardId>,
+    #[n(3)] pub(crate) migrating_to: Option<ShardId>,
 }
 
 /// A domain as it was when it was deleted. Its accounts are separate records.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DeletedDomain {
     /// The domain.
-    pub domain: HostedDomain,
+    #[n(0)] pub domain: HostedDomain,
     /// The deletion.
-    pub note: DeletionNote,
+    #[n(1)] pub note: DeletionNote,
     /// The names of its domain aliases.
-    pub domain_aliases: Vec<Domain>,
+    #[n(2)] pub domain_aliases: Vec<Domain>,
     /// Its aliases, including the default addresses.
-    pub aliases: Vec<Alias>,
+    #[n(3)] pub aliases: Vec<Alias>,
     /// Keys are stored by name, and another customer may take the name.
-    pub(crate) dkim: Vec<DkimRecord>,
+    #[n(4)] pub(crate) dkim: Vec<DkimRecord>,
 }
 
 impl Directory {

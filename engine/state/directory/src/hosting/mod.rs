@@ -17,66 +17,68 @@ use crate::command::{Change, NewAccount, QuotaChoice};
 use crate::model::{HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role};
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Domain, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How long deleted accounts and domains are kept unless an operator says otherwise: 7 days.
 const KEEP_DEFAULT_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 
-/// The argument of [`Change::Hosting`]. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The argument of [`Change::Hosting`].
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum HostingChange {
     /// Like [`Change::DeleteAccount`], but keeps the mail and all settings for a restore.
-    DeleteAccount(AccountId),
+    #[n(0)] DeleteAccount(#[n(0)] AccountId),
     /// Like [`Change::DeleteDomain`], but keeps the mail and all settings for a restore.
-    DeleteDomain(DomainId),
+    #[n(1)] DeleteDomain(#[n(0)] DomainId),
     /// Brings back a deleted account, and its places in aliases, groups and forwards.
-    RestoreAccount(AccountId),
+    #[n(2)] RestoreAccount(#[n(0)] AccountId),
     /// Brings back a deleted domain with the accounts and aliases that it had.
-    RestoreDomain {
+    #[n(3)] RestoreDomain {
         /// The deleted domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// A plan to use in place of the one that it had.
-        plan: Option<PlanId>,
+        #[n(1)] plan: Option<PlanId>,
     },
     /// Forgets a deleted account. The reply names its mailboxes.
-    PurgeAccount(AccountId),
+    #[n(4)] PurgeAccount(#[n(0)] AccountId),
     /// Forgets a deleted domain and its accounts. The reply names their mailboxes.
-    PurgeDomain(DomainId),
+    #[n(5)] PurgeDomain(#[n(0)] DomainId),
     /// Sets how long deleted accounts and domains are kept, including those already deleted.
-    KeepDeleted {
+    #[n(6)] KeepDeleted {
         /// The time in milliseconds.
-        keep_ms: u64,
+        #[n(0)] keep_ms: u64,
     },
     /// Chooses whether a plan's storage limits real use or the sum of quotas.
-    Overcommit {
+    #[n(7)] Overcommit {
         /// The plan.
-        plan: PlanId,
+        #[n(0)] plan: PlanId,
         /// True if it limits real use.
-        allowed: bool,
+        #[n(1)] allowed: bool,
     },
     /// Records whether real use has reached the storage of an overcommitted plan.
-    StorageFull {
+    #[n(8)] StorageFull {
         /// The domain that holds the plan.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// Whether incoming mail is to be deferred.
-        full: bool,
+        #[n(1)] full: bool,
     },
     /// Sets or removes a domain's own host name for the manager.
-    ManagerHost {
+    #[n(9)] ManagerHost {
         /// The domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// A name directly below the domain or one of its domain aliases.
-        host: Option<Domain>,
+        #[n(1)] host: Option<Domain>,
     },
     /// Chooses whether the accounts of a domain see each other in an address book.
-    AddressBook {
+    #[n(10)] AddressBook {
         /// The domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// True if they do.
-        enabled: bool,
+        #[n(1)] enabled: bool,
     },
 }
 
@@ -111,18 +113,20 @@ impl HostingChange {
     }
 }
 
-/// The content of a row. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The content of a row.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum HostingRecord {
-    DeletedAccount(Box<DeletedAccount>),
-    DeletedDomain(Box<DeletedDomain>),
+    #[n(0)] DeletedAccount(#[n(0)] Box<DeletedAccount>),
+    #[n(1)] DeletedDomain(#[n(0)] Box<DeletedDomain>),
     /// The places from which a deletion has taken an account.
-    References(AccountId, Vec<Reference>),
-    KeepDeleted(u64),
-    Overcommit(PlanId),
-    StorageFull(DomainId),
-    ManagerHost(DomainId, Domain),
-    NoAddressBook(DomainId),
+    #[n(2)] References(#[n(0)] AccountId, #[n(1)] Vec<Reference>),
+    #[n(3)] KeepDeleted(#[n(0)] u64),
+    #[n(4)] Overcommit(#[n(0)] PlanId),
+    #[n(5)] StorageFull(#[n(0)] DomainId),
+    #[n(6)] ManagerHost(#[n(0)] DomainId, #[n(1)] Domain),
+    #[n(7)] NoAddressBook(#[n(0)] DomainId),
 }
 
 /// Identifies a row.

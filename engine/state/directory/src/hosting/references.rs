@@ -10,39 +10,24 @@ use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, AliasOptions, CatchAll, Destination, Forwarding, HostedDomain};
 use crate::store::rows::{Record, RecordName, Rows};
 use crate::store::tables::{Directory, LocalPartEntry};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// A place in which an account was a destination. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A place in which an account was a destination.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Reference {
     /// `alias` has no destinations. `emptied` says that it lost its last one, so that it was
     /// deleted or fell back to the administrator.
-    Alias {
-        alias: Alias,
-        emptied: bool,
-    },
-    Member {
-        group: AccountId,
-    },
-    Forward {
-        from: AccountId,
-        keep_copy: bool,
-    },
-    Bcc {
-        of: AccountId,
-        local: String,
-    },
-    AutoReplyRule {
-        of: AccountId,
-        name: String,
-    },
+    #[n(0)] Alias { #[n(0)] alias: Alias, #[n(1)] emptied: bool },
+    #[n(1)] Member { #[n(0)] group: AccountId },
+    #[n(2)] Forward { #[n(0)] from: AccountId, #[n(1)] keep_copy: bool },
+    #[n(3)] Bcc { #[n(0)] of: AccountId, #[n(1)] local: String },
+    #[n(4)] AutoReplyRule { #[n(0)] of: AccountId, #[n(1)] name: String },
     /// The account itself, or an alias that went with it.
-    CatchAll {
-        domain: DomainId,
-        to: CatchAll,
-    },
+    #[n(5)] CatchAll { #[n(0)] domain: DomainId, #[n(1)] to: CatchAll },
 }
 
 /// References, each with the account that it leads to.

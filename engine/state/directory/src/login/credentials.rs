@@ -13,6 +13,7 @@ use crate::login::scram::{ScramChange, ScramParameters, ScramVerifiers};
 use crate::model::Role;
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, Address, Username};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +27,9 @@ pub const RESET_LINKS_MAX: usize = 3;
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// The digest of a random secret. `Debug` does not reveal it.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Digest(pub [u8; 32]);
+#[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
+pub struct Digest(#[cbor(n(0), with = "as_bytes")] pub [u8; 32]);
 
 impl fmt::Debug for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -36,8 +38,9 @@ impl fmt::Debug for Digest {
 }
 
 /// The shared secret of TOTP, of 160 bits (RFC 4226 §4). `Debug` does not reveal it.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TotpSecret(pub [u8; 20]);
+#[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
+pub struct TotpSecret(#[cbor(n(0), with = "as_bytes")] pub [u8; 20]);
 
 impl fmt::Debug for TotpSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -46,63 +49,69 @@ impl fmt::Debug for TotpSecret {
 }
 
 /// A confirmed TOTP generator (RFC 6238) with its recovery codes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SecondFactor {
     /// The secret that the generator shares with the server.
-    pub secret: TotpSecret,
+    #[n(0)] pub secret: TotpSecret,
     /// When it was enabled, in log time.
-    pub created_ms: u64,
+    #[n(1)] pub created_ms: u64,
     /// The unused recovery codes.
-    pub recovery_codes: Vec<Digest>,
+    #[n(2)] pub recovery_codes: Vec<Digest>,
 }
 
 /// A protocol that accepts app passwords.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 pub enum AppProtocol {
     /// IMAP.
-    Imap,
+    #[n(0)] Imap,
     /// POP3.
-    Pop3,
+    #[n(1)] Pop3,
     /// SMTP submission.
-    Submission,
+    #[n(2)] Submission,
     /// HTTP Basic authentication.
-    Http,
+    #[n(3)] Http,
     /// ManageSieve.
-    ManageSieve,
+    #[n(4)] ManageSieve,
     /// JMAP.
-    Jmap,
+    #[n(5)] Jmap,
     /// CardDAV and CalDAV.
-    Dav,
+    #[n(6)] Dav,
 }
 
 /// A generated password for one application.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AppPassword {
     /// Unique within the account, and never reused.
-    pub id: u32,
+    #[n(0)] pub id: u32,
     /// The name that the owner gave it.
-    pub name: String,
+    #[n(1)] pub name: String,
     /// The protocols that accept it; at least one.
-    pub protocols: BTreeSet<AppProtocol>,
+    #[n(2)] pub protocols: BTreeSet<AppProtocol>,
     /// The digest of the password.
-    pub digest: Digest,
+    #[n(3)] pub digest: Digest,
     /// The creation time, in log time.
-    pub created_ms: u64,
+    #[n(4)] pub created_ms: u64,
     /// The last recorded use, in log time; 0 for never. Nodes record at most one use per day.
-    pub used_ms: u64,
+    #[n(5)] pub used_ms: u64,
 }
 
 /// What a single-use link allows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum LinkPurpose {
     /// Replacing a forgotten password.
-    Reset,
+    #[n(0)] Reset,
     /// Setting a password on an administrator's invitation.
-    Invitation,
+    #[n(1)] Invitation,
     /// Confirming a recovery address.
-    RecoveryAddress,
+    #[n(2)] RecoveryAddress,
     /// Creating an operator.
-    Setup,
+    #[n(3)] Setup,
 }
 
 impl LinkPurpose {
@@ -117,16 +126,17 @@ impl LinkPurpose {
 }
 
 /// An unused single-use link.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SingleUseLink {
     /// What the link allows.
-    pub purpose: LinkPurpose,
+    #[n(0)] pub purpose: LinkPurpose,
     /// The digest of its token.
-    pub digest: Digest,
+    #[n(1)] pub digest: Digest,
     /// The only recipient of the link; `None` if it was handed to its creator.
-    pub sent_to: Option<Address>,
+    #[n(2)] pub sent_to: Option<Address>,
     /// The creation time, in log time.
-    pub created_ms: u64,
+    #[n(3)] pub created_ms: u64,
 }
 
 impl SingleUseLink {
@@ -137,20 +147,21 @@ impl SingleUseLink {
 }
 
 /// The credentials of one account besides its password.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AccountCredentials {
     /// The second factor, if it is on.
-    pub second_factor: Option<SecondFactor>,
+    #[n(0)] pub second_factor: Option<SecondFactor>,
     /// The app passwords, oldest first.
-    pub app_passwords: Vec<AppPassword>,
+    #[n(1)] pub app_passwords: Vec<AppPassword>,
     /// The ID of the newest app password ever created.
-    pub last_app_password: u32,
+    #[n(2)] pub last_app_password: u32,
     /// The confirmed address that receives reset links.
-    pub recovery_address: Option<Address>,
+    #[n(3)] pub recovery_address: Option<Address>,
     /// Whether the next sign-in must replace the password.
-    pub must_change_password: bool,
+    #[n(4)] pub must_change_password: bool,
     /// The unused links, which may have expired.
-    pub links: Vec<SingleUseLink>,
+    #[n(5)] pub links: Vec<SingleUseLink>,
 }
 
 impl AccountCredentials {
@@ -161,10 +172,11 @@ impl AccountCredentials {
 }
 
 /// The credential state of the whole cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ClusterCredentials {
-    pub(crate) second_factor_roles: BTreeSet<Role>,
-    pub(crate) setup_link: Option<SingleUseLink>,
+    #[n(0)] pub(crate) second_factor_roles: BTreeSet<Role>,
+    #[n(1)] pub(crate) setup_link: Option<SingleUseLink>,
 }
 
 #[derive(Debug, Default, PartialEq)]
@@ -175,84 +187,88 @@ pub(crate) struct CredentialTables {
     pub(crate) scram_parameters: Option<ScramParameters>,
 }
 
-/// A change to credentials. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to credentials.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum CredentialChange {
     /// Changes the credentials of one account.
-    Account(AccountId, CredentialEdit),
+    #[n(0)] Account(#[n(0)] AccountId, #[n(1)] CredentialEdit),
     /// Records that these app passwords were used now. Unknown ones are ignored.
-    RecordUse(Vec<(AccountId, u32)>),
+    #[n(1)] RecordUse(#[n(0)] Vec<(AccountId, u32)>),
     /// Sets the roles that must use a second factor.
-    RequireSecondFactor(BTreeSet<Role>),
+    #[n(2)] RequireSecondFactor(#[n(0)] BTreeSet<Role>),
     /// Creates the set-up link, which replaces an earlier one.
-    CreateSetupLink(Digest),
+    #[n(3)] CreateSetupLink(#[n(0)] Digest),
     /// Uses the set-up link to create an operator.
-    UseSetupLink {
+    #[n(4)] UseSetupLink {
         /// The digest of the token.
-        digest: Digest,
+        #[n(0)] digest: Digest,
         /// The login name.
-        username: Username,
+        #[n(1)] username: Username,
         /// The person's full name.
-        real_name: String,
+        #[n(2)] real_name: String,
         /// The hash of the password.
-        password_hash: PasswordHash,
+        #[n(3)] password_hash: PasswordHash,
     },
     /// Changes the SCRAM verifiers.
-    Scram(ScramChange),
+    #[n(5)] Scram(#[n(0)] ScramChange),
     /// Replaces an imported hash by the result of [`crate::login::password::Hasher::upgrade`].
-    UpgradePassword(AccountId, PasswordHash),
+    #[n(6)] UpgradePassword(#[n(0)] AccountId, #[n(1)] PasswordHash),
 }
 
-/// A change to the credentials of one account. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to the credentials of one account.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum CredentialEdit {
     /// Switches the second factor on, after the proposer has verified a code.
-    EnableSecondFactor {
+    #[n(0)] EnableSecondFactor {
         /// The shared secret.
-        secret: TotpSecret,
+        #[n(0)] secret: TotpSecret,
         /// The first recovery codes.
-        recovery_codes: Vec<Digest>,
+        #[n(1)] recovery_codes: Vec<Digest>,
     },
     /// Switches the second factor off.
-    RemoveSecondFactor,
+    #[n(1)] RemoveSecondFactor,
     /// Replaces all recovery codes.
-    ReplaceRecoveryCodes(Vec<Digest>),
+    #[n(2)] ReplaceRecoveryCodes(#[n(0)] Vec<Digest>),
     /// Deletes a recovery code, or is refused if the account does not have it.
-    UseRecoveryCode(Digest),
+    #[n(3)] UseRecoveryCode(#[n(0)] Digest),
     /// Adds an app password.
-    CreateAppPassword {
+    #[n(4)] CreateAppPassword {
         /// A name that no other app password of the account has.
-        name: String,
+        #[n(0)] name: String,
         /// The protocols that accept it.
-        protocols: BTreeSet<AppProtocol>,
+        #[n(1)] protocols: BTreeSet<AppProtocol>,
         /// The digest of the password.
-        digest: Digest,
+        #[n(2)] digest: Digest,
     },
     /// Deletes the app password with this ID.
-    RevokeAppPassword(u32),
+    #[n(5)] RevokeAppPassword(#[n(0)] u32),
     /// Sets whether the next sign-in must replace the password.
-    RequirePasswordChange(bool),
+    #[n(6)] RequirePasswordChange(#[n(0)] bool),
     /// Creates a reset link, which the proposer sends to this confirmed recovery address.
-    RequestReset(Digest, Address),
+    #[n(7)] RequestReset(#[n(0)] Digest, #[n(1)] Address),
     /// Creates an invitation, which replaces an earlier one. The address is its only recipient.
-    Invite(Digest, Option<Address>),
+    #[n(8)] Invite(#[n(0)] Digest, #[n(1)] Option<Address>),
     /// Deletes the invitation.
-    RevokeInvitation,
+    #[n(9)] RevokeInvitation,
     /// Uses a reset link or an invitation to set the password.
-    UsePasswordLink {
+    #[n(10)] UsePasswordLink {
         /// The digest of the token.
-        digest: Digest,
+        #[n(0)] digest: Digest,
         /// The hash of the new password.
-        password_hash: PasswordHash,
+        #[n(1)] password_hash: PasswordHash,
         /// Whether the address that received the link becomes the recovery address.
-        keep_address: bool,
+        #[n(2)] keep_address: bool,
     },
     /// Creates the link that confirms a new recovery address. The old address stays until then.
-    ProposeRecoveryAddress(Digest, Address),
+    #[n(11)] ProposeRecoveryAddress(#[n(0)] Digest, #[n(1)] Address),
     /// Uses the link of [`CredentialEdit::ProposeRecoveryAddress`].
-    ConfirmRecoveryAddress(Digest),
+    #[n(12)] ConfirmRecoveryAddress(#[n(0)] Digest),
     /// Removes the recovery address, also one that awaits its confirmation.
-    RemoveRecoveryAddress,
+    #[n(13)] RemoveRecoveryAddress,
 }
 
 impl CredentialChange {
@@ -311,30 +327,32 @@ impl CredentialEdit {
     }
 }
 
-/// Why a [`CredentialChange`] was refused. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+/// Why a [`CredentialChange`] was refused.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[cbor(index_only)]
 pub enum CredentialRefusal {
     /// The link is unknown, used, replaced or expired.
     #[error("the link has expired or was already used; ask for a new one")]
-    InvalidLink,
+    #[n(0)] InvalidLink,
     /// The account has [`RESET_LINKS_MAX`] valid reset links.
     #[error("the account has too many unused reset links; try again in an hour")]
-    TooManyLinks,
+    #[n(1)] TooManyLinks,
     /// The second factor is already on.
     #[error("the account already has a second factor; switch it off first")]
-    SecondFactorExists,
+    #[n(2)] SecondFactorExists,
     /// The second factor is off.
     #[error("the account has no second factor")]
-    NoSecondFactor,
+    #[n(3)] NoSecondFactor,
     /// The recovery code is unknown or used.
     #[error("the code is wrong or was already used")]
-    WrongCode,
+    #[n(4)] WrongCode,
     /// The account has no app password with this ID.
     #[error("the account has no such app password")]
-    UnknownAppPassword,
+    #[n(5)] UnknownAppPassword,
     /// An app password would work nowhere.
     #[error("choose at least one protocol")]
-    NoProtocols,
+    #[n(6)] NoProtocols,
 }
 
 impl CredentialRefusal {

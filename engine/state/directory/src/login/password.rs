@@ -9,8 +9,8 @@ pub use crate::login::imported_password::{ImportedPasswordError, check_imported}
 use argon2::password_hash::{Output, PasswordHasher, SaltString};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use crossbeam_queue::ArrayQueue;
+use estafette_record::{Decode, Encode};
 use estafette_types::Username;
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::sync::Arc;
 use unicode_normalization::UnicodeNormalization;
@@ -44,7 +44,8 @@ const COMMON: &str = include_str!("../../data/common-passwords.txt");
 /// A hash that came from another server is `#TAG#{SCHEME}hash`, and `#TAG#` and a PHC string after
 /// its upgrade. The tag is random. Hashes with the same tag are equal, so an upgrade is not a change
 /// of the password, which would end sessions and revoke tokens.
-#[derive(Clone, Eq, Serialize, Deserialize)]
+#[derive(Clone, Eq, Encode, Decode)]
+#[cbor(transparent)]
 pub struct PasswordHash(Box<str>);
 
 impl PartialEq for PasswordHash {

@@ -9,35 +9,39 @@ use crate::login::credentials::{AccountCredentials, Digest};
 use crate::login::password::PasswordHash;
 use crate::model::Account;
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode};
 use estafette_types::AccountId;
-use serde::{Deserialize, Serialize};
 use std::num::NonZeroU32;
 
 /// The values from which all verifiers of a cluster are derived.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ScramParameters {
     /// The random key from which the salts of known and unknown login names are computed.
-    pub salt_key: Digest,
+    #[n(0)] pub salt_key: Digest,
     /// The iteration count of PBKDF2.
-    pub iterations: NonZeroU32,
+    #[n(1)] pub iterations: NonZeroU32,
 }
 
 /// A verifier (RFC 5802 §3). `Debug` does not reveal it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ScramKeys {
     /// `StoredKey`
-    pub stored_key: Digest,
+    #[n(0)] pub stored_key: Digest,
     /// `ServerKey`
-    pub server_key: Digest,
+    #[n(1)] pub server_key: Digest,
 }
 
-/// The secret that a verifier was derived from. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The secret that a verifier was derived from.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum ScramSecret {
     /// The account's own password, which has this hash.
-    Password(PasswordHash),
+    #[n(0)] Password(#[n(0)] PasswordHash),
     /// The app password with this ID.
-    AppPassword(u32),
+    #[n(1)] AppPassword(#[n(0)] u32),
 }
 
 impl ScramSecret {
@@ -57,15 +61,17 @@ impl ScramSecret {
 /// The verifiers of one account, at most one for each secret.
 pub(crate) type ScramVerifiers = Vec<(ScramSecret, ScramKeys)>;
 
-/// A change to the verifiers. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to the verifiers.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum ScramChange {
     /// Sets the parameters, unless they are set already.
-    Init(ScramParameters),
+    #[n(0)] Init(#[n(0)] ScramParameters),
     /// Stores a verifier. It is ignored if the account no longer has the secret.
-    Store(AccountId, ScramSecret, ScramKeys),
+    #[n(1)] Store(#[n(0)] AccountId, #[n(1)] ScramSecret, #[n(2)] ScramKeys),
     /// Deletes all verifiers, also those of deleted accounts that can still be restored.
-    DeleteAll,
+    #[n(2)] DeleteAll,
 }
 
 impl Directory {

@@ -9,8 +9,8 @@
 use crate::login::password::PasswordHash;
 use crate::model::{Account, Role};
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -19,128 +19,138 @@ pub const API_TOKENS_MAX: usize = 50;
 /// The most accounts that one account links to.
 pub const ACCOUNT_LINKS_MAX: usize = 20;
 
-/// A part of the API to which a token can be restricted. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A part of the API to which a token can be restricted.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 pub enum TokenArea {
     /// Accounts with their settings and sessions.
-    Accounts,
+    #[n(0)] Accounts,
     /// Aliases and catch-alls.
-    Aliases,
+    #[n(1)] Aliases,
     /// Domains, plans, DNS records and DKIM keys.
-    Domains,
+    #[n(2)] Domains,
     /// The spam filter and the quarantine.
-    Filter,
+    #[n(3)] Filter,
     /// The message log, statistics, reports and the audit log.
-    Logs,
+    #[n(4)] Logs,
     /// Mailboxes and their messages.
-    Mail,
+    #[n(5)] Mail,
     /// The queue and the sending limits.
-    Queue,
+    #[n(6)] Queue,
     /// Nodes, certificates and status.
-    Cluster,
+    #[n(7)] Cluster,
     /// Support tickets.
-    Tickets,
+    #[n(8)] Tickets,
     /// The Prometheus endpoint.
-    Metrics,
+    #[n(9)] Metrics,
     /// JMAP, which reads and sends the mail of the token's own account.
-    Jmap,
+    #[n(10)] Jmap,
     /// CardDAV and CalDAV of the token's own account.
-    Dav,
+    #[n(11)] Dav,
 }
 
 /// The restrictions of a token, which apply in addition to the present rights of its account.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct TokenScope {
     /// Whether only `GET` and `HEAD` are allowed.
-    pub read_only: bool,
+    #[n(0)] pub read_only: bool,
     /// The allowed areas; `None` allows all but [`TokenArea::Jmap`] and [`TokenArea::Dav`].
-    pub areas: Option<BTreeSet<TokenArea>>,
+    #[n(1)] pub areas: Option<BTreeSet<TokenArea>>,
     /// The only domain, with its subdomains, that the token reaches.
-    pub domain: Option<DomainId>,
+    #[n(2)] pub domain: Option<DomainId>,
 }
 
 /// An API token.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ApiToken {
     /// A random number that names the token in public.
-    pub id: u32,
+    #[n(0)] pub id: u32,
     /// The BLAKE3 hash of the token.
-    pub hash: [u8; 32],
+    #[cbor(n(1), with = "as_bytes")] pub hash: [u8; 32],
     /// What the token is used for.
-    pub name: String,
+    #[n(2)] pub name: String,
     /// The restrictions.
-    pub scope: TokenScope,
+    #[n(3)] pub scope: TokenScope,
     /// The log time of creation, in milliseconds since the Unix epoch. Ignored in a change.
-    pub created_ms: u64,
+    #[n(4)] pub created_ms: u64,
     /// The end of validity, in milliseconds since the Unix epoch.
-    pub expires_ms: Option<u64>,
+    #[n(5)] pub expires_ms: Option<u64>,
 }
 
 /// The permission to switch to another account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AccountLink {
     /// The other account.
-    pub to: AccountId,
+    #[n(0)] pub to: AccountId,
     /// The other account's standing when the link was made. The link does not reach a higher one.
-    pub standing: Standing,
+    #[n(1)] pub standing: Standing,
     /// The log time of creation, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
+    #[n(2)] pub created_ms: u64,
 }
 
 /// How much power an account has over others, in ascending order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Standing {
     /// None.
-    Owner,
+    #[n(0)] Owner,
     /// Some rights in a domain.
-    Delegate,
+    #[n(1)] Delegate,
     /// All rights in at least one domain.
-    Administrator,
+    #[n(2)] Administrator,
     /// All rights.
-    Operator,
+    #[n(3)] Operator,
 }
 
 /// The sign-in state of one account.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SignInRecord {
     /// Changes whenever all web sessions of the account must end.
-    pub epoch: u64,
+    #[n(0)] pub epoch: u64,
     /// Whether a web sign-in ends the account's other web sessions.
-    pub single_session: bool,
+    #[n(1)] pub single_session: bool,
     /// The API tokens, oldest first.
-    pub tokens: Vec<ApiToken>,
+    #[n(2)] pub tokens: Vec<ApiToken>,
     /// The accounts to which this one can switch, oldest first.
-    pub links: Vec<AccountLink>,
+    #[n(3)] pub links: Vec<AccountLink>,
     /// The password of the shared sign-in, which leads to a choice among this account and `links`.
-    pub shared_password: Option<PasswordHash>,
+    #[n(4)] pub shared_password: Option<PasswordHash>,
 }
 
-/// A change to a [`SignInRecord`]. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to a [`SignInRecord`].
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum SignInChange {
     /// Adds an API token. Idempotent.
-    CreateToken(ApiToken),
+    #[n(0)] CreateToken(#[n(0)] ApiToken),
     /// Removes an API token. Idempotent.
-    RevokeToken {
+    #[n(1)] RevokeToken {
         /// The token's [`ApiToken::id`].
-        id: u32,
+        #[n(0)] id: u32,
     },
     /// Adds or renews a link. The proposer has verified the other account's credentials.
-    Link {
+    #[n(2)] Link {
         /// The other account.
-        to: AccountId,
+        #[n(0)] to: AccountId,
         /// The hash against which the password was verified, which must still be current.
-        verified: PasswordHash,
+        #[n(1)] verified: PasswordHash,
     },
     /// Removes the links between two accounts, in both directions. Idempotent.
-    Unlink {
+    #[n(3)] Unlink {
         /// The other account.
-        other: AccountId,
+        #[n(0)] other: AccountId,
     },
     /// Sets or removes the password of the shared sign-in.
-    SetSharedPassword(Option<PasswordHash>),
+    #[n(4)] SetSharedPassword(#[n(0)] Option<PasswordHash>),
     /// Allows only one web session at a time, or any number.
-    SetSingleSession(bool),
+    #[n(5)] SetSingleSession(#[n(0)] bool),
 }
 
 impl SignInChange {

@@ -3,7 +3,8 @@
 //! An account inherits unset fields from its domain, and the domain from the cluster. The
 //! allowlists and denylists of all three levels apply, unless a policy ignores the allowlists above it.
 
-use crate::policy::filter_options::FilterOptions;
+use crate::policy::filter_options::{FilterOptions, FilterOptionsChange};
+use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,75 +19,83 @@ pub(crate) const ENTRY_MAX_BYTES: usize = 320;
 pub(crate) const STAGES_MAX: usize = 100;
 
 /// The level at which a policy applies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[cbor(flat)]
 pub enum FilterScope {
     /// All accounts.
-    Cluster,
+    #[n(0)] Cluster,
     /// The accounts of one domain.
-    Domain(DomainId),
+    #[n(1)] Domain(#[n(0)] DomainId),
     /// One account.
-    Account(AccountId),
+    #[n(2)] Account(#[n(0)] AccountId),
 }
 
 /// The action for a message that is classified as spam.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 #[serde(rename_all = "kebab-case")]
+#[cbor(index_only)]
 pub enum SpamMode {
     /// Deliver it to the Junk folder.
     #[default]
-    Junk,
+    #[n(0)] Junk,
     /// Quarantine it until it is released or expires.
-    Quarantine,
+    #[n(1)] Quarantine,
     /// Deliver it with a tag before its subject.
-    Tag,
+    #[n(2)] Tag,
     /// Discard it. Only an account's own policy may choose this.
-    Delete,
+    #[n(3)] Delete,
 }
 
 /// A spam filter policy. Fields that are `None` are inherited.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct FilterPolicy {
     /// The action for spam.
-    pub mode: Option<SpamMode>,
+    #[n(0)] pub mode: Option<SpamMode>,
     /// The spam threshold, in tenths of a score point.
-    pub threshold_tenths: Option<u16>,
+    #[n(1)] pub threshold_tenths: Option<u16>,
     /// The sensitivity setting of the Bayes classifier, from 1 to 7.
-    pub level: Option<u8>,
+    #[n(2)] pub level: Option<u8>,
     /// Filter stages that are explicitly enabled or disabled, by name.
-    pub stages: BTreeMap<String, bool>,
+    #[n(3)] pub stages: BTreeMap<String, bool>,
     /// The allowlist: sender addresses, domains and patterns with `*`.
-    pub allow: BTreeSet<String>,
+    #[n(4)] pub allow: BTreeSet<String>,
     /// The denylist, in the same form.
-    pub deny: BTreeSet<String>,
-    /// The further settings, which the row stores after the other fields.
-    #[serde(skip)]
-    pub options: FilterOptions,
+    #[n(5)] pub deny: BTreeSet<String>,
+    /// The settings that do not influence the score.
+    #[n(6)] pub options: FilterOptions,
 }
 
 /// The fields of a policy to update. `None` leaves a field unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct FilterChange {
     /// The action for spam; `Some(None)` inherits it.
-    pub mode: Option<Option<SpamMode>>,
+    #[cbor(n(0), with = "nested_option")] pub mode: Option<Option<SpamMode>>,
     /// The spam threshold in tenths; `Some(None)` inherits it.
-    pub threshold_tenths: Option<Option<u16>>,
+    #[cbor(n(1), with = "nested_option")] pub threshold_tenths: Option<Option<u16>>,
     /// The Bayes sensitivity; `Some(None)` inherits it.
-    pub level: Option<Option<u8>>,
+    #[cbor(n(2), with = "nested_option")] pub level: Option<Option<u8>>,
     /// Stages to enable or disable; `None` inherits the stage's state.
-    pub stages: Vec<(String, Option<bool>)>,
+    #[n(3)] pub stages: Vec<(String, Option<bool>)>,
     /// Entries to add to the allowlist.
-    pub allow: Vec<String>,
+    #[n(4)] pub allow: Vec<String>,
     /// Entries to add to the denylist.
-    pub deny: Vec<String>,
+    #[n(5)] pub deny: Vec<String>,
     /// Entries to remove from both lists.
-    pub unlist: Vec<String>,
+    #[n(6)] pub unlist: Vec<String>,
+    /// The options to update.
+    #[n(7)] pub options: FilterOptionsChange,
 }
 
 /// A stored policy with its scope.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FilterRecord {
-    pub(crate) scope: FilterScope,
-    pub(crate) policy: FilterPolicy,
+    #[n(0)] pub(crate) scope: FilterScope,
+    #[n(1)] pub(crate) policy: FilterPolicy,
 }
 
 /// Whether a list entry matches an address. An entry is an address, a domain (`example.org` or

@@ -10,6 +10,7 @@
 use crate::model::{Account, Destination, Role};
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
+use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,21 +20,23 @@ pub const STAFF_MAX: usize = 100;
 /// The highest limit on the aliases that an owner may create.
 pub const OWN_ALIASES_MAX: u32 = 1_000;
 
-/// A part of an administrator's work that can be delegated. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A part of an administrator's work that can be delegated.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Right {
     /// Creating, changing, opening and deleting accounts.
-    Accounts,
+    #[n(0)] Accounts,
     /// Aliases and the catch-all.
-    Aliases,
+    #[n(1)] Aliases,
     /// The spam filter's settings.
-    Filter,
+    #[n(2)] Filter,
     /// Quarantined mail.
-    Quarantine,
+    #[n(3)] Quarantine,
     /// The message log and the statistics.
-    Log,
+    #[n(4)] Log,
     /// Support tickets.
-    Tickets,
+    #[n(5)] Tickets,
 }
 
 impl Right {
@@ -43,27 +46,30 @@ impl Right {
 }
 
 /// What a delegate may do in one domain and its subdomains.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Delegation {
     /// At least one right.
-    pub rights: BTreeSet<Right>,
+    #[n(0)] pub rights: BTreeSet<Right>,
     /// Whether locked accounts are closed to the delegate.
-    pub locked_closed: bool,
+    #[n(1)] pub locked_closed: bool,
 }
 
-/// Something that the owner of an account may be forbidden to do. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// Something that the owner of an account may be forbidden to do.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Permission {
     /// Using the web pages and the API.
-    Manager,
+    #[n(0)] Manager,
     /// Changing the password.
-    ChangePassword,
+    #[n(1)] ChangePassword,
     /// Passing mail on to other customers' or remote domains.
-    ForwardOutside,
+    #[n(2)] ForwardOutside,
     /// Switching the mailbox, forwarding, the group and auto-replies on or off.
-    SwitchServices,
+    #[n(3)] SwitchServices,
     /// Changing the settings of the spam filter and the virus scan.
-    ChangeFilter,
+    #[n(4)] ChangeFilter,
 }
 
 impl Permission {
@@ -133,66 +139,73 @@ impl Permissions {
 }
 
 /// The permissions that are set on one account or domain. All others are inherited.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct PermissionChoices {
     /// The permissions that are given or withheld.
-    pub switches: BTreeMap<Permission, bool>,
+    #[n(0)] pub switches: BTreeMap<Permission, bool>,
     /// The number of aliases that an owner may create.
-    pub aliases: Option<u32>,
+    #[n(1)] pub aliases: Option<u32>,
 }
 
 /// Whose permissions are meant.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum PermissionScope {
     /// The defaults of the accounts of a domain and of its subdomains.
-    Domain(DomainId),
+    #[n(0)] Domain(#[n(0)] DomainId),
     /// One account.
-    Account(AccountId),
+    #[n(1)] Account(#[n(0)] AccountId),
 }
 
-/// A change to who may do what. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A change to who may do what.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum AccessChange {
     /// Makes an account of any domain an administrator of a domain, or ends that. Idempotent.
-    AssignAdministrator {
+    #[n(0)] AssignAdministrator {
         /// The administered domain.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// The administrator.
-        account: AccountId,
+        #[n(1)] account: AccountId,
         /// False removes the assignment.
-        assigned: bool,
+        #[n(2)] assigned: bool,
     },
     /// Appoints, changes or removes a delegate. Idempotent.
-    SetDelegate {
+    #[n(1)] SetDelegate {
         /// The domain in which the rights apply.
-        domain: DomainId,
+        #[n(0)] domain: DomainId,
         /// The delegate.
-        account: AccountId,
+        #[n(1)] account: AccountId,
         /// `None` removes the delegate.
-        delegation: Option<Delegation>,
+        #[n(2)] delegation: Option<Delegation>,
     },
     /// Sets permissions, or returns them to the inherited value.
-    ChangePermissions {
+    #[n(2)] ChangePermissions {
         /// Whose permissions they are.
-        scope: PermissionScope,
+        #[n(0)] scope: PermissionScope,
         /// The permissions to change; `None` inherits.
-        switches: Vec<(Permission, Option<bool>)>,
+        #[n(1)] switches: Vec<(Permission, Option<bool>)>,
         /// The number of aliases; `Some(None)` inherits.
-        aliases: Option<Option<u32>>,
+        #[cbor(n(2), with = "nested_option")] aliases: Option<Option<u32>>,
     },
     /// Only writes an audit entry, for something that an administrator did outside the directory.
-    Note(Activity),
+    #[n(3)] Note(#[n(0)] Activity),
 }
 
 /// An administrator's activity that does not change the directory.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[cbor(flat)]
 pub enum Activity {
     /// Looked at a part of somebody's account, such as `quarantine`.
-    Opened(AccountId, String),
+    #[n(0)] Opened(#[n(0)] AccountId, #[n(1)] String),
     /// Changed a part of somebody's account.
-    Changed(AccountId, String),
+    #[n(1)] Changed(#[n(0)] AccountId, #[n(1)] String),
     /// Acted on a part of the server, such as `queue`, with this request.
-    Operated(String, String),
+    #[n(2)] Operated(#[n(0)] String, #[n(1)] String),
 }
 
 impl AccessChange {
@@ -211,19 +224,20 @@ impl AccessChange {
     }
 }
 
-/// Why access was refused, for an actor who may know that the object exists. New variants go at the
-/// end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+/// Why access was refused, for an actor who may know that the object exists.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[cbor(flat)]
 pub enum Denial {
     /// The account is closed to the actor, or the address leads to such an account.
     #[error("this concerns an account that is locked or has administrative rights; ask an administrator")]
-    Closed,
+    #[n(0)] Closed,
     /// The owner lacks a permission.
     #[error("the account does not have the permission {}; ask an administrator", .0.name())]
-    NotPermitted(Permission),
+    #[n(1)] NotPermitted(#[n(0)] Permission),
     /// The account may not pass mail on to this username or address.
     #[error("{0} is outside the domain, and the account does not have the permission forward-outside")]
-    ForwardOutside(String),
+    #[n(2)] ForwardOutside(#[n(0)] String),
 }
 
 impl Denial {
@@ -237,11 +251,12 @@ impl Denial {
 }
 
 /// The assigned administrators, the delegates and the default permissions of one domain.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DomainAccess {
-    pub(crate) administrators: BTreeSet<AccountId>,
-    pub(crate) delegates: BTreeMap<AccountId, Delegation>,
-    pub(crate) defaults: PermissionChoices,
+    #[n(0)] pub(crate) administrators: BTreeSet<AccountId>,
+    #[n(1)] pub(crate) delegates: BTreeMap<AccountId, Delegation>,
+    #[n(2)] pub(crate) defaults: PermissionChoices,
 }
 
 impl DomainAccess {
@@ -251,11 +266,12 @@ impl DomainAccess {
 }
 
 /// What delegates have set for an account, and nobody has replaced since. Closing the account revokes it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Delegated {
-    pub(crate) password: bool,
+    #[n(0)] pub(crate) password: bool,
     /// Destinations of the forward, which may be paused.
-    pub(crate) forwards: BTreeSet<Destination>,
+    #[n(1)] pub(crate) forwards: BTreeSet<Destination>,
 }
 
 /// The records of this module, and their index.

@@ -47,8 +47,7 @@ impl Directory {
             | Change::CreateAccount { domain, .. }
             | Change::ChangeDomainSending { domain, .. }
             | Change::SetCatchAll { domain, .. } => Some(*domain),
-            Change::ChangeFilter { scope: FilterScope::Domain(domain), .. }
-            | Change::ChangeFilterOptions { scope: FilterScope::Domain(domain), .. } => Some(*domain),
+            Change::ChangeFilter { scope: FilterScope::Domain(domain), .. } => Some(*domain),
             Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
             Change::Certificate(CertificateChange::Request { domain, .. }) => *domain,
             Change::Hosting(change) => self.domain_of_hosting(change),
@@ -74,9 +73,6 @@ impl Directory {
     pub fn allowed(&self, actor: AccountId, change: &Change) -> Result<(), Refusal> {
         if let Change::Owner { account, change: OwnerChange::ReplaceSieve { script, .. } } = change {
             return self.allowed(actor, &Change::SetSieve { account: *account, rules: script.clone() });
-        }
-        if let Change::ChangeFilterOptions { scope, change, .. } = change {
-            return self.allowed(actor, &Change::ChangeFilter { scope: *scope, change: change.clone() });
         }
         let account = self.account(actor).ok_or(Refusal::NotAllowed)?;
         if self.block(account).is_some() {
@@ -247,7 +243,6 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::AbortMigration(Migration { account, .. })
         | Change::RestartMigration(Migration { account, .. })
         | Change::ChangeFilter { scope: FilterScope::Account(account), .. }
-        | Change::ChangeFilterOptions { scope: FilterScope::Account(account), .. }
         | Change::SetBcc { account, .. }
         | Change::SignIn { account, .. }
         | Change::SetResponder { account, .. }

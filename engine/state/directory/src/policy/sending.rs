@@ -9,8 +9,8 @@
 
 use crate::store::tables::Directory;
 pub use estafette_model::Language;
+use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, Domain, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The value of a limit that is never reached.
@@ -24,23 +24,25 @@ static DOMAIN_DEFAULTS: DomainSending = DomainSending::DEFAULT;
 static ACCOUNT_DEFAULTS: AccountSending =
     AccountSending { limits: SendingLimits::NONE, hold: None, released_ms: 0 };
 
-/// A quantity that can be limited. The order of the variants is part of the row format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A quantity that can be limited.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 pub enum SendingLimit {
     /// Messages with at least one remote recipient, in one hour.
-    MessagesPerHour,
+    #[n(0)] MessagesPerHour,
     /// Messages with at least one remote recipient, in 24 hours.
-    MessagesPerDay,
+    #[n(1)] MessagesPerDay,
     /// Remote recipients in one hour.
-    RecipientsPerHour,
+    #[n(2)] RecipientsPerHour,
     /// Remote recipients in 24 hours.
-    RecipientsPerDay,
+    #[n(3)] RecipientsPerDay,
     /// Remote recipients that the sending account has not written to before, in one hour.
-    NewRecipientsPerHour,
+    #[n(4)] NewRecipientsPerHour,
     /// Remote recipients that the sending account has not written to before, in 24 hours.
-    NewRecipientsPerDay,
+    #[n(5)] NewRecipientsPerDay,
     /// The size in bytes of a message to or from a domain. Accounts have no such limit.
-    MessageSize,
+    #[n(6)] MessageSize,
 }
 
 impl SendingLimit {
@@ -69,12 +71,13 @@ impl SendingLimit {
 }
 
 /// The limits that are set for one domain or account.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SendingLimits {
     /// Set by an operator. Each replaces the default of the settings file.
-    pub operator: BTreeMap<SendingLimit, u64>,
+    #[n(0)] pub operator: BTreeMap<SendingLimit, u64>,
     /// Set by a domain administrator. Each applies only while it is lower than the operator's.
-    pub administrator: BTreeMap<SendingLimit, u64>,
+    #[n(1)] pub administrator: BTreeMap<SendingLimit, u64>,
 }
 
 impl SendingLimits {
@@ -95,15 +98,17 @@ impl SendingLimits {
 pub type LimitChanges = Vec<(SendingLimit, Option<u64>)>;
 
 /// The `mode` of an MTA-STS policy (RFC 8461 §5).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum MtaStsMode {
     /// Senders treat the domain as having no policy.
-    None,
+    #[n(0)] None,
     /// Senders report TLS failures, but deliver nevertheless.
     #[default]
-    Testing,
+    #[n(1)] Testing,
     /// Senders deliver only over TLS with a valid certificate.
-    Enforce,
+    #[n(2)] Enforce,
 }
 
 impl MtaStsMode {
@@ -118,25 +123,27 @@ impl MtaStsMode {
 }
 
 /// The MTA-STS policy that is published for a hosted domain (RFC 8461 §3.2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MtaSts {
     /// What senders do when TLS fails.
-    pub mode: MtaStsMode,
+    #[n(0)] pub mode: MtaStsMode,
     /// How long senders may cache the policy. The default is one week.
-    pub max_age_seconds: u32,
+    #[n(1)] pub max_age_seconds: u32,
 }
 
 /// The sending settings of a domain. A subdomain has its own.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DomainSending {
     /// The limits on all accounts of the domain together, and on the message size.
-    pub limits: SendingLimits,
+    #[n(0)] pub limits: SendingLimits,
     /// The language of DSNs.
-    pub language: Language,
+    #[n(1)] pub language: Language,
     /// The name of the source address pool; `None` for the default pool.
-    pub pool: Option<String>,
+    #[n(2)] pub pool: Option<String>,
     /// The published MTA-STS policy.
-    pub mta_sts: MtaSts,
+    #[n(3)] pub mta_sts: MtaSts,
 }
 
 impl DomainSending {
@@ -155,40 +162,43 @@ impl Default for DomainSending {
 }
 
 /// The fields of [`DomainSending`] to update. `None` leaves a field unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct DomainSendingChange {
     /// The limits to set or remove.
-    pub limits: LimitChanges,
+    #[n(0)] pub limits: LimitChanges,
     /// The language of DSNs.
-    pub language: Option<Language>,
+    #[n(1)] pub language: Option<Language>,
     /// The source address pool, which only an operator may choose. `Some(None)` is the default pool.
-    pub pool: Option<Option<String>>,
+    #[cbor(n(2), with = "nested_option")] pub pool: Option<Option<String>>,
     /// The mode of the MTA-STS policy.
-    pub mta_sts_mode: Option<MtaStsMode>,
+    #[n(3)] pub mta_sts_mode: Option<MtaStsMode>,
     /// The lifetime of the MTA-STS policy.
-    pub mta_sts_max_age_seconds: Option<u32>,
+    #[n(4)] pub mta_sts_max_age_seconds: Option<u32>,
 }
 
 /// The hold on an account's outgoing mail, which is accepted and queued but not sent.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SendingHold {
     /// The start of the hold: log time, in milliseconds since the Unix epoch.
-    pub since_ms: u64,
+    #[n(0)] pub since_ms: u64,
     /// Who placed the hold: a username, `console`, or `system` for hijack detection.
-    pub by: String,
+    #[n(1)] pub by: String,
     /// The reason, for the operator.
-    pub reason: String,
+    #[n(2)] pub reason: String,
 }
 
 /// The sending settings of an account.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AccountSending {
     /// The account's limits. Those of its domain apply as well.
-    pub limits: SendingLimits,
+    #[n(0)] pub limits: SendingLimits,
     /// The hold on its outgoing mail, if any.
-    pub hold: Option<SendingHold>,
+    #[n(1)] pub hold: Option<SendingHold>,
     /// The log time at which the last hold ended; 0 for never.
-    pub released_ms: u64,
+    #[n(2)] pub released_ms: u64,
 }
 
 impl Directory {

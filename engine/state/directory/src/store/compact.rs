@@ -4,8 +4,8 @@
 //! long.
 
 use crate::store::rows::decode_record;
+use estafette_record::Record;
 use parking_lot::Mutex;
-use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::hash::{BuildHasher, Hash, RandomState};
@@ -53,7 +53,7 @@ fn place(id: u64) -> (u64, usize) {
     (id / PAGE as u64, usize::try_from(id % PAGE as u64).unwrap_or(0))
 }
 
-impl<T: DeserializeOwned> Table<T> {
+impl<T: Record> Table<T> {
     pub(crate) fn len(&self) -> usize {
         self.len
     }
@@ -151,7 +151,7 @@ impl<T> PartialEq for Table<T> {
     }
 }
 
-impl<T: DeserializeOwned + fmt::Debug> fmt::Debug for Table<T> {
+impl<T: Record + fmt::Debug> fmt::Debug for Table<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.ids_from(0).filter_map(|id| self.peek(id))).finish()
     }
@@ -250,7 +250,7 @@ mod tests {
     use proptest::prelude::*;
 
     fn row(text: &str) -> Vec<u8> {
-        crate::store::encoding::encode(1, "a text", &text).unwrap()
+        estafette_record::encode(text)
     }
 
     #[test]

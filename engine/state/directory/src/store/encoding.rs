@@ -1,62 +1,39 @@
-//! The encoding of commands, responses and records: a version byte, then postcard.
+//! The encoding of commands, responses and records (decision 076).
 
 use crate::command::{Applied, Command, Reply};
 use crate::error::Error;
-use serde::{Deserialize, Serialize};
-
-const COMMAND_VERSION: u8 = 1;
-const APPLIED_VERSION: u8 = 1;
+use estafette_record::{Record, encode};
 
 impl Command {
     /// Encodes the command for the Raft log.
-    ///
-    /// # Errors
-    /// [`Error::Encoding`] if serialization fails.
-    pub fn encode(&self) -> Result<Vec<u8>, Error> {
-        encode(COMMAND_VERSION, "a command", self)
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
     }
 
     /// Decodes a command from the Raft log.
     ///
     /// # Errors
-    /// [`Error::Version`] for an unknown version, and [`Error::Encoding`] for damaged bytes.
+    /// [`Error::Encoding`] for damaged bytes or an unknown change.
     pub fn decode(bytes: &[u8]) -> Result<Command, Error> {
-        decode(COMMAND_VERSION, "a command", bytes)
+        decode("a command", bytes)
     }
 }
 
 impl Reply {
     /// Encodes the response of a log entry.
-    ///
-    /// # Errors
-    /// [`Error::Encoding`] if serialization fails.
-    pub fn encode_applied(applied: &Applied) -> Result<Vec<u8>, Error> {
-        encode(APPLIED_VERSION, "a response", applied)
+    pub fn encode_applied(applied: &Applied) -> Vec<u8> {
+        encode(applied)
     }
 
     /// Decodes the response of a log entry.
     ///
     /// # Errors
-    /// [`Error::Version`] for an unknown version, and [`Error::Encoding`] for damaged bytes.
+    /// [`Error::Encoding`] for damaged bytes or an unknown response.
     pub fn decode_applied(bytes: &[u8]) -> Result<Applied, Error> {
-        decode(APPLIED_VERSION, "a response", bytes)
+        decode("a response", bytes)
     }
 }
 
-pub(crate) fn encode<T: Serialize>(version: u8, what: &'static str, value: &T) -> Result<Vec<u8>, Error> {
-    postcard::to_extend(value, vec![version]).map_err(|source| Error::Encoding { what, source })
-}
-
-pub(crate) fn decode<T: for<'a> Deserialize<'a>>(
-    known: u8,
-    what: &'static str,
-    bytes: &[u8],
-) -> Result<T, Error> {
-    let (version, rest) = bytes
-        .split_first()
-        .ok_or(Error::Encoding { what, source: postcard::Error::DeserializeUnexpectedEnd })?;
-    if *version != known {
-        return Err(Error::Version { what, version: *version });
-    }
-    postcard::from_bytes(rest).map_err(|source| Error::Encoding { what, source })
+pub(crate) fn decode<T: Record>(what: &'static str, bytes: &[u8]) -> Result<T, Error> {
+    estafette_record::decode(bytes).map_err(|source| Error::Encoding { what, source })
 }

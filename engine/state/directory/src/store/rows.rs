@@ -24,17 +24,15 @@ use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId
 use crate::policy::filter::{FilterRecord, FilterScope};
 use crate::policy::permissions::{Delegated, DomainAccess, PermissionChoices};
 use crate::policy::sending::{AccountSending, DomainSending};
-use crate::store::encoding::{decode, encode};
+use crate::store::encoding::decode;
 use estafette_raft::NodeId;
+use estafette_record::encode;
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Domain, DomainId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// The first byte of every directory key.
 const SPACE: u8 = b'd';
-/// The version of newly written rows.
-const ROW_VERSION: u8 = 1;
-
 /// A destination for rows: the transaction of a log entry.
 pub trait Rows {
     /// Writes a row.
@@ -86,8 +84,8 @@ pub(crate) fn membership_ranges() -> [Range<Vec<u8>>; 6] {
 }
 
 /// Decodes a row that was decoded before, or encoded by this program, and so cannot be invalid.
-pub(crate) fn decode_record<T: serde::de::DeserializeOwned>(value: &[u8]) -> Option<T> {
-    decode(ROW_VERSION, "a record", value).inspect_err(|error| debug_assert!(false, "{error}")).ok()
+pub(crate) fn decode_record<T: estafette_record::Record>(value: &[u8]) -> Option<T> {
+    decode("a record", value).inspect_err(|error| debug_assert!(false, "{error}")).ok()
 }
 
 #[derive(Clone, Copy)]
@@ -237,10 +235,11 @@ pub(crate) enum Record {
 }
 
 /// An alternative name of a domain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DomainAlias {
-    pub(crate) name: Domain,
-    pub(crate) domain: DomainId,
+    #[n(0)] pub(crate) name: Domain,
+    #[n(1)] pub(crate) domain: DomainId,
 }
 
 /// Identifies a record to delete.
@@ -327,108 +326,53 @@ impl Record {
     #[allow(clippy::too_many_lines, reason = "one arm for each kind")]
     pub(crate) fn row(&self) -> Result<(Vec<u8>, Vec<u8>), Error> {
         Ok(match self {
-            Record::Counters(r) => (Kind::Counters.key(&[]), encode(ROW_VERSION, "the row of counters", r)?),
-            Record::Settings(r) => (Kind::Settings.key(&[]), encode(ROW_VERSION, "the row of settings", r)?),
-            Record::Shards(r) => (Kind::Shards.key(&[]), encode(ROW_VERSION, "the row of shards", r)?),
-            Record::Plan(r) => (RecordName::Plan(r.id).key(), encode(ROW_VERSION, "a plan", r)?),
-            Record::Prefix(r) => (Kind::Prefix.key(r.name.as_bytes()), encode(ROW_VERSION, "a prefix", r)?),
-            Record::Domain(r) => (RecordName::Domain(r.id).key(), encode(ROW_VERSION, "a domain", r)?),
+            Record::Counters(r) => (Kind::Counters.key(&[]), encode(r)),
+            Record::Settings(r) => (Kind::Settings.key(&[]), encode(r)),
+            Record::Shards(r) => (Kind::Shards.key(&[]), encode(r)),
+            Record::Plan(r) => (RecordName::Plan(r.id).key(), encode(r)),
+            Record::Prefix(r) => (Kind::Prefix.key(r.name.as_bytes()), encode(r)),
+            Record::Domain(r) => (RecordName::Domain(r.id).key(), encode(r)),
             Record::DomainAlias(r) => {
                 let key = RecordName::DomainAlias(r.name.clone()).key();
-                (key, encode(ROW_VERSION, "a domain alias", r)?)
+                (key, encode(r))
             }
-            Record::Dkim(r) => (RecordName::Dkim(r.name.clone()).key(), encode(ROW_VERSION, "DKIM keys", r)?),
-            Record::SignIn(id, r) => {
-                (RecordName::SignIn(*id).key(), encode(ROW_VERSION, "tokens", &(id, r))?)
-            }
-            Record::DomainEpoch(id, r) => {
-                (RecordName::DomainEpoch(*id).key(), encode(ROW_VERSION, "an epoch", &(id, r))?)
-            }
-            Record::Srs(r) => (Kind::Srs.key(&[]), encode(ROW_VERSION, "the SRS settings", r)?),
-            Record::Account(r) => (RecordName::Account(r.id).key(), encode(ROW_VERSION, "an account", r)?),
-            Record::Alias(r) => (RecordName::Alias(r.id).key(), encode(ROW_VERSION, "an alias", r)?),
-            Record::Certificate(r) => {
-                (RecordName::Certificate(r.key()).key(), encode(ROW_VERSION, "a certificate", r)?)
-            }
-            Record::Credentials(id, r) => {
-                (RecordName::Credentials(*id).key(), encode(ROW_VERSION, "credentials", &(id, r))?)
-            }
-            Record::ClusterCredentials(r) => {
-                (Kind::ClusterCredentials.key(&[]), encode(ROW_VERSION, "credentials", r)?)
-            }
-            Record::Scram(id, r) => {
-                (RecordName::Scram(*id).key(), encode(ROW_VERSION, "SCRAM verifiers", &(id, r))?)
-            }
-            Record::ScramParameters(r) => {
-                (Kind::ScramParameters.key(&[]), encode(ROW_VERSION, "the SCRAM parameters", r)?)
-            }
-            Record::Hosting(r) => {
-                (RecordName::Hosting(r.key()).key(), encode(ROW_VERSION, "a hosting record", r)?)
-            }
-            Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(ROW_VERSION, "the row of the cluster", r)?),
-            Record::DomainAccess(id, r) => {
-                (RecordName::DomainAccess(*id).key(), encode(ROW_VERSION, "delegates", &(id, r))?)
-            }
-            Record::Permissions(id, r) => {
-                (RecordName::Permissions(*id).key(), encode(ROW_VERSION, "permissions", &(id, r))?)
-            }
-            Record::Delegated(id, r) => {
-                (RecordName::Delegated(*id).key(), encode(ROW_VERSION, "what delegates set", &(id, r))?)
-            }
-            Record::Node(r) => (RecordName::Node(r.id).key(), encode(ROW_VERSION, "a node", r)?),
-            Record::FormerNode(r) => {
-                (Kind::FormerNode.key(&r.id.0.to_be_bytes()), encode(ROW_VERSION, "a former node", r)?)
-            }
-            Record::JoinToken(r) => {
-                (RecordName::JoinToken(r.secret_hash).key(), encode(ROW_VERSION, "a join token", r)?)
-            }
-            Record::Placement(r) => {
-                (RecordName::Placement(r.shard).key(), encode(ROW_VERSION, "a placement", r)?)
-            }
-            Record::Migration(r) => {
-                (RecordName::Migration(r.account).key(), encode(ROW_VERSION, "a migration", r)?)
-            }
-            Record::LastShard(r) => (Kind::LastShard.key(&[]), encode(ROW_VERSION, "the last shard", r)?),
-            Record::MigrationRate(r) => {
-                (Kind::MigrationRate.key(&[]), encode(ROW_VERSION, "the migration rate", r)?)
-            }
-            Record::LastMigration(r) => {
-                (Kind::LastMigration.key(&[]), encode(ROW_VERSION, "the last migration", r)?)
-            }
-            Record::Format(r) => (Kind::Format.key(&[]), encode(ROW_VERSION, "the cluster format", r)?),
-            Record::Rebalancing(r) => {
-                (Kind::Rebalancing.key(&[]), encode(ROW_VERSION, "the rebalancing settings", r)?)
-            }
-            Record::Filter(r) => (RecordName::Filter(r.scope).key(), r.encode()?),
-            Record::UserRules(r) => (
-                RecordName::UserRules(r.account).key(),
-                encode(ROW_VERSION, "the user rules of an account", r)?,
-            ),
-            Record::OwnerSettings(id, r) => {
-                (RecordName::OwnerSettings(*id).key(), encode(ROW_VERSION, "preferences", &(id, r))?)
-            }
-            Record::Disposable(r) => {
-                (RecordName::Disposable(r.alias).key(), encode(ROW_VERSION, "a disposable alias", r)?)
-            }
-            Record::SieveHistory(id, r) => {
-                (RecordName::SieveHistory(*id).key(), encode(ROW_VERSION, "a Sieve history", &(id, r))?)
-            }
-            Record::ScriptLibrary(id, r) => {
-                (RecordName::ScriptLibrary(*id).key(), encode(ROW_VERSION, "Sieve scripts", &(id, r))?)
-            }
-            Record::ImapImport(r) => {
-                (RecordName::ImapImport(r.account).key(), encode(ROW_VERSION, "an import", r)?)
-            }
-            Record::Acl(r) => (RecordName::Acl(r.owner).key(), encode(ROW_VERSION, "grants on folders", r)?),
-            Record::SendAs(r) => {
-                (RecordName::SendAs(r.account).key(), encode(ROW_VERSION, "send-as grants", r)?)
-            }
-            Record::DomainSending(id, r) => {
-                (RecordName::DomainSending(*id).key(), encode(ROW_VERSION, "sending settings", &(id, r))?)
-            }
-            Record::AccountSending(id, r) => {
-                (RecordName::AccountSending(*id).key(), encode(ROW_VERSION, "sending settings", &(id, r))?)
-            }
+            Record::Dkim(r) => (RecordName::Dkim(r.name.clone()).key(), encode(r)),
+            Record::SignIn(id, r) => (RecordName::SignIn(*id).key(), encode(&(id, r))),
+            Record::DomainEpoch(id, r) => (RecordName::DomainEpoch(*id).key(), encode(&(id, r))),
+            Record::Srs(r) => (Kind::Srs.key(&[]), encode(r)),
+            Record::Account(r) => (RecordName::Account(r.id).key(), encode(r)),
+            Record::Alias(r) => (RecordName::Alias(r.id).key(), encode(r)),
+            Record::Certificate(r) => (RecordName::Certificate(r.key()).key(), encode(r)),
+            Record::Credentials(id, r) => (RecordName::Credentials(*id).key(), encode(&(id, r))),
+            Record::ClusterCredentials(r) => (Kind::ClusterCredentials.key(&[]), encode(r)),
+            Record::Scram(id, r) => (RecordName::Scram(*id).key(), encode(&(id, r))),
+            Record::ScramParameters(r) => (Kind::ScramParameters.key(&[]), encode(r)),
+            Record::Hosting(r) => (RecordName::Hosting(r.key()).key(), encode(r)),
+            Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(r)),
+            Record::DomainAccess(id, r) => (RecordName::DomainAccess(*id).key(), encode(&(id, r))),
+            Record::Permissions(id, r) => (RecordName::Permissions(*id).key(), encode(&(id, r))),
+            Record::Delegated(id, r) => (RecordName::Delegated(*id).key(), encode(&(id, r))),
+            Record::Node(r) => (RecordName::Node(r.id).key(), encode(r)),
+            Record::FormerNode(r) => (Kind::FormerNode.key(&r.id.0.to_be_bytes()), encode(r)),
+            Record::JoinToken(r) => (RecordName::JoinToken(r.secret_hash).key(), encode(r)),
+            Record::Placement(r) => (RecordName::Placement(r.shard).key(), encode(r)),
+            Record::Migration(r) => (RecordName::Migration(r.account).key(), encode(r)),
+            Record::LastShard(r) => (Kind::LastShard.key(&[]), encode(r)),
+            Record::MigrationRate(r) => (Kind::MigrationRate.key(&[]), encode(r)),
+            Record::LastMigration(r) => (Kind::LastMigration.key(&[]), encode(r)),
+            Record::Format(r) => (Kind::Format.key(&[]), encode(r)),
+            Record::Rebalancing(r) => (Kind::Rebalancing.key(&[]), encode(r)),
+            Record::Filter(r) => (RecordName::Filter(r.scope).key(), encode(r)),
+            Record::UserRules(r) => (RecordName::UserRules(r.account).key(), encode(r)),
+            Record::OwnerSettings(id, r) => (RecordName::OwnerSettings(*id).key(), encode(&(id, r))),
+            Record::Disposable(r) => (RecordName::Disposable(r.alias).key(), encode(r)),
+            Record::SieveHistory(id, r) => (RecordName::SieveHistory(*id).key(), encode(&(id, r))),
+            Record::ScriptLibrary(id, r) => (RecordName::ScriptLibrary(*id).key(), encode(&(id, r))),
+            Record::ImapImport(r) => (RecordName::ImapImport(r.account).key(), encode(r)),
+            Record::Acl(r) => (RecordName::Acl(r.owner).key(), encode(r)),
+            Record::SendAs(r) => (RecordName::SendAs(r.account).key(), encode(r)),
+            Record::DomainSending(id, r) => (RecordName::DomainSending(*id).key(), encode(&(id, r))),
+            Record::AccountSending(id, r) => (RecordName::AccountSending(*id).key(), encode(&(id, r))),
         })
     }
 
@@ -446,76 +390,60 @@ impl Record {
     #[allow(clippy::too_many_lines, reason = "one arm for each kind")]
     fn of_kind(kind: Kind, value: &[u8]) -> Result<Option<Record>, Error> {
         Ok(Some(match kind {
-            Kind::Counters => Record::Counters(decode(ROW_VERSION, "the row of counters", value)?),
-            Kind::Settings => Record::Settings(decode(ROW_VERSION, "the row of settings", value)?),
-            Kind::Shards => Record::Shards(decode(ROW_VERSION, "the row of shards", value)?),
-            Kind::Plan => Record::Plan(decode(ROW_VERSION, "a plan", value)?),
-            Kind::Prefix => Record::Prefix(decode(ROW_VERSION, "a prefix", value)?),
-            Kind::Domain => Record::Domain(decode(ROW_VERSION, "a domain", value)?),
-            Kind::DomainAlias => Record::DomainAlias(decode(ROW_VERSION, "a domain alias", value)?),
-            Kind::Account => Record::Account(decode(ROW_VERSION, "an account", value)?),
-            Kind::Alias => Record::Alias(decode(ROW_VERSION, "an alias", value)?),
-            Kind::Dkim => Record::Dkim(decode(ROW_VERSION, "DKIM keys", value)?),
-            Kind::Srs => Record::Srs(decode(ROW_VERSION, "the SRS settings", value)?),
-            Kind::Hosting => Record::Hosting(decode(ROW_VERSION, "a hosting record", value)?),
-            Kind::SignIn => decode(ROW_VERSION, "tokens", value).map(|(id, r)| Record::SignIn(id, r))?,
-            Kind::DomainEpoch => {
-                decode(ROW_VERSION, "an epoch", value).map(|(id, r)| Record::DomainEpoch(id, r))?
-            }
+            Kind::Counters => Record::Counters(decode("the row of counters", value)?),
+            Kind::Settings => Record::Settings(decode("the row of settings", value)?),
+            Kind::Shards => Record::Shards(decode("the row of shards", value)?),
+            Kind::Plan => Record::Plan(decode("a plan", value)?),
+            Kind::Prefix => Record::Prefix(decode("a prefix", value)?),
+            Kind::Domain => Record::Domain(decode("a domain", value)?),
+            Kind::DomainAlias => Record::DomainAlias(decode("a domain alias", value)?),
+            Kind::Account => Record::Account(decode("an account", value)?),
+            Kind::Alias => Record::Alias(decode("an alias", value)?),
+            Kind::Dkim => Record::Dkim(decode("DKIM keys", value)?),
+            Kind::Srs => Record::Srs(decode("the SRS settings", value)?),
+            Kind::Hosting => Record::Hosting(decode("a hosting record", value)?),
+            Kind::SignIn => decode("tokens", value).map(|(id, r)| Record::SignIn(id, r))?,
+            Kind::DomainEpoch => decode("an epoch", value).map(|(id, r)| Record::DomainEpoch(id, r))?,
             Kind::Audit | Kind::AuditIndex => return Ok(None),
-            Kind::Certificate => Record::Certificate(decode(ROW_VERSION, "a certificate", value)?),
-            Kind::Credentials => {
-                decode(ROW_VERSION, "credentials", value).map(|(id, r)| Record::Credentials(id, r))?
-            }
-            Kind::ClusterCredentials => {
-                Record::ClusterCredentials(decode(ROW_VERSION, "credentials", value)?)
-            }
-            Kind::Scram => {
-                decode(ROW_VERSION, "SCRAM verifiers", value).map(|(id, r)| Record::Scram(id, r))?
-            }
-            Kind::ScramParameters => {
-                Record::ScramParameters(decode(ROW_VERSION, "the SCRAM parameters", value)?)
-            }
-            Kind::Cluster => Record::Cluster(decode(ROW_VERSION, "the row of the cluster", value)?),
-            Kind::DomainAccess => {
-                decode(ROW_VERSION, "delegates", value).map(|(id, r)| Record::DomainAccess(id, r))?
-            }
-            Kind::Permissions => {
-                decode(ROW_VERSION, "permissions", value).map(|(id, r)| Record::Permissions(id, r))?
-            }
-            Kind::Delegated => {
-                decode(ROW_VERSION, "what delegates set", value).map(|(id, r)| Record::Delegated(id, r))?
-            }
-            Kind::Node => Record::Node(decode(ROW_VERSION, "a node", value)?),
-            Kind::FormerNode => Record::FormerNode(decode(ROW_VERSION, "a former node", value)?),
-            Kind::JoinToken => Record::JoinToken(decode(ROW_VERSION, "a join token", value)?),
-            Kind::Placement => Record::Placement(decode(ROW_VERSION, "a placement", value)?),
-            Kind::Migration => Record::Migration(decode(ROW_VERSION, "a migration", value)?),
-            Kind::LastShard => Record::LastShard(decode(ROW_VERSION, "the last shard", value)?),
-            Kind::MigrationRate => Record::MigrationRate(decode(ROW_VERSION, "the migration rate", value)?),
-            Kind::LastMigration => Record::LastMigration(decode(ROW_VERSION, "the last migration", value)?),
-            Kind::Format => Record::Format(decode(ROW_VERSION, "the cluster format", value)?),
-            Kind::Rebalancing => Record::Rebalancing(decode(ROW_VERSION, "the rebalancing settings", value)?),
-            Kind::Filter => Record::Filter(FilterRecord::decode(value)?),
-            Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
+            Kind::Certificate => Record::Certificate(decode("a certificate", value)?),
+            Kind::Credentials => decode("credentials", value).map(|(id, r)| Record::Credentials(id, r))?,
+            Kind::ClusterCredentials => Record::ClusterCredentials(decode("credentials", value)?),
+            Kind::Scram => decode("SCRAM verifiers", value).map(|(id, r)| Record::Scram(id, r))?,
+            Kind::ScramParameters => Record::ScramParameters(decode("the SCRAM parameters", value)?),
+            Kind::Cluster => Record::Cluster(decode("the row of the cluster", value)?),
+            Kind::DomainAccess => decode("delegates", value).map(|(id, r)| Record::DomainAccess(id, r))?,
+            Kind::Permissions => decode("permissions", value).map(|(id, r)| Record::Permissions(id, r))?,
+            Kind::Delegated => decode("what delegates set", value).map(|(id, r)| Record::Delegated(id, r))?,
+            Kind::Node => Record::Node(decode("a node", value)?),
+            Kind::FormerNode => Record::FormerNode(decode("a former node", value)?),
+            Kind::JoinToken => Record::JoinToken(decode("a join token", value)?),
+            Kind::Placement => Record::Placement(decode("a placement", value)?),
+            Kind::Migration => Record::Migration(decode("a migration", value)?),
+            Kind::LastShard => Record::LastShard(decode("the last shard", value)?),
+            Kind::MigrationRate => Record::MigrationRate(decode("the migration rate", value)?),
+            Kind::LastMigration => Record::LastMigration(decode("the last migration", value)?),
+            Kind::Format => Record::Format(decode("the cluster format", value)?),
+            Kind::Rebalancing => Record::Rebalancing(decode("the rebalancing settings", value)?),
+            Kind::Filter => Record::Filter(decode("a filter policy", value)?),
+            Kind::UserRules => Record::UserRules(decode("the user rules of an account", value)?),
             Kind::OwnerSettings => {
-                decode(ROW_VERSION, "preferences", value).map(|(id, r)| Record::OwnerSettings(id, r))?
+                decode("preferences", value).map(|(id, r)| Record::OwnerSettings(id, r))?
             }
-            Kind::Disposable => Record::Disposable(decode(ROW_VERSION, "a disposable alias", value)?),
+            Kind::Disposable => Record::Disposable(decode("a disposable alias", value)?),
             Kind::SieveHistory => {
-                decode(ROW_VERSION, "a Sieve history", value).map(|(id, r)| Record::SieveHistory(id, r))?
+                decode("a Sieve history", value).map(|(id, r)| Record::SieveHistory(id, r))?
             }
             Kind::ScriptLibrary => {
-                decode(ROW_VERSION, "Sieve scripts", value).map(|(id, r)| Record::ScriptLibrary(id, r))?
+                decode("Sieve scripts", value).map(|(id, r)| Record::ScriptLibrary(id, r))?
             }
-            Kind::ImapImport => Record::ImapImport(decode(ROW_VERSION, "an import", value)?),
-            Kind::Acl => Record::Acl(decode(ROW_VERSION, "grants on folders", value)?),
-            Kind::SendAs => Record::SendAs(decode(ROW_VERSION, "send-as grants", value)?),
+            Kind::ImapImport => Record::ImapImport(decode("an import", value)?),
+            Kind::Acl => Record::Acl(decode("grants on folders", value)?),
+            Kind::SendAs => Record::SendAs(decode("send-as grants", value)?),
             Kind::DomainSending => {
-                decode(ROW_VERSION, "sending settings", value).map(|(id, r)| Record::DomainSending(id, r))?
+                decode("sending settings", value).map(|(id, r)| Record::DomainSending(id, r))?
             }
             Kind::AccountSending => {
-                decode(ROW_VERSION, "sending settings", value).map(|(id, r)| Record::AccountSending(id, r))?
+                decode("sending settings", value).map(|(id, r)| Record::AccountSending(id, r))?
             }
         }))
     }
@@ -552,9 +480,9 @@ pub(crate) fn audit_range(from_ms: u64, before: Option<(u64, u64)>) -> Range<Vec
 }
 
 pub(crate) fn audit_row(entry: &AuditEntry) -> Result<(Vec<u8>, Vec<u8>), Error> {
-    Ok((audit_key(entry.time_ms, entry.sequence), encode(ROW_VERSION, "an audit entry", entry)?))
+    Ok((audit_key(entry.time_ms, entry.sequence), encode(entry)))
 }
 
 pub(crate) fn read_audit(value: &[u8]) -> Result<AuditEntry, Error> {
-    decode(ROW_VERSION, "an audit entry", value)
+    decode("an audit entry", value)
 }

@@ -10,10 +10,10 @@ fn commands_and_responses_round_trip() {
         origin: Origin::Client([192, 0, 2, 7].into()),
         change: Change::CreateDomain(new_domain("example.org", PlanSource::Plan(PlanId(1)))),
     };
-    let bytes = command.encode().unwrap();
+    let bytes = command.encode();
     assert_eq!(Command::decode(&bytes).unwrap(), command);
     let applied: Applied = Err(Refusal::AliasLoop { path: vec!["a".into(), "a".into()] });
-    assert_eq!(Reply::decode_applied(&Reply::encode_applied(&applied).unwrap()).unwrap(), applied);
+    assert_eq!(Reply::decode_applied(&Reply::encode_applied(&applied)).unwrap(), applied);
     for cut in 0..bytes.len() {
         assert!(Command::decode(&bytes[..cut]).is_err());
     }

@@ -553,8 +553,7 @@ fn commands() {
         .zip(from)
         .map(|(change, (actor, origin))| Command { actor: *actor, origin, change })
         .collect();
-    let line =
-        |command: &Command| format!("{} {}", command.change.code(), hex::encode(command.encode().unwrap()));
+    let line = |command: &Command| format!("{} {}", command.change.code(), hex::encode(command.encode()));
     same(&commands.iter().map(line).collect::<Vec<_>>(), COMMANDS);
     for (line, command) in lines(COMMANDS).iter().zip(&commands) {
         assert_eq!(Command::decode(&hex::decode(line[1]).unwrap()).unwrap(), *command, "{}", line[0]);
@@ -667,7 +666,7 @@ fn responses() {
             Err(Refusal::UnknownResponder { .. }) => "unknown-responder",
             Err(refusal) => refusal.code(),
         };
-        format!("{word} {}", hex::encode(Reply::encode_applied(applied).unwrap()))
+        format!("{word} {}", hex::encode(Reply::encode_applied(applied)))
     };
     same(&all.iter().map(line).collect::<Vec<_>>(), RESPONSES);
     for (line, applied) in lines(RESPONSES).iter().zip(&all) {

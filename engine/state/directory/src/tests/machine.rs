@@ -21,7 +21,7 @@ async fn open(folder: &Path) -> (Store, Node, Group, View) {
 
 async fn propose(group: &Group, change: Change) -> Result<Reply, Refusal> {
     let command = Command { actor: Actor::System, origin: Origin::Internal, change };
-    let proposal = Proposal { command: command.encode().unwrap().into(), blobs: Vec::new() };
+    let proposal = Proposal { command: command.encode().into(), blobs: Vec::new() };
     Reply::decode_applied(&group.propose(proposal).await.unwrap()).unwrap()
 }
 

@@ -17,7 +17,6 @@ impl Draft<'_> {
         &mut self,
         scope: FilterScope,
         change: &FilterChange,
-        options: Option<&FilterOptionsChange>,
     ) -> Result<Reply, Refusal> {
         match scope {
             FilterScope::Cluster => {}
@@ -54,9 +53,7 @@ impl Draft<'_> {
             return Err(Refusal::InvalidText { field: "deny".to_owned() });
         }
         change_lists(&mut policy, change)?;
-        if let Some(options) = options {
-            change_options(&mut policy.options, options)?;
-        }
+        change_options(&mut policy.options, &change.options)?;
         self.note_policy(&before, &policy);
         self.note_options(&before.options, &policy.options);
         if policy == FilterPolicy::default() {

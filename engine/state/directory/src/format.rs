@@ -1,0 +1,105 @@
+//! The cluster format of each command. The directory refuses a command whose format is not active.
+
+use crate::{
+    AccessChange, AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit,
+    DkimChange, HostingChange, ImapImportChange, NodeChange, OwnerChange, ScramChange, ScriptChange,
+    SignInChange, SrsChange,
+};
+use estafette_record::cluster_formats;
+
+cluster_formats!(Change {
+    FORMAT_FIRST: [
+        CreatePlan, ChangePlan, DeletePlan, CreateDomain, ChangeDomain, DeleteDomain, AddDomainAlias,
+        RemoveDomainAlias, CreateAccount, CreateOperator, ChangeAccount, DeleteAccount, AddAddress,
+        EnableAddress, RemoveAddress, SetPassword, SetServices, SetForwarding, ChangeMembers, CreateAlias,
+        ChangeAlias, DeleteAlias, SetCatchAll, SetShards, AssignShard, SetSettings, InitCluster,
+        CreateJoinToken, RevokeJoinToken, AdmitNode, RemoveNode, PlaceShard, AddShards,
+        SetClusterSettings, StartMigration, FinishMigration, AbortMigration, RestartMigration,
+        SetMigrationRate, ChangeFilter, SetBcc, SetResponder, SetSieve, SetSendAs, ChangeDomainSending,
+        ChangeAccountLimits, HoldSending, ReleaseSending, RenameDomain, MoveAccount, ActivateFormat,
+    ],
+    FORMAT_RECOMPRESSION: [SetRebalancing],
+} nested {
+    ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
+    SignIn: change, Access: 0, ImapImport: change,
+});
+
+cluster_formats!(AccessChange {
+    FORMAT_FIRST: [AssignAdministrator, SetDelegate, ChangePermissions],
+} nested {
+    Note: 0,
+});
+
+cluster_formats!(AclChange { FORMAT_FIRST: [Edit, Inherit, Forget] });
+
+cluster_formats!(Activity { FORMAT_FIRST: [Opened, Changed, Operated] });
+
+cluster_formats!(CertificateChange {
+    FORMAT_FIRST: [Store, Remove, Request, Challenge, Fail, SetAccount, SetNodeNames],
+});
+
+cluster_formats!(CredentialChange {
+    FORMAT_FIRST: [RecordUse, RequireSecondFactor, CreateSetupLink, UseSetupLink, UpgradePassword],
+} nested {
+    Account: 1, Scram: 0,
+});
+
+cluster_formats!(CredentialEdit {
+    FORMAT_FIRST: [
+        EnableSecondFactor,
+        RemoveSecondFactor,
+        ReplaceRecoveryCodes,
+        UseRecoveryCode,
+        CreateAppPassword,
+        RevokeAppPassword,
+        RequirePasswordChange,
+        RequestReset,
+        Invite,
+        RevokeInvitation,
+        UsePasswordLink,
+        ProposeRecoveryAddress,
+        ConfirmRecoveryAddress,
+        RemoveRecoveryAddress,
+    ],
+});
+
+cluster_formats!(DkimChange { FORMAT_FIRST: [Initialize, Add, Confirm, Activate, Remove] });
+
+cluster_formats!(HostingChange {
+    FORMAT_FIRST: [
+        DeleteAccount,
+        DeleteDomain,
+        RestoreAccount,
+        RestoreDomain,
+        PurgeAccount,
+        PurgeDomain,
+        KeepDeleted,
+        Overcommit,
+        StorageFull,
+        ManagerHost,
+        AddressBook,
+    ],
+});
+
+cluster_formats!(ImapImportChange { FORMAT_FIRST: [Start, SetPaused, Cancel, Report] });
+
+cluster_formats!(NodeChange { FORMAT_FIRST: [Address, Zone, State] });
+
+cluster_formats!(OwnerChange {
+    FORMAT_FIRST: [
+        SetPreferences, CreateDisposable, ChangeDisposable, DeleteDisposable, ExpireDisposable,
+        PauseForwarding, ReplaceSieve,
+    ],
+} nested {
+    Script: 0, Acl: 0,
+});
+
+cluster_formats!(ScramChange { FORMAT_FIRST: [Init, Store, DeleteAll] });
+
+cluster_formats!(ScriptChange { FORMAT_FIRST: [Put, Activate, Delete, Rename] });
+
+cluster_formats!(SignInChange {
+    FORMAT_FIRST: [CreateToken, RevokeToken, Link, Unlink, SetSharedPassword, SetSingleSession],
+});
+
+cluster_formats!(SrsChange { FORMAT_FIRST: [Initialize, AddSecrets, RemoveOldSecrets, Update] });
