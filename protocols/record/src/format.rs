@@ -35,7 +35,7 @@ pub trait ClusterFormat {
 /// Such a declaration compiles only while all its variants have the first format.
 #[macro_export]
 macro_rules! cluster_formats {
-    (unchecked $type:ident { $($format:ident: $variants:tt,)+ }) => {
+    (unchecked $type:ident { $($format:ident: $variants:tt),+ $(,)? }) => {
         $crate::cluster_formats!($type { $($format: $variants,)+ });
         const _: () = assert!(
             $(matches!($crate::format::$format, $crate::format::FORMAT_FIRST))&&+,
@@ -43,7 +43,7 @@ macro_rules! cluster_formats {
         );
     };
     (
-        $type:ident { $($format:ident: [$($variant:ident),+ $(,)?],)+ }
+        $type:ident { $($format:ident: [$($variant:ident),+ $(,)?]),+ $(,)? }
         $(nested { $($outer:ident: $field:tt),+ $(,)? })?
     ) => {
         impl $crate::format::ClusterFormat for $type {
