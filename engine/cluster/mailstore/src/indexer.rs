@@ -151,7 +151,6 @@ impl MailStore {
     ///
     /// # Errors
     /// [`Error::Remote`] if the account's shard is not local; [`Error::Mailbox`].
-    #[crate::boxed]
     pub async fn rebuild_index(self: &Arc<Self>, only: Option<AccountRef>) -> Result<usize, Error> {
         let mail = Arc::clone(self);
         let accounts = blocking(move || mail.local_accounts(only)).await?;
@@ -163,7 +162,6 @@ impl MailStore {
     ///
     /// # Errors
     /// As [`MailStore::rebuild_index`].
-    #[crate::boxed]
     pub async fn index_status(self: &Arc<Self>, only: Option<AccountRef>) -> Result<IndexStatus, Error> {
         let mail = Arc::clone(self);
         blocking(move || {

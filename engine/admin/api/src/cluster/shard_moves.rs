@@ -8,6 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_controller::plan_rebalance;
+use estafette_directory::ClusterFormat;
 use estafette_directory::{Change, Directory, Rebalancing, Refusal};
 use estafette_mailbox::AccountRef;
 use estafette_types::{AccountId, ShardId};
