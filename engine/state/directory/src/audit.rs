@@ -9,7 +9,8 @@
 
 use crate::command::Origin;
 use crate::error::Error;
-use crate::store::rows::{RowSource, audit_index_key, audit_range, read_audit};
+use crate::store::encoding::decode;
+use crate::store::rows::{RowSource, audit_index_key, audit_key, audit_range};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use std::ops::Range;
@@ -254,4 +255,12 @@ fn cut(mut text: String) -> String {
         text.push('…');
     }
     text
+}
+
+pub(crate) fn audit_row(entry: &AuditEntry) -> (Vec<u8>, Vec<u8>) {
+    (audit_key(entry.time_ms, entry.sequence), estafette_record::encode(entry))
+}
+
+pub(crate) fn read_audit(value: &[u8]) -> Result<AuditEntry, Error> {
+    decode("an audit entry", value)
 }

@@ -11,14 +11,14 @@ pub enum Error {
         /// The cause.
         source: estafette_record::Error,
     },
-    /// A row has an unknown kind or an undecodable value.
+    /// A row has an unknown key or an undecodable value.
     #[error("the row with the key {key:02x?} cannot be read")]
     Row {
         /// The row's key.
         key: Vec<u8>,
-        /// The decoding error; `None` if the kind is unknown.
+        /// The decoding error; `None` if the key is unknown.
         #[source]
-        reason: Option<Box<Error>>,
+        reason: Option<estafette_record::Error>,
     },
     /// A record refers to one that does not exist.
     #[error("{what} {id} refers to a record that does not exist")]

@@ -1,5 +1,6 @@
 //! The cluster format of each command. The directory refuses a command whose format is not active.
 
+use crate::store::table::Owner;
 use crate::{
     AccessChange, AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit,
     DkimChange, HostingChange, ImapImportChange, NodeChange, OwnerChange, ScramChange, ScriptChange,
@@ -78,6 +79,7 @@ cluster_formats!(HostingChange {
         StorageFull,
         ManagerHost,
         AddressBook,
+        RestoreRecords,
     ],
 });
 

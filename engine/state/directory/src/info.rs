@@ -1,7 +1,8 @@
 //! Read-only summaries of directory records, for the API. They contain no secrets.
 
 use crate::model::{Account, Alias, AliasOptions, CatchAll, HostedDomain, Plan, PlanSource, Role, Services};
-use crate::store::tables::{Directory, Usage};
+use crate::store::indexes::Usage;
+use crate::store::tables::Directory;
 use estafette_types::{AccountId, DomainId};
 use serde::Serialize;
 use std::collections::BTreeSet;

@@ -115,7 +115,11 @@ pub use resolve::explain::{ROUTE_STEPS_MAX, RouteMatch, RouteOutcome, RouteReaso
 pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
+pub use store::image::Image;
+pub use store::is_membership_key;
 pub use store::journal::{JOURNAL_MIN, Touched};
-pub use store::rows::{RowSource, Rows, Visit, is_membership_key, key_range};
+pub use store::references::IdMap;
+pub use store::rows::{RowSource, Rows, Visit, key_range};
+pub use store::table::Owner;
 pub use store::tables::Directory;
 pub use view::{ReadGuard, View};

@@ -3,7 +3,8 @@
 use crate::login::password::PasswordHash;
 use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, PlanSource, Settings};
 use crate::refusal::Refusal;
-use crate::store::tables::{Directory, DomainEntry, LocalPartEntry, Usage};
+use crate::store::indexes::{DomainEntry, LocalPartEntry, Referrer, Usage};
+use crate::store::tables::Directory;
 use estafette_types::{AccountId, Address, Domain, DomainId, ShardId, Username};
 use std::sync::Arc;
 
@@ -181,10 +182,10 @@ impl Directory {
             Destination::Address(address) => self.account_at(address).is_some_and(|a| a.id == id),
         };
         let in_domain = entry.accounts.iter().copied();
-        let mentions = self.mentions.get(&id).into_iter().flatten();
-        let elsewhere = mentions.filter_map(|mention| match mention {
-            crate::store::tables::Referrer::Account(group) => Some(*group),
-            crate::store::tables::Referrer::Alias(_) | crate::store::tables::Referrer::UserRules(_) => None,
+        let referrers = self.referrers.get(&id).into_iter().flatten();
+        let elsewhere = referrers.filter_map(|referrer| match referrer {
+            Referrer::Account(group) => Some(*group),
+            Referrer::Alias(_) | Referrer::UserRules(_) => None,
         });
         let candidates: std::collections::BTreeSet<AccountId> = in_domain.chain(elsewhere).collect();
         let groups = candidates.into_iter().filter_map(|group| self.account(group));

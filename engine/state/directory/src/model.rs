@@ -57,6 +57,8 @@ pub struct Plan {
     #[n(0)] pub id: PlanId,
     /// The name and limits.
     #[n(1)] pub fields: PlanFields,
+    /// Whether the storage limits real use instead of the sum of quotas.
+    #[n(2)] pub overcommit: bool,
 }
 
 impl Plan {
@@ -124,6 +126,14 @@ pub struct HostedDomain {
     #[n(10)] pub created_ms: u64,
     /// The creator: a username, `console` or `system`.
     #[n(11)] pub created_by: String,
+    /// The stored host name for the manager; see [`crate::Directory::manager_host`].
+    #[n(12)] pub manager_host: Option<Domain>,
+    /// Whether the accounts see each other in an address book.
+    #[n(13)] pub address_book: bool,
+    /// Whether real use has reached the storage of an overcommitted plan.
+    #[n(14)] pub storage_full: bool,
+    /// Changes whenever all web sessions in the domain must end.
+    #[n(15)] pub session_epoch: u64,
 }
 
 /// The recipient of mail to a domain's unknown addresses.
@@ -270,18 +280,6 @@ impl Account {
         members.chain(forwarding.into_iter().flat_map(|r| r.to.iter().map(|d| (d, Pass::Forwarding))))
     }
 
-    /// Keeps only some members and forward destinations. A list that has no effect left is removed.
-    pub(crate) fn retain_destinations(&mut self, stays: impl Fn(&Destination) -> bool) {
-        if let Some(group) = &mut self.group {
-            group.members.retain(&stays);
-        }
-        if let Some(forwarding) = &mut self.forwarding {
-            forwarding.to.retain(&stays);
-        }
-        self.forwarding.take_if(|forwarding| forwarding.to.is_empty());
-        self.group.take_if(|group| group.members.is_empty() && !group.keep_copy);
-    }
-
     /// Whether incoming mail is delivered to the account's own mailbox.
     pub(crate) fn keeps(&self) -> bool {
         let group = self.group.as_deref().filter(|g| self.services.group && !g.members.is_empty());
@@ -375,11 +373,24 @@ pub(crate) struct Counters {
     #[n(4)] pub(crate) audit: u64,
     /// Audit entries before this log time have been deleted.
     #[n(5)] pub(crate) audit_from_ms: u64,
+    /// The highest shard ID ever used, or 0.
+    #[n(6)] pub(crate) last_shard: ShardId,
+    /// The `started_ms` of the latest migration.
+    #[n(7)] pub(crate) last_migration: Option<u64>,
 }
 
 impl Default for Counters {
     fn default() -> Counters {
-        Counters { plan: 1, domain: 1, account: 1, alias: 1, audit: 1, audit_from_ms: 0 }
+        Counters {
+            plan: 1,
+            domain: 1,
+            account: 1,
+            alias: 1,
+            audit: 1,
+            audit_from_ms: 0,
+            last_shard: ShardId(0),
+            last_migration: None,
+        }
     }
 }
 

@@ -11,7 +11,8 @@ pub(crate) mod explain;
 
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
 use crate::refusal::Refusal;
-use crate::store::tables::{Directory, LocalPartEntry};
+use crate::store::indexes::LocalPartEntry;
+use crate::store::tables::Directory;
 use estafette_types::{AccountId, Address, Domain, DomainId, ShardId};
 use std::collections::HashSet;
 

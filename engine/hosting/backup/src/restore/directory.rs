@@ -1,13 +1,14 @@
 //! Creates the domains and accounts of a backup that have been purged since.
 //!
 //! They are new objects with new IDs and usernames, made by ordinary changes in the name of the
-//! operator. Objects that still exist are never changed.
+//! operator. Their further records are copied as the directory's tables declare. Objects that still
+//! exist are never changed.
 
 use super::Restorer;
 use crate::Error;
 use estafette_directory::{
-    Account, AccountChange, Administrator, Change, Destination, Directory, Forwarding, HostedDomain,
-    NewAccount, NewAlias, NewDomain, PlanSource, QuotaChoice, Reply, Role,
+    Account, AccountChange, Administrator, AliasId, Change, Destination, Directory, Forwarding, HostedDomain,
+    HostingChange, IdMap, NewAccount, NewAlias, NewDomain, Owner, PlanSource, QuotaChoice, Reply, Role,
 };
 use estafette_types::{AccountId, Address, DomainId};
 use std::collections::BTreeMap;
@@ -23,6 +24,28 @@ impl Mapping {
     fn add_created(&mut self, old: AccountId, new: AccountId) {
         self.live.insert(old, new);
         self.created.push(old);
+    }
+}
+
+/// Maps the IDs of a backup to live ones.
+struct LiveIds<'a> {
+    restorer: &'a Restorer<'a>,
+    old: &'a Directory,
+    mapping: &'a Mapping,
+}
+
+impl IdMap for LiveIds<'_> {
+    fn account(&self, id: AccountId) -> Option<AccountId> {
+        let same = || self.restorer.exists(self.old.account(id)?).then_some(id);
+        self.mapping.live.get(&id).copied().or_else(same)
+    }
+
+    fn domain(&self, id: DomainId) -> Option<DomainId> {
+        self.restorer.live_domain(self.old.domain(id)?)
+    }
+
+    fn alias(&self, _: AliasId) -> Option<AliasId> {
+        None
     }
 }
 
@@ -103,6 +126,11 @@ impl Restorer<'_> {
             }
         }
         self.complete(old, &mapping)?;
+        if existing.is_none()
+            && let Some(change) = self.copy(old, &mapping, [domain.id, id].map(Owner::Domain))
+        {
+            self.attempt(&domain.name, change)?;
+        }
         for alias in old.all_aliases().filter(|alias| existing.is_none() && alias.domain == domain.id) {
             let address = Address { local: alias.local.clone(), domain: domain.name.clone() };
             let (destinations, options) =
@@ -225,16 +253,20 @@ impl Restorer<'_> {
     fn destinations(&self, old: &Directory, mapping: &Mapping, all: &[Destination]) -> Vec<Destination> {
         let translate = |to: &Destination| match to {
             Destination::Account(id) => {
-                let same =
-                    || old.account(*id).filter(|account| self.exists(account)).map(|account| account.id);
-                mapping.live.get(id).copied().or_else(same).map(Destination::Account)
+                LiveIds { restorer: self, old, mapping }.account(*id).map(Destination::Account)
             }
             other => Some(other.clone()),
         };
         all.iter().filter_map(translate).collect()
     }
 
-    /// Gives the created accounts their further addresses, services, forwards, members and Sieve script.
+    /// The change that copies the records of an owner in the backup to the live one, if there are any.
+    fn copy(&self, old: &Directory, mapping: &Mapping, [from, owner]: [Owner; 2]) -> Option<Change> {
+        let records = old.restorable_records(from, &LiveIds { restorer: self, old, mapping });
+        (!records.is_empty()).then_some(Change::Hosting(HostingChange::RestoreRecords { owner, records }))
+    }
+
+    /// Gives the created accounts their further addresses, services, forwards, members and records.
     fn complete(&self, old: &Directory, mapping: &Mapping) -> Result<(), Error> {
         for (record, &account) in
             mapping.created.iter().filter_map(|id| old.account(*id).zip(mapping.live.get(id)))
@@ -259,15 +291,13 @@ impl Restorer<'_> {
                     (self.destinations(old, mapping, &group.members), Some(group.keep_copy));
                 changes.push(Change::ChangeMembers { group: account, add, remove: Vec::new(), keep_copy });
             }
-            let script = old.user_rules(record.id).and_then(|rules| rules.rules.as_ref());
-            changes.extend(
-                script.map(|script| Change::SetSieve { account, rules: Some(script.text().to_owned()) }),
-            );
             if record.disabled || record.locked {
                 let (disabled, locked) = (Some(record.disabled), Some(record.locked));
                 let change = AccountChange { disabled, locked, ..AccountChange::default() };
                 changes.push(Change::ChangeAccount { account, change });
             }
+            // The permissions come last, because they may forbid a forward that the account already had.
+            changes.extend(self.copy(old, mapping, [record.id, account].map(Owner::Account)));
             changes.into_iter().try_for_each(|change| self.attempt(&record.username, change))?;
         }
         Ok(())

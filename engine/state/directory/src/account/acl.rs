@@ -7,6 +7,7 @@
 //!   grants of a deleted account or mailbox therefore need no timely removal.
 
 use crate::model::Account;
+use crate::store::references::{IdMap, References};
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId, MailboxId, Rights, RightsEdit};
@@ -67,25 +68,11 @@ pub(crate) struct AclRecord {
     #[n(2)] pub(crate) grants: BTreeMap<(MailboxId, Grantee), Rights>,
 }
 
-/// The records by owner, and their index by grantee.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct AclTables {
-    pub(crate) records: BTreeMap<AccountId, AclRecord>,
-    /// Each owner, under its domain and each of its grantees.
-    owners: BTreeSet<(DomainId, Grantee, AccountId)>,
-}
-
-impl AclTables {
-    pub(crate) fn set(&mut self, record: AclRecord) {
-        self.remove(record.owner);
-        self.owners.extend(record.grants.keys().map(|(_, grantee)| (record.domain, *grantee, record.owner)));
-        self.records.insert(record.owner, record);
-    }
-
-    pub(crate) fn remove(&mut self, owner: AccountId) {
-        let Some(old) = self.records.remove(&owner) else { return };
-        for (_, grantee) in old.grants.keys() {
-            self.owners.remove(&(old.domain, *grantee, owner));
+impl References for (MailboxId, Grantee) {
+    fn translate(&mut self, ids: &dyn IdMap) -> bool {
+        match &mut self.1 {
+            Grantee::Anyone => true,
+            Grantee::Account(id) => id.translate(ids),
         }
     }
 }
@@ -97,7 +84,7 @@ impl Directory {
         if user == owner {
             return Rights::ALL;
         }
-        let Some(record) = self.acls.records.get(&owner) else { return Rights::NONE };
+        let Some(record) = self.acls.get(&owner) else { return Rights::NONE };
         if [owner, user].into_iter().any(|id| self.sharing_account(id, record.domain).is_none()) {
             return Rights::NONE;
         }
@@ -109,7 +96,7 @@ impl Directory {
     pub fn sharing_with(&self, user: AccountId) -> Vec<&Arc<Account>> {
         let Some(domain) = self.account(user).and_then(|account| account.domain) else { return Vec::new() };
         let granting =
-            |to| self.acls.owners.range((domain, to, AccountId(0))..=(domain, to, AccountId(u64::MAX)));
+            |to| self.acl_owners.range((domain, to, AccountId(0))..=(domain, to, AccountId(u64::MAX)));
         let all = granting(Grantee::Anyone).chain(granting(Grantee::Account(user)));
         let owners: BTreeSet<AccountId> = all.map(|(.., owner)| *owner).filter(|id| *id != user).collect();
         owners.into_iter().filter_map(|id| self.sharing_account(id, domain)).collect()
@@ -124,7 +111,7 @@ impl Directory {
 
     /// The grants on an account's mailboxes, sorted. Their mailboxes and grantees may be deleted.
     pub fn mailbox_grants(&self, owner: AccountId) -> impl Iterator<Item = (MailboxId, Grantee, Rights)> {
-        let grants = self.acls.records.get(&owner).into_iter().flat_map(|record| &record.grants);
+        let grants = self.acls.get(&owner).into_iter().flat_map(|record| &record.grants);
         grants.map(|((mailbox, grantee), rights)| (*mailbox, *grantee, *rights))
     }
 

@@ -4,7 +4,8 @@
 use crate::model::{Account, CatchAll, Destination, is_default_name};
 use crate::policy::permissions::Right;
 use crate::resolve::{Node, Overlay};
-use crate::store::tables::{Directory, destinations_of};
+use crate::store::indexes::destinations_of;
+use crate::store::tables::Directory;
 use estafette_types::{AccountId, Address, DomainId, LocalPart};
 
 impl Directory {

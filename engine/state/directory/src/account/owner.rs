@@ -7,7 +7,7 @@
 //! - An account has an active forward or a paused one, never both.
 
 use crate::account::acl::AclChange;
-use crate::account::scripts::{ScriptChange, ScriptLibrary};
+use crate::account::scripts::ScriptChange;
 use crate::model::{Alias, AliasId, Destination, Forwarding};
 use crate::policy::sending::Language;
 use crate::store::tables::Directory;
@@ -15,7 +15,6 @@ pub use estafette_model::Theme;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, LocalPart};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most disposable aliases of one account, whatever its permissions.
@@ -226,68 +225,38 @@ impl OwnerRefusal {
     }
 }
 
-/// The records of this module, and their indexes.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct OwnerTables {
-    pub(crate) settings: BTreeMap<AccountId, OwnerSettings>,
-    pub(crate) sieve: BTreeMap<AccountId, SieveHistory>,
-    pub(crate) libraries: BTreeMap<AccountId, Arc<ScriptLibrary>>,
-    disposables: BTreeMap<AliasId, Disposable>,
-    pub(crate) by_owner: BTreeSet<(AccountId, AliasId)>,
-    /// The expiry times that have not taken effect yet.
-    expiries: BTreeSet<(u64, AliasId)>,
-}
-
-impl OwnerTables {
-    pub(crate) fn set_disposable(&mut self, record: Disposable) {
-        self.remove_disposable(record.alias);
-        self.by_owner.insert((record.owner, record.alias));
-        let pending = record.fields.expires_ms.filter(|_| !record.expired);
-        self.expiries.extend(pending.map(|time_ms| (time_ms, record.alias)));
-        self.disposables.insert(record.alias, record);
-    }
-
-    pub(crate) fn remove_disposable(&mut self, alias: AliasId) {
-        let Some(old) = self.disposables.remove(&alias) else { return };
-        self.by_owner.remove(&(old.owner, alias));
-        if let Some(time_ms) = old.fields.expires_ms {
-            self.expiries.remove(&(time_ms, alias));
-        }
-    }
-}
-
 impl Directory {
     /// The preferences of an account; the defaults if it has set none.
     pub fn preferences(&self, account: AccountId) -> &Preferences {
-        self.owner.settings.get(&account).map_or(&NO_PREFERENCES, |settings| &settings.preferences)
+        self.owner_settings.get(&account).map_or(&NO_PREFERENCES, |settings| &settings.preferences)
     }
 
     /// The forward that an account has switched off, without accounts that were deleted since.
     pub fn paused_forwarding(&self, account: AccountId) -> Option<Forwarding> {
-        let mut paused = self.owner.settings.get(&account)?.paused_forwarding.clone()?;
+        let mut paused = self.owner_settings.get(&account)?.paused_forwarding.clone()?;
         paused.to.retain(|to| !matches!(to, Destination::Account(id) if self.account(*id).is_none()));
         Some(paused)
     }
 
     /// The history of an account's Sieve script; `None` stands for revision 0.
     pub fn sieve_history(&self, account: AccountId) -> Option<&SieveHistory> {
-        self.owner.sieve.get(&account)
+        self.libraries.get(&account).map(|library| &library.history)
     }
 
     /// The record that makes an alias disposable.
     pub fn disposable(&self, alias: AliasId) -> Option<&Disposable> {
-        self.owner.disposables.get(&alias)
+        self.disposables.get(&alias)
     }
 
     /// The disposable aliases of an account, oldest first.
     pub fn disposables_of(&self, account: AccountId) -> impl Iterator<Item = (&Arc<Alias>, &Disposable)> {
-        let ids = self.owner.by_owner.range((account, AliasId(0))..=(account, AliasId(u64::MAX)));
+        let ids = self.disposables_by_owner.range((account, AliasId(0))..=(account, AliasId(u64::MAX)));
         ids.filter_map(|(_, id)| Some((self.alias(*id)?, self.disposable(*id)?)))
     }
 
     /// The changes that stop the disposable aliases whose expiry time is not after `now_ms`.
     pub fn due_expiries(&self, now_ms: u64) -> impl Iterator<Item = crate::Change> {
-        self.owner.expiries.range(..=(now_ms, AliasId(u64::MAX))).filter_map(|&(expires_ms, alias)| {
+        self.expiries.range(..=(now_ms, AliasId(u64::MAX))).filter_map(|&(expires_ms, alias)| {
             // The record of a deleted account waits for its restore.
             self.alias(alias)?;
             let change = OwnerChange::ExpireDisposable { alias, expires_ms };

@@ -5,7 +5,7 @@
 //!   the other scripts are a [`ScriptLibrary`].
 //! - Names are unique within an account, and are compared exactly.
 
-use crate::account::owner::OwnerRefusal;
+use crate::account::owner::{OwnerRefusal, SieveHistory};
 use crate::account::user_rules::{SieveScript, UserRules};
 use crate::model::Destination;
 use crate::policy::permissions::Denial;
@@ -33,6 +33,7 @@ pub(crate) struct ScriptLibrary {
     /// The name of the active script, if there is one and it is not [`RULES_SCRIPT`].
     #[n(0)] pub(crate) active_name: Option<String>,
     #[n(1)] pub(crate) inactive: BTreeMap<String, SieveScript>,
+    #[n(2)] pub(crate) history: SieveHistory,
 }
 
 /// A change to the named scripts of an account.
@@ -123,9 +124,19 @@ pub(crate) fn check_name(name: &str) -> Result<(), OwnerRefusal> {
 }
 
 impl Directory {
+    /// The user rules of an account, if it has any.
+    pub fn user_rules(&self, account: AccountId) -> Option<&UserRules> {
+        self.user_rules.get(&account).map(AsRef::as_ref)
+    }
+
+    /// [`Directory::user_rules`] as a handle that outlives the read lock.
+    pub fn shared_user_rules(&self, account: AccountId) -> Option<Arc<UserRules>> {
+        self.user_rules.get(&account).cloned()
+    }
+
     /// The Sieve scripts of an account.
     pub fn sieve_scripts(&self, account: AccountId) -> SieveScripts {
-        let library = self.owner.libraries.get(&account).cloned();
+        let library = self.libraries.get(&account).cloned();
         SieveScripts { user_rules: self.shared_user_rules(account), library }
     }
 

@@ -4,7 +4,9 @@
 //! domain's ID or nobody here. If the name is later given to another customer, the grant lapses.
 
 use crate::model::Destination;
-use crate::store::tables::{Directory, Referrer};
+use crate::store::indexes::Referrer;
+use crate::store::references::{IdMap, required};
+use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, AddressError, Domain, DomainId, LocalPart};
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,12 +80,10 @@ impl fmt::Display for SenderPattern {
 /// Canonical patterns, each with the hosted domain that it named when it was granted.
 pub(crate) type Grants = BTreeMap<SenderPattern, Option<DomainId>>;
 
-/// The stored grants of one account.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct SendAsRecord {
-    #[n(0)] pub(crate) account: AccountId,
-    #[n(1)] pub(crate) grants: Grants,
+/// A grant that is bound to a hosted domain ends with that domain.
+pub(crate) fn translate_grants(grants: &mut Grants, ids: &dyn IdMap) -> bool {
+    grants.retain(|_, bound| required(bound, ids));
+    !grants.is_empty()
 }
 
 impl Directory {
@@ -98,7 +98,7 @@ impl Directory {
     pub fn own_aliases(&self, account: AccountId) -> impl Iterator<Item = Address> {
         let owner = self.account(account);
         let home = owner.and_then(|owner| self.domain(owner.domain?));
-        let by_address = home.and_then(|domain| self.domain_mentions.get(&domain.name));
+        let by_address = home.and_then(|domain| self.domain_referrers.get(&domain.name));
         // This only spares most aliases of the domain the expansion in `owns`.
         let may_be_owner = |destination: &Destination| match destination {
             Destination::Account(id) => *id == account,
@@ -108,8 +108,8 @@ impl Directory {
             }
         };
         let mut candidates = BTreeSet::new();
-        for mention in self.mentions.get(&account).into_iter().chain(by_address).flatten() {
-            if let Referrer::Alias(id) = mention
+        for referrer in self.referrers.get(&account).into_iter().chain(by_address).flatten() {
+            if let Referrer::Alias(id) = referrer
                 && self.alias(*id).is_some_and(|alias| alias.destinations.iter().any(may_be_owner))
             {
                 candidates.insert(*id);

@@ -4,9 +4,10 @@
 //! the script and delivers to the inbox.
 
 use crate::model::Destination;
+use crate::store::references::{IdMap, References};
 use estafette_record::{Decode, Encode};
 use estafette_sieve::Script;
-use estafette_types::{AccountId, Address};
+use estafette_types::Address;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -151,10 +152,9 @@ impl UserRules {
     }
 }
 
-/// The stored user rules of one account.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct UserRulesRecord {
-    #[n(0)] pub(crate) account: AccountId,
-    #[n(1)] pub(crate) user_rules: UserRules,
+impl References for UserRules {
+    fn translate(&mut self, ids: &dyn IdMap) -> bool {
+        self.bcc.retain(|_, to| to.translate(ids) && !to.is_empty());
+        self.responders.values_mut().all(|rule| rule.forward_to.translate(ids)) && !self.is_empty()
+    }
 }

@@ -7,7 +7,9 @@
 pub(crate) mod decide;
 pub(crate) mod placement;
 
-use crate::store::tables::Directory;
+use crate::store::membership_tables;
+use crate::store::rows::table_range;
+use crate::store::tables::{Directory, Record};
 use estafette_raft::NodeId;
 use estafette_record::format::FORMAT_FIRST;
 use estafette_record::{Decode, Encode, as_bytes};
@@ -185,38 +187,46 @@ impl Default for Rebalancing {
     }
 }
 
-/// The cluster records, indexed by ID.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct ClusterTables {
-    pub(crate) cluster: Option<Cluster>,
-    pub(crate) nodes: BTreeMap<NodeId, ClusterNode>,
-    pub(crate) former_nodes: BTreeMap<NodeId, FormerNode>,
-    pub(crate) tokens: BTreeMap<[u8; 32], JoinToken>,
-    pub(crate) placements: BTreeMap<ShardId, Placement>,
-    pub(crate) migrations: BTreeMap<AccountId, Migration>,
-    /// The highest shard ID ever used; `None` in a store that has not recorded it yet.
-    pub(crate) last_shard: Option<ShardId>,
-    pub(crate) migration_rate_kib: Option<u32>,
-    /// The `started_ms` of the latest migration; `None` if none is recorded.
-    pub(crate) last_migration: Option<u64>,
-    pub(crate) format: Option<u32>,
-    pub(crate) rebalancing: Rebalancing,
+/// How long deleted accounts and domains are kept unless an operator says otherwise: 7 days.
+const KEEP_DEFAULT_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
+
+/// The settings of the server that have commands of their own.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ClusterOptions {
+    /// The active cluster format.
+    #[n(0)] pub(crate) format: u32,
+    /// In KiB per second.
+    #[n(1)] pub(crate) migration_rate_kib: u32,
+    #[n(2)] pub(crate) rebalancing: Rebalancing,
+    #[n(3)] pub(crate) keep_deleted_ms: u64,
+}
+
+impl Default for ClusterOptions {
+    fn default() -> ClusterOptions {
+        ClusterOptions {
+            format: FORMAT_FIRST,
+            migration_rate_kib: MIGRATION_RATE_KIB,
+            rebalancing: Rebalancing::default(),
+            keep_deleted_ms: KEEP_DEFAULT_MS,
+        }
+    }
 }
 
 impl Directory {
     /// The cluster record; `None` on a standalone node.
     pub fn cluster(&self) -> Option<&Cluster> {
-        self.cluster.cluster.as_ref()
+        self.cluster.get(&())
     }
 
     /// The active cluster format.
     pub fn format(&self) -> u32 {
-        self.cluster.format.unwrap_or(FORMAT_FIRST)
+        self.options.format
     }
 
     /// Which accounts the cluster migrates by itself.
     pub fn rebalancing(&self) -> &Rebalancing {
-        &self.cluster.rebalancing
+        &self.options.rebalancing
     }
 
     /// Turns the directory into that of a standalone node, outside any log. Load it again afterwards.
@@ -224,22 +234,22 @@ impl Directory {
     /// # Errors
     /// If a row cannot be written.
     pub fn dissolve_cluster(mut self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
-        crate::store::rows::membership_ranges().into_iter().try_for_each(|range| rows.delete_range(range))?;
+        membership_tables().try_for_each(|table| rows.delete_range(table_range(table)))?;
         let mut counters = self.counters;
         for counter in [&mut counters.domain, &mut counters.account, &mut counters.alias] {
             *counter = counter.saturating_add(ID_MARGIN.into());
         }
-        self.put(crate::store::rows::Record::Counters(counters), rows)
+        self.put(Record::Counters(counters), rows)
     }
 
     /// All nodes, ordered by ID.
     pub fn nodes(&self) -> impl Iterator<Item = &ClusterNode> {
-        self.cluster.nodes.values()
+        self.nodes.values()
     }
 
     /// Looks up a current member.
     pub fn node(&self, id: NodeId) -> Option<&ClusterNode> {
-        self.cluster.nodes.get(&id)
+        self.nodes.get(&id)
     }
 
     /// Looks up a current member by the hash of its public key.
@@ -249,35 +259,35 @@ impl Directory {
 
     /// Looks up a removed node.
     pub fn former_node(&self, id: NodeId) -> Option<&FormerNode> {
-        self.cluster.former_nodes.get(&id)
+        self.former_nodes.get(&id)
     }
 
     /// Looks up a removed node by the hash of its public key.
     pub fn former_node_with_key(&self, key_hash: &[u8; 32]) -> Option<&FormerNode> {
-        self.cluster.former_nodes.values().find(|node| node.key_hash == *key_hash)
+        self.former_nodes.values().find(|node| node.key_hash == *key_hash)
     }
 
     /// Looks up a token by the hash of its secret. Used and expired tokens are kept for a week or
     /// more.
     pub fn token(&self, secret_hash: &[u8; 32]) -> Option<&JoinToken> {
-        self.cluster.tokens.get(secret_hash)
+        self.join_tokens.get(secret_hash)
     }
 
     /// All tokens, ordered by hash.
     pub fn tokens(&self) -> impl Iterator<Item = &JoinToken> {
-        self.cluster.tokens.values()
+        self.join_tokens.values()
     }
 
     /// The `started_ms` of the latest migration, if one is recorded.
     pub fn last_migration(&self) -> Option<u64> {
-        self.cluster.last_migration
+        self.counters.last_migration
     }
 
     /// The desired replicas of a shard. A shard that was never placed is on the oldest node. That
     /// is the node that initialized the cluster, because a node that holds a shard cannot be
     /// removed.
     pub fn placement(&self, shard: ShardId) -> Vec<NodeId> {
-        let placed = self.cluster.placements.get(&shard).map(|placement| placement.replicas.clone());
+        let placed = self.placements.get(&shard).map(|placement| placement.replicas.clone());
         placed.unwrap_or_else(|| vec![self.oldest_node()])
     }
 
@@ -289,7 +299,7 @@ impl Directory {
     /// The node that bootstraps the shard's Raft group if it has no state for it. `None` once the
     /// shard has been placed: a node without state then waits to be added by the existing members.
     pub fn bootstrap_node(&self, shard: ShardId) -> Option<NodeId> {
-        match self.cluster.placements.get(&shard) {
+        match self.placements.get(&shard) {
             None => Some(self.oldest_node()),
             Some(placement) if placement.bootstrapped => None,
             Some(placement) => placement.replicas.first().copied(),
@@ -297,35 +307,28 @@ impl Directory {
     }
 
     fn oldest_node(&self) -> NodeId {
-        self.cluster.nodes.keys().next().copied().unwrap_or(SOLE_NODE)
+        self.nodes.keys().next().copied().unwrap_or(SOLE_NODE)
     }
 
     /// All migrations in progress, ordered by account ID.
     pub fn migrations(&self) -> impl Iterator<Item = &Migration> {
-        self.cluster.migrations.values()
+        self.migrations.values()
     }
 
     /// The migration of an account, if one is in progress.
     pub fn migration_of(&self, account: AccountId) -> Option<&Migration> {
-        self.cluster.migrations.get(&account)
+        self.migrations.get(&account)
     }
 
     /// The rate limit of all migrations together, in KiB per second.
     pub fn migration_rate_kib(&self) -> u32 {
-        self.cluster.migration_rate_kib.unwrap_or(MIGRATION_RATE_KIB)
+        self.options.migration_rate_kib
     }
 
     /// A unique `started_ms` for the next migration. Log time alone is not unique, because it can
     /// stand still.
     pub(crate) fn next_migration(&self, time_ms: u64) -> u64 {
-        let last =
-            self.migrations().map(|migration| migration.started_ms).chain(self.cluster.last_migration).max();
-        last.map_or(time_ms, |last| time_ms.max(last.saturating_add(1)))
-    }
-
-    /// The highest shard ID ever used, or 0.
-    pub(crate) fn last_shard(&self) -> ShardId {
-        self.shards.iter().copied().chain(self.cluster.last_shard).max().unwrap_or(ShardId(0))
+        self.counters.last_migration.map_or(time_ms, |last| time_ms.max(last.saturating_add(1)))
     }
 }
 

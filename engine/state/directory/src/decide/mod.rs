@@ -4,14 +4,15 @@
 //! Deciding only reads the directory and writes to a [`Draft`], so a refused command has no effect.
 //! The result may depend only on the directory, the log time and the command.
 
-use crate::audit::{AuditDraft, AuditEntry, AuditScope, expired_index, index_key};
+use crate::audit::{AuditDraft, AuditEntry, AuditScope, audit_row, expired_index, index_key};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId, Role};
 use crate::policy::rights::account_of;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName, Rows, audit_range, audit_row};
-use crate::store::tables::{Directory, DomainEntry, LocalPartEntry};
+use crate::store::indexes::{DomainEntry, LocalPartEntry};
+use crate::store::rows::{Rows, audit_range};
+use crate::store::tables::{Directory, Record, RecordName};
 use crate::view::View;
 use estafette_record::format::ClusterFormat;
 use estafette_types::{AccountId, DomainId, LocalPart, ShardId};
@@ -75,7 +76,7 @@ impl View {
         rows: &mut impl Rows,
     ) -> Result<(), Error> {
         let domain_of = |write: &Write| match write {
-            Write::Put(Record::Domain(domain)) => Some(domain.id),
+            Write::Put(Record::Domain(_, domain)) => Some(domain.id),
             Write::Remove(RecordName::Domain(id)) => Some(*id),
             _ => None,
         };
@@ -120,7 +121,7 @@ impl Directory {
     /// Applies a committed command, or refuses it and changes nothing. The result is deterministic.
     ///
     /// # Errors
-    /// If a row cannot be encoded or written. Memory and rows may then differ, so the directory
+    /// If a row cannot be written. Memory and rows may then differ, so the directory
     /// must be loaded again.
     pub fn apply(&mut self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
         let (writes, conclusion) = match self.decide_all(at, command) {
@@ -183,7 +184,7 @@ impl Directory {
             fields: audit.fields,
         };
         counters.audit = counters.audit.saturating_add(1);
-        let (key, value) = audit_row(&entry)?;
+        let (key, value) = audit_row(&entry);
         rows.put(key, value)?;
         let domains = [entry.domain, audit.parent].into_iter().flatten().map(AuditScope::Domain);
         for scope in domains.chain(audit.account.map(AuditScope::Account)) {
@@ -385,8 +386,8 @@ impl Draft<'_> {
         }
     }
 
-    pub(crate) fn put(&mut self, record: Record) {
-        self.writes.push(Write::Put(record));
+    pub(crate) fn put(&mut self, record: impl Into<Record>) {
+        self.writes.push(Write::Put(record.into()));
     }
 
     pub(crate) fn remove(&mut self, name: RecordName) {
@@ -432,7 +433,7 @@ impl Draft<'_> {
             options: crate::model::AliasOptions::default(),
             created_ms: self.time_ms,
         };
-        self.put(Record::Alias(alias));
+        self.put(alias);
         Ok(())
     }
 }

@@ -8,7 +8,6 @@ use crate::store::tables::Directory;
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode};
 use estafette_types::{Domain, DomainId};
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -186,92 +185,25 @@ impl CertificateChange {
     }
 }
 
-/// The content of a row.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(flat)]
-pub(crate) enum CertificateRecord {
-    #[n(0)] Host(#[n(0)] Box<CertifiedHost>),
-    #[n(1)] Account { #[n(0)] authority: String, #[n(1)] credentials: SecretText },
-    #[n(2)] Node { #[n(0)] node: NodeId, #[n(1)] names: NodeNames },
-}
-
-/// Identifies a row.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum CertificateKey {
-    Host(String),
-    Account(String),
-    Node(NodeId),
-}
-
-impl CertificateRecord {
-    pub(crate) fn key(&self) -> CertificateKey {
-        match self {
-            CertificateRecord::Host(host) => CertificateKey::Host(host.name.clone()),
-            CertificateRecord::Account { authority, .. } => CertificateKey::Account(authority.clone()),
-            CertificateRecord::Node { node, .. } => CertificateKey::Node(*node),
-        }
-    }
-}
-
-impl CertificateKey {
-    /// The part of the row's key that follows its kind.
-    pub(crate) fn bytes(&self) -> Vec<u8> {
-        match self {
-            CertificateKey::Host(name) => [&[0], name.as_bytes()].concat(),
-            CertificateKey::Account(authority) => [&[1], authority.as_bytes()].concat(),
-            CertificateKey::Node(node) => [&[2][..], &node.0.to_be_bytes()].concat(),
-        }
-    }
-}
-
-/// The records in memory.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct CertificateTables {
-    hosts: BTreeMap<String, Arc<CertifiedHost>>,
-    accounts: BTreeMap<String, SecretText>,
-    nodes: BTreeMap<NodeId, NodeNames>,
-}
-
-impl CertificateTables {
-    pub(crate) fn set(&mut self, record: CertificateRecord) {
-        match record {
-            CertificateRecord::Host(host) => drop(self.hosts.insert(host.name.clone(), Arc::from(host))),
-            CertificateRecord::Account { authority, credentials } => {
-                self.accounts.insert(authority, credentials);
-            }
-            CertificateRecord::Node { node, names } => drop(self.nodes.insert(node, names)),
-        }
-    }
-
-    pub(crate) fn remove(&mut self, key: &CertificateKey) {
-        match key {
-            CertificateKey::Host(name) => drop(self.hosts.remove(name)),
-            CertificateKey::Account(authority) => drop(self.accounts.remove(authority)),
-            CertificateKey::Node(node) => drop(self.nodes.remove(node)),
-        }
-    }
-}
-
 impl Directory {
     /// Looks up the record of exactly this host name.
     pub fn certified_host(&self, name: &str) -> Option<&Arc<CertifiedHost>> {
-        self.certificates.hosts.get(name)
+        self.certificates.get(name)
     }
 
     /// The records of all host names, ordered by name.
     pub fn certified_hosts(&self) -> impl Iterator<Item = &Arc<CertifiedHost>> {
-        self.certificates.hosts.values()
+        self.certificates.values()
     }
 
     /// The credentials of the account at the CA with this ACME directory URL.
     pub fn acme_account(&self, authority: &str) -> Option<&SecretText> {
-        self.certificates.accounts.get(authority)
+        self.acme_accounts.get(authority)
     }
 
     /// The host names that the nodes have recorded, ordered by node ID.
     pub fn node_names(&self) -> impl Iterator<Item = (NodeId, &NodeNames)> {
-        self.certificates.nodes.iter().map(|(node, names)| (*node, names))
+        self.node_names.iter().map(|(node, names)| (*node, names))
     }
 
     /// All hosted domains and domain aliases, in arbitrary order.

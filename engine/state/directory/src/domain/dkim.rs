@@ -162,14 +162,6 @@ impl DkimChange {
     }
 }
 
-/// The stored keys of one name, oldest first.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct DkimRecord {
-    #[n(0)] pub(crate) name: Domain,
-    #[n(1)] pub(crate) keys: Vec<DkimKey>,
-}
-
 impl DkimKey {
     /// Whether the key has this algorithm and this state.
     pub fn is(&self, algorithm: DkimAlgorithm, state: DkimState) -> bool {

@@ -1,11 +1,11 @@
 //! Deleted accounts and domains that can still be restored.
 
 use super::HostingChange;
-use crate::domain::dkim::DkimRecord;
-use crate::model::{Account, Alias, HostedDomain};
+use crate::model::{Account, HostedDomain};
+use crate::store::image::Image;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, Domain, DomainId, ShardId};
+use estafette_types::{AccountId, DomainId, ShardId};
 use std::sync::Arc;
 
 /// Who deleted something, and when.
@@ -32,6 +32,8 @@ pub struct DeletedAccount {
     #[n(2)] pub with_domain: bool,
     /// The target of a migration that the deletion aborted, which may hold a part of the mail.
     #[n(3)] pub(crate) migrating_to: Option<ShardId>,
+    /// Its records in the tables that a deletion sets aside.
+    #[n(4)] pub(crate) set_aside: Image,
 }
 
 /// A domain as it was when it was deleted. Its accounts are separate records.
@@ -42,39 +44,35 @@ pub struct DeletedDomain {
     #[n(0)] pub domain: HostedDomain,
     /// The deletion.
     #[n(1)] pub note: DeletionNote,
-    /// The names of its domain aliases.
-    #[n(2)] pub domain_aliases: Vec<Domain>,
-    /// Its aliases, including the default addresses.
-    #[n(3)] pub aliases: Vec<Alias>,
-    /// Keys are stored by name, and another customer may take the name.
-    #[n(4)] pub(crate) dkim: Vec<DkimRecord>,
+    /// Its records in the tables that a deletion sets aside, such as aliases and DKIM keys.
+    #[n(2)] pub(crate) set_aside: Image,
 }
 
 impl Directory {
     /// Looks up a deleted account that can still be restored.
     pub fn deleted_account(&self, id: AccountId) -> Option<&Arc<DeletedAccount>> {
-        self.hosting.accounts.get(&id)
+        self.deleted_accounts.get(&id)
     }
 
     /// Looks up a deleted domain that can still be restored.
     pub fn deleted_domain(&self, id: DomainId) -> Option<&Arc<DeletedDomain>> {
-        self.hosting.domains.get(&id)
+        self.deleted_domains.get(&id)
     }
 
     /// All deleted accounts, in the order of their IDs.
     pub fn deleted_accounts(&self) -> impl Iterator<Item = &Arc<DeletedAccount>> {
-        self.hosting.accounts.values()
+        self.deleted_accounts.values()
     }
 
     /// The deleted accounts of one domain, which may be deleted too.
     pub fn deleted_accounts_of(&self, domain: DomainId) -> impl Iterator<Item = &Arc<DeletedAccount>> {
         let range = (Some(domain), AccountId(0))..=(Some(domain), AccountId(u64::MAX));
-        self.hosting.accounts_by_domain.range(range).filter_map(|(_, id)| self.deleted_account(*id))
+        self.deleted_by_domain.range(range).filter_map(|(_, id)| self.deleted_account(*id))
     }
 
     /// All deleted domains, in the order of their IDs.
     pub fn deleted_domains(&self) -> impl Iterator<Item = &Arc<DeletedDomain>> {
-        self.hosting.domains.values()
+        self.deleted_domains.values()
     }
 
     /// The record of an account whose data must be kept: it exists, or it can be restored.
@@ -90,7 +88,7 @@ impl Directory {
 
     /// Whether a domain exists or can be restored.
     pub fn is_kept_domain(&self, id: DomainId) -> bool {
-        self.domains.contains_key(&id) || self.hosting.domains.contains_key(&id)
+        self.domains.contains_key(&id) || self.deleted_domains.contains_key(&id)
     }
 
     /// When a deletion becomes final, in milliseconds since the Unix epoch.

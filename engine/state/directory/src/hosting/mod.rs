@@ -16,14 +16,11 @@ pub(crate) use references::{Reference, in_account, in_alias, in_user_rules};
 use crate::command::{Change, NewAccount, QuotaChoice};
 use crate::model::{HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role};
 use crate::refusal::Refusal;
+use crate::store::image::Image;
+use crate::store::table::Owner;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Domain, DomainId};
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-
-/// How long deleted accounts and domains are kept unless an operator says otherwise: 7 days.
-const KEEP_DEFAULT_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 
 /// The argument of [`Change::Hosting`].
 #[rustfmt::skip]
@@ -80,6 +77,14 @@ pub enum HostingChange {
         /// True if they do.
         #[n(1)] enabled: bool,
     },
+    /// Gives an account or a domain that was created again its records from a backup. Records that it
+    /// has by now stay as they are.
+    #[n(11)] RestoreRecords {
+        /// The new account or domain.
+        #[n(0)] owner: Owner,
+        /// The result of [`Directory::restorable_records`].
+        #[n(1)] records: Image,
+    },
 }
 
 impl HostingChange {
@@ -87,8 +92,9 @@ impl HostingChange {
         match self {
             HostingChange::DeleteAccount(_) => "account.delete",
             HostingChange::DeleteDomain(_) => "domain.delete",
-            HostingChange::RestoreAccount(_) => "account.restore",
-            HostingChange::RestoreDomain { .. } => "domain.restore",
+            HostingChange::RestoreAccount(_)
+            | HostingChange::RestoreRecords { owner: Owner::Account(_), .. } => "account.restore",
+            HostingChange::RestoreDomain { .. } | HostingChange::RestoreRecords { .. } => "domain.restore",
             HostingChange::PurgeAccount(_) => "account.purge",
             HostingChange::PurgeDomain(_) => "domain.purge",
             HostingChange::KeepDeleted { .. } => "cluster.keep-deleted",
@@ -113,147 +119,34 @@ impl HostingChange {
     }
 }
 
-/// The content of a row.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(flat)]
-pub(crate) enum HostingRecord {
-    #[n(0)] DeletedAccount(#[n(0)] Box<DeletedAccount>),
-    #[n(1)] DeletedDomain(#[n(0)] Box<DeletedDomain>),
-    /// The places from which a deletion has taken an account.
-    #[n(2)] References(#[n(0)] AccountId, #[n(1)] Vec<Reference>),
-    #[n(3)] KeepDeleted(#[n(0)] u64),
-    #[n(4)] Overcommit(#[n(0)] PlanId),
-    #[n(5)] StorageFull(#[n(0)] DomainId),
-    #[n(6)] ManagerHost(#[n(0)] DomainId, #[n(1)] Domain),
-    #[n(7)] NoAddressBook(#[n(0)] DomainId),
-}
-
-/// Identifies a row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum HostingKey {
-    DeletedAccount(AccountId),
-    DeletedDomain(DomainId),
-    References(AccountId),
-    KeepDeleted,
-    Overcommit(PlanId),
-    StorageFull(DomainId),
-    ManagerHost(DomainId),
-    NoAddressBook(DomainId),
-}
-
-impl HostingRecord {
-    pub(crate) fn key(&self) -> HostingKey {
-        match self {
-            HostingRecord::DeletedAccount(deleted) => HostingKey::DeletedAccount(deleted.account.id),
-            HostingRecord::DeletedDomain(deleted) => HostingKey::DeletedDomain(deleted.domain.id),
-            HostingRecord::References(account, _) => HostingKey::References(*account),
-            HostingRecord::KeepDeleted(_) => HostingKey::KeepDeleted,
-            HostingRecord::Overcommit(plan) => HostingKey::Overcommit(*plan),
-            HostingRecord::StorageFull(domain) => HostingKey::StorageFull(*domain),
-            HostingRecord::ManagerHost(domain, _) => HostingKey::ManagerHost(*domain),
-            HostingRecord::NoAddressBook(domain) => HostingKey::NoAddressBook(*domain),
-        }
-    }
-}
-
-impl HostingKey {
-    /// The part of the row's key that follows its kind.
-    pub(crate) fn bytes(self) -> Vec<u8> {
-        let (kind, id) = match self {
-            HostingKey::DeletedAccount(account) => (0, account.0),
-            HostingKey::DeletedDomain(domain) => (1, domain.0),
-            HostingKey::References(account) => (2, account.0),
-            HostingKey::KeepDeleted => (3, 0),
-            HostingKey::Overcommit(plan) => (4, plan.0.into()),
-            HostingKey::StorageFull(domain) => (5, domain.0),
-            HostingKey::ManagerHost(domain) => (6, domain.0),
-            HostingKey::NoAddressBook(domain) => (7, domain.0),
-        };
-        [&[kind][..], &id.to_be_bytes()].concat()
-    }
-}
-
-/// The records in memory.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct HostingTables {
-    pub(crate) accounts: BTreeMap<AccountId, Arc<DeletedAccount>>,
-    /// The deleted accounts by their domain, which may be deleted too.
-    pub(crate) accounts_by_domain: BTreeSet<(Option<DomainId>, AccountId)>,
-    pub(crate) domains: BTreeMap<DomainId, Arc<DeletedDomain>>,
-    pub(crate) references: BTreeMap<AccountId, Vec<Reference>>,
-    keep_ms: Option<u64>,
-    pub(crate) overcommitted: BTreeSet<PlanId>,
-    pub(crate) full: BTreeSet<DomainId>,
-    pub(crate) manager_hosts: BTreeMap<DomainId, Domain>,
-    without_address_book: BTreeSet<DomainId>,
-}
-
-impl HostingTables {
-    pub(crate) fn set(&mut self, record: HostingRecord) {
-        match record {
-            HostingRecord::DeletedAccount(deleted) => {
-                self.accounts_by_domain.insert((deleted.account.domain, deleted.account.id));
-                self.accounts.insert(deleted.account.id, Arc::from(deleted));
-            }
-            HostingRecord::DeletedDomain(deleted) => {
-                self.domains.insert(deleted.domain.id, Arc::from(deleted));
-            }
-            HostingRecord::References(account, list) => drop(self.references.insert(account, list)),
-            HostingRecord::KeepDeleted(keep_ms) => self.keep_ms = Some(keep_ms),
-            HostingRecord::Overcommit(plan) => drop(self.overcommitted.insert(plan)),
-            HostingRecord::StorageFull(domain) => drop(self.full.insert(domain)),
-            HostingRecord::ManagerHost(domain, host) => drop(self.manager_hosts.insert(domain, host)),
-            HostingRecord::NoAddressBook(domain) => drop(self.without_address_book.insert(domain)),
-        }
-    }
-
-    pub(crate) fn remove(&mut self, key: HostingKey) {
-        match key {
-            HostingKey::DeletedAccount(account) => {
-                if let Some(deleted) = self.accounts.remove(&account) {
-                    self.accounts_by_domain.remove(&(deleted.account.domain, account));
-                }
-            }
-            HostingKey::DeletedDomain(domain) => drop(self.domains.remove(&domain)),
-            HostingKey::References(account) => drop(self.references.remove(&account)),
-            HostingKey::KeepDeleted => self.keep_ms = None,
-            HostingKey::Overcommit(plan) => drop(self.overcommitted.remove(&plan)),
-            HostingKey::StorageFull(domain) => drop(self.full.remove(&domain)),
-            HostingKey::NoAddressBook(domain) => drop(self.without_address_book.remove(&domain)),
-            HostingKey::ManagerHost(domain) => drop(self.manager_hosts.remove(&domain)),
-        }
-    }
-}
-
 impl Directory {
     /// How long a deleted account or domain can be restored, in milliseconds.
     pub fn keep_deleted_ms(&self) -> u64 {
-        self.hosting.keep_ms.unwrap_or(KEEP_DEFAULT_MS)
+        self.options.keep_deleted_ms
     }
 
     /// Whether the sum of quotas may exceed a plan's storage, which then limits real use.
     pub fn is_overcommitted(&self, plan: PlanId) -> bool {
-        self.hosting.overcommitted.contains(&plan)
+        self.plan(plan).is_some_and(|plan| plan.overcommit)
     }
 
     /// The limits that changes to the directory are checked against.
     pub(crate) fn limits_of(&self, plan: &Plan) -> PlanFields {
-        let storage_bytes = plan.fields.storage_bytes.filter(|_| !self.is_overcommitted(plan.id));
+        let storage_bytes = plan.fields.storage_bytes.filter(|_| !plan.overcommit);
         PlanFields { storage_bytes, ..plan.fields.clone() }
     }
 
     /// The limit on the real use of a domain, its parent and their subdomains, in bytes; `None`
     /// unless the plan is overcommitted.
     pub fn use_limit_bytes(&self, domain: &HostedDomain) -> Option<u64> {
-        self.plan_of(domain).filter(|plan| self.is_overcommitted(plan.id))?.fields.storage_bytes
+        self.plan_of(domain).filter(|plan| plan.overcommit)?.fields.storage_bytes
     }
 
     /// Whether real use has reached [`Directory::use_limit_bytes`], so that mail is deferred.
     pub fn is_storage_full(&self, domain: DomainId) -> bool {
-        !self.hosting.full.is_empty()
+        !self.full_domains.is_empty()
             && self.domain(domain).is_some_and(|domain| {
-                self.hosting.full.contains(&self.root_of(domain)) && self.use_limit_bytes(domain).is_some()
+                self.full_domains.contains(&self.root_of(domain)) && self.use_limit_bytes(domain).is_some()
             })
     }
 
@@ -262,7 +155,7 @@ impl Directory {
         let is_full =
             |id| self.account(id).and_then(|account| account.domain).is_some_and(|d| self.is_storage_full(d));
         let mut mailboxes = targets.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
-        !self.hosting.full.is_empty()
+        !self.full_domains.is_empty()
             && !targets.is_empty()
             && targets.outside.iter().all(|target| target.is_bcc)
             && mailboxes.all(|mailbox| is_full(mailbox.account))
@@ -275,17 +168,17 @@ impl Directory {
 
     /// Whether the accounts of a domain see each other in an address book, as they do by default.
     pub fn has_address_book(&self, domain: DomainId) -> bool {
-        !self.hosting.without_address_book.contains(&domain)
+        self.domain(domain).is_none_or(|domain| domain.address_book)
     }
 
     /// A domain's own host name for the manager. The customer controls where it leads.
     pub fn manager_host(&self, domain: DomainId) -> Option<&Domain> {
-        self.hosting.manager_hosts.get(&domain).filter(|host| self.controls_host(domain, host))
+        self.domain(domain)?.manager_host.as_ref().filter(|host| self.controls_host(domain, host))
     }
 
     /// All host names that [`Directory::manager_host`] returns.
     pub fn manager_hosts(&self) -> impl Iterator<Item = (DomainId, &Domain)> {
-        self.hosting.manager_hosts.keys().filter_map(|id| Some((*id, self.manager_host(*id)?)))
+        self.manager_domains.iter().filter_map(|id| Some((*id, self.manager_host(*id)?)))
     }
 
     /// Whether `host` is directly below one of the domain's names, and is no other hosted domain.
@@ -298,13 +191,15 @@ impl Directory {
     /// The domain under which the audit log lists a change.
     pub(crate) fn domain_of_hosting(&self, change: &HostingChange) -> Option<DomainId> {
         match *change {
-            HostingChange::DeleteAccount(id) => self.account(id)?.domain,
+            HostingChange::DeleteAccount(id)
+            | HostingChange::RestoreRecords { owner: Owner::Account(id), .. } => self.account(id)?.domain,
             HostingChange::RestoreAccount(id) | HostingChange::PurgeAccount(id) => {
                 self.deleted_account(id)?.account.domain
             }
             HostingChange::DeleteDomain(domain)
             | HostingChange::RestoreDomain { domain, .. }
             | HostingChange::PurgeDomain(domain)
+            | HostingChange::RestoreRecords { owner: Owner::Domain(domain), .. }
             | HostingChange::StorageFull { domain, .. }
             | HostingChange::AddressBook { domain, .. }
             | HostingChange::ManagerHost { domain, .. } => Some(domain),

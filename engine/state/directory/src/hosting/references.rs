@@ -4,12 +4,12 @@
 //! dropped when either end is purged. It is added to what its holder has by then, and never
 //! replaces a later edit. No loop check is made: as after any removal, delivery skips a loop.
 
-use super::{HostingKey, HostingRecord};
-use crate::account::user_rules::{UserRules, UserRulesRecord};
+use crate::account::user_rules::UserRules;
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, AliasOptions, CatchAll, Destination, Forwarding, HostedDomain};
-use crate::store::rows::{Record, RecordName, Rows};
-use crate::store::tables::{Directory, LocalPartEntry};
+use crate::store::indexes::LocalPartEntry;
+use crate::store::rows::Rows;
+use crate::store::tables::{Directory, Record, RecordName};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
@@ -91,7 +91,7 @@ impl Directory {
 
     /// The existing accounts that have references to put back, and the aliases that were emptied.
     pub(crate) fn detached(&self) -> (Vec<AccountId>, BTreeSet<AliasId>) {
-        let waiting = &self.hosting.references;
+        let waiting = &self.detached;
         let emptied = waiting.values().flatten().filter_map(|reference| match reference {
             Reference::Alias { alias, emptied: true } => Some(alias.id),
             _ => None,
@@ -106,7 +106,7 @@ impl Directory {
         emptied: &BTreeSet<AliasId>,
         rows: &mut impl Rows,
     ) -> Result<(), Error> {
-        let list = self.hosting.references.get(&id).into_iter().flatten().cloned();
+        let list = self.detached.get(&id).into_iter().flatten().cloned();
         let (left, now): (Vec<_>, Vec<_>) = list.partition(|one| self.holder_is_deleted(one));
         for reference in &now {
             if let Some(record) = self.with_reference(id, reference, emptied) {
@@ -114,9 +114,9 @@ impl Directory {
             }
         }
         if left.is_empty() {
-            self.remove(&RecordName::Hosting(HostingKey::References(id)), rows)?;
+            self.remove(&RecordName::Detached(id), rows)?;
         } else if !now.is_empty() {
-            self.put(Record::Hosting(HostingRecord::References(id, left)), rows)?;
+            self.put(Record::Detached(id, left), rows)?;
         }
         Ok(())
     }
@@ -143,35 +143,35 @@ impl Directory {
         let to = Destination::Account(id);
         match reference {
             Reference::Alias { alias, .. } => {
-                self.alias_with(alias, to, emptied.contains(&alias.id)).map(Record::Alias)
+                self.alias_with(alias, to, emptied.contains(&alias.id)).map(Record::from)
             }
             Reference::Member { group } => {
                 let mut account = Account::clone(self.account(*group)?);
                 add(&mut account.group.get_or_insert_default().members, to);
-                Some(Record::Account(account))
+                Some(Record::from(account))
             }
             Reference::Forward { from, keep_copy } => {
                 let mut account = Account::clone(self.account(*from)?);
                 let empty = || Box::new(Forwarding { to: Vec::new(), keep_copy: *keep_copy });
                 add(&mut account.forwarding.get_or_insert_with(empty).to, to);
-                Some(Record::Account(account))
+                Some(Record::from(account))
             }
             Reference::Bcc { of, local } => {
                 self.account(*of)?.addresses.iter().find(|address| address.local.folded() == *local)?;
                 let mut user_rules = self.user_rules(*of).cloned().unwrap_or_default();
                 add(user_rules.bcc.entry(local.clone()).or_default(), to);
-                Some(Record::UserRules(UserRulesRecord { account: *of, user_rules }))
+                Some(Record::UserRules(*of, user_rules))
             }
             Reference::AutoReplyRule { of, name } => {
                 let mut user_rules = self.user_rules(*of)?.clone();
                 user_rules.responders.get_mut(name)?.forward_to.get_or_insert(to);
-                Some(Record::UserRules(UserRulesRecord { account: *of, user_rules }))
+                Some(Record::UserRules(*of, user_rules))
             }
             Reference::CatchAll { domain, to } => {
                 let domain = self.domain(*domain).filter(|domain| domain.catch_all.is_none())?;
                 let exists = !matches!(to, CatchAll::Alias(alias) if self.alias(*alias).is_none());
                 exists.then(|| {
-                    Record::Domain(HostedDomain { catch_all: Some(*to), ..HostedDomain::clone(domain) })
+                    Record::from(HostedDomain { catch_all: Some(*to), ..HostedDomain::clone(domain) })
                 })
             }
         }

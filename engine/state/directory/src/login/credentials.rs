@@ -9,14 +9,14 @@
 
 use crate::command::Change;
 use crate::login::password::PasswordHash;
-use crate::login::scram::{ScramChange, ScramParameters, ScramVerifiers};
+use crate::login::scram::{ScramChange, ScramParameters};
 use crate::model::Role;
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, Address, Username};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// The most app passwords of one account.
@@ -177,14 +177,7 @@ impl AccountCredentials {
 pub(crate) struct ClusterCredentials {
     #[n(0)] pub(crate) second_factor_roles: BTreeSet<Role>,
     #[n(1)] pub(crate) setup_link: Option<SingleUseLink>,
-}
-
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct CredentialTables {
-    pub(crate) accounts: BTreeMap<AccountId, AccountCredentials>,
-    pub(crate) cluster: ClusterCredentials,
-    pub(crate) scram: BTreeMap<AccountId, ScramVerifiers>,
-    pub(crate) scram_parameters: Option<ScramParameters>,
+    #[n(2)] pub(crate) scram_parameters: Option<ScramParameters>,
 }
 
 /// A change to credentials.
@@ -379,7 +372,7 @@ impl From<CredentialRefusal> for Refusal {
 impl Directory {
     /// The credentials of an account besides its password; `None` if it never had any.
     pub fn credentials(&self, account: AccountId) -> Option<&AccountCredentials> {
-        self.credentials.accounts.get(&account)
+        self.credentials.get(&account)
     }
 
     /// The second factor of an account, if it is on.
@@ -409,7 +402,7 @@ impl Directory {
 
     /// The roles that must use a second factor.
     pub fn second_factor_roles(&self) -> &BTreeSet<Role> {
-        &self.credentials.cluster.second_factor_roles
+        &self.cluster_credentials.second_factor_roles
     }
 
     /// Whether the account must use a second factor. A delegate counts as an administrator, and
@@ -443,7 +436,7 @@ impl Directory {
     ) -> Result<&SingleUseLink, Refusal> {
         let links = match account {
             Some(account) => self.credentials(account).map_or(&[][..], |credentials| &credentials.links),
-            None => self.credentials.cluster.setup_link.as_slice(),
+            None => self.cluster_credentials.setup_link.as_slice(),
         };
         let found = links.iter().find(|link| link.digest == *digest && now_ms < link.expires_ms());
         Ok(found.ok_or(CredentialRefusal::InvalidLink)?)

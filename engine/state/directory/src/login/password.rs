@@ -9,7 +9,7 @@ pub use crate::login::imported_password::{ImportedPasswordError, check_imported}
 use argon2::password_hash::{Output, PasswordHasher, SaltString};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use crossbeam_queue::ArrayQueue;
-use estafette_record::{Decode, Encode};
+use estafette_record::{Decode, DecodeError, Decoder, Encode, EncodeResult, Encoder, Write};
 use estafette_types::Username;
 use std::fmt;
 use std::sync::Arc;
@@ -44,9 +44,26 @@ const COMMON: &str = include_str!("../../data/common-passwords.txt");
 /// A hash that came from another server is `#TAG#{SCHEME}hash`, and `#TAG#` and a PHC string after
 /// its upgrade. The tag is random. Hashes with the same tag are equal, so an upgrade is not a change
 /// of the password, which would end sessions and revoke tokens.
-#[derive(Clone, Eq, Encode, Decode)]
-#[cbor(transparent)]
+#[derive(Clone, Eq)]
 pub struct PasswordHash(Box<str>);
+
+/// The start of nearly every hash. Every node holds the rows of all accounts in memory, so a row has a
+/// flag in its place. It is part of the row format, and stays if the default parameters change.
+const USUAL_PREFIX: &str = "$argon2id$v=19$m=19456,t=2,p=1$";
+
+impl<C> Encode<C> for PasswordHash {
+    fn encode<W: Write>(&self, to: &mut Encoder<W>, context: &mut C) -> EncodeResult<W> {
+        let rest = self.0.strip_prefix(USUAL_PREFIX);
+        (rest.is_some(), rest.unwrap_or(&self.0)).encode(to, context)
+    }
+}
+
+impl<C> Decode<'_, C> for PasswordHash {
+    fn decode(from: &mut Decoder<'_>, _: &mut C) -> Result<Self, DecodeError> {
+        let (is_usual, rest): (bool, &str) = from.decode()?;
+        Ok(PasswordHash([if is_usual { USUAL_PREFIX } else { "" }, rest].concat().into()))
+    }
+}
 
 impl PartialEq for PasswordHash {
     fn eq(&self, other: &PasswordHash) -> bool {

@@ -77,13 +77,13 @@ pub enum ScramChange {
 impl Directory {
     /// The SCRAM parameters; `None` until a node first needs them.
     pub fn scram_parameters(&self) -> Option<ScramParameters> {
-        self.credentials.scram_parameters
+        self.cluster_credentials.scram_parameters
     }
 
     /// The verifiers of the secrets that an account has now.
     pub fn scram_verifiers(&self, id: AccountId) -> impl Iterator<Item = &(ScramSecret, ScramKeys)> {
         let (account, credentials) = (self.account(id).map(|account| &**account), self.credentials(id));
-        let stored = self.credentials.scram.get(&id).into_iter().flatten();
+        let stored = self.scram.get(&id).into_iter().flatten();
         stored.filter(move |(secret, _)| secret.is_of(account, credentials))
     }
 }

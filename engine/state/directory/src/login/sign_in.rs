@@ -8,10 +8,11 @@
 
 use crate::login::password::PasswordHash;
 use crate::model::{Account, Role};
+use crate::store::references::{IdMap, References, required};
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The most API tokens of one account.
@@ -176,46 +177,28 @@ impl SignInChange {
     }
 }
 
-/// The records of this module.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct SignInTables {
-    pub(crate) accounts: BTreeMap<AccountId, Arc<SignInRecord>>,
-    /// The epochs of domains that have been suspended.
-    pub(crate) domains: BTreeMap<DomainId, u64>,
-    /// The target and the holder of each link.
-    links: BTreeSet<(AccountId, AccountId)>,
-    /// The accounts that have API tokens.
-    token_holders: BTreeSet<AccountId>,
-}
-
-impl SignInTables {
-    /// Replaces or removes the record of an account.
-    pub(crate) fn set(&mut self, id: AccountId, record: Option<SignInRecord>) {
-        self.token_holders.remove(&id);
-        for link in self.accounts.remove(&id).iter().flat_map(|old| &old.links) {
-            self.links.remove(&(link.to, id));
-        }
-        let Some(record) = record else { return };
-        self.links.extend(record.links.iter().map(|link| (link.to, id)));
-        self.token_holders.extend((!record.tokens.is_empty()).then_some(id));
-        self.accounts.insert(id, Arc::new(record));
+impl References for SignInRecord {
+    fn translate(&mut self, ids: &dyn IdMap) -> bool {
+        self.tokens.retain_mut(|token| required(&mut token.scope.domain, ids));
+        self.links.retain_mut(|link| link.to.translate(ids));
+        true
     }
 }
 
 impl Directory {
     /// The sign-in state of an account; `None` stands for the default.
     pub fn sign_in(&self, account: AccountId) -> Option<&Arc<SignInRecord>> {
-        self.sign_in.accounts.get(&account)
+        self.sign_ins.get(&account)
     }
 
     /// All accounts that have sign-in state, by ID.
     pub fn sign_in_records(&self) -> impl Iterator<Item = (AccountId, &SignInRecord)> {
-        self.sign_in.accounts.iter().map(|(id, record)| (*id, &**record))
+        self.sign_ins.iter().map(|(id, record)| (*id, &**record))
     }
 
     /// The accounts that hold a link to this one, with that link, by ID.
     pub fn links_to(&self, to: AccountId) -> impl Iterator<Item = (AccountId, &AccountLink)> {
-        let links = self.sign_in.links.range((to, AccountId(0))..=(to, AccountId(u64::MAX)));
+        let links = self.account_links.range((to, AccountId(0))..=(to, AccountId(u64::MAX)));
         links.filter_map(move |(_, holder)| {
             Some((*holder, self.sign_in(*holder)?.links.iter().find(|link| link.to == to)?))
         })
@@ -223,13 +206,16 @@ impl Directory {
 
     /// The accounts that have API tokens, with their sign-in state, by ID.
     pub fn token_holders(&self) -> impl Iterator<Item = (AccountId, &SignInRecord)> {
-        self.sign_in.token_holders.iter().filter_map(|id| Some((*id, &**self.sign_in(*id)?)))
+        self.token_holders.iter().filter_map(|id| Some((*id, &**self.sign_in(*id)?)))
     }
 
     /// The epochs of an account and of its domain. A web session ends when either changes.
     pub fn session_epochs(&self, account: &Account) -> [u64; 2] {
-        let domain = account.domain.and_then(|domain| self.sign_in.domains.get(&domain));
-        [self.sign_in(account.id).map_or(0, |record| record.epoch), domain.copied().unwrap_or(0)]
+        let domain = account.domain.and_then(|domain| self.domain(domain));
+        [
+            self.sign_in(account.id).map_or(0, |record| record.epoch),
+            domain.map_or(0, |domain| domain.session_epoch),
+        ]
     }
 
     /// The power of an account over others.

@@ -4,6 +4,8 @@
 //! allowlists and denylists of all three levels apply, unless a policy ignores the allowlists above it.
 
 use crate::policy::filter_options::{FilterOptions, FilterOptionsChange};
+use crate::store::references::{IdMap, References};
+use crate::store::table::Key;
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
@@ -90,12 +92,24 @@ pub struct FilterChange {
     #[n(7)] pub options: FilterOptionsChange,
 }
 
-/// A stored policy with its scope.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct FilterRecord {
-    #[n(0)] pub(crate) scope: FilterScope,
-    #[n(1)] pub(crate) policy: FilterPolicy,
+impl Key for FilterScope {
+    fn append(&self, key: &mut Vec<u8>) {
+        estafette_record::encode_into(self, key);
+    }
+
+    fn from_key(bytes: &[u8]) -> Option<FilterScope> {
+        estafette_record::decode(bytes).ok()
+    }
+}
+
+impl References for FilterScope {
+    fn translate(&mut self, ids: &dyn IdMap) -> bool {
+        match self {
+            FilterScope::Cluster => true,
+            FilterScope::Domain(id) => id.translate(ids),
+            FilterScope::Account(id) => id.translate(ids),
+        }
+    }
 }
 
 /// Whether a list entry matches an address. An entry is an address, a domain (`example.org` or

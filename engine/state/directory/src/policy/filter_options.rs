@@ -1,6 +1,7 @@
 //! The settings of a filter policy that do not influence the verdict's score: how spam is marked,
 //! how long it is kept, and when a mailbox counts as nearly full.
 
+use crate::policy::filter::{FilterPolicy, FilterScope};
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::AccountId;
@@ -51,6 +52,22 @@ pub struct FilterOptionsChange {
 }
 
 impl Directory {
+    /// The filter policy that is set at exactly this scope.
+    pub fn filter_policy(&self, scope: FilterScope) -> Option<&FilterPolicy> {
+        self.filters.get(&scope).map(AsRef::as_ref)
+    }
+
+    /// The policies of an account, its domain and the cluster, in that order of precedence.
+    pub fn filter_policies(&self, account: AccountId) -> impl Iterator<Item = &FilterPolicy> {
+        let domain = self.account(account).and_then(|account| account.domain);
+        let scopes = [
+            Some(FilterScope::Account(account)),
+            domain.map(FilterScope::Domain),
+            Some(FilterScope::Cluster),
+        ];
+        scopes.into_iter().flatten().filter_map(|scope| self.filter_policy(scope))
+    }
+
     /// The share of its quota, in percent, at which an account is warned; 0 if it is never warned.
     pub fn quota_warning_percent(&self, account: AccountId) -> u8 {
         let set = self.filter_policies(account).find_map(|policy| policy.options.quota_warning_percent);

@@ -260,7 +260,7 @@ pub(crate) struct DomainAccess {
 }
 
 impl DomainAccess {
-    fn accounts(&self) -> impl Iterator<Item = AccountId> {
+    pub(crate) fn accounts(&self) -> impl Iterator<Item = AccountId> {
         self.administrators.iter().chain(self.delegates.keys()).copied()
     }
 }
@@ -274,34 +274,12 @@ pub(crate) struct Delegated {
     #[n(1)] pub(crate) forwards: BTreeSet<Destination>,
 }
 
-/// The records of this module, and their index.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct AccessTables {
-    pub(crate) domains: BTreeMap<DomainId, DomainAccess>,
-    pub(crate) accounts: BTreeMap<AccountId, PermissionChoices>,
-    pub(crate) delegated: BTreeMap<AccountId, Delegated>,
-    /// Each account with the domains whose [`DomainAccess`] names it.
-    named: BTreeSet<(AccountId, DomainId)>,
-}
-
-impl AccessTables {
-    pub(crate) fn set_domain(&mut self, domain: DomainId, access: Option<DomainAccess>) {
-        for account in self.domains.remove(&domain).iter().flat_map(DomainAccess::accounts) {
-            self.named.remove(&(account, domain));
-        }
-        if let Some(access) = access {
-            self.named.extend(access.accounts().map(|account| (account, domain)));
-            self.domains.insert(domain, access);
-        }
-    }
-
-    /// The domains that have an account as assigned administrator or as delegate.
-    pub(crate) fn naming(&self, account: AccountId) -> impl Iterator<Item = DomainId> {
-        self.named.range((account, DomainId(0))..=(account, DomainId(u64::MAX))).map(|(_, domain)| *domain)
-    }
-}
-
 impl Directory {
+    /// The domains that have an account as assigned administrator or as delegate.
+    pub(crate) fn domains_naming(&self, account: AccountId) -> impl Iterator<Item = DomainId> {
+        self.staff.range((account, DomainId(0))..=(account, DomainId(u64::MAX))).map(|(_, domain)| *domain)
+    }
+
     /// A domain and, if it is a subdomain, its parent.
     fn lineage(&self, domain: DomainId) -> impl DoubleEndedIterator<Item = DomainId> {
         let parent = self.domain(domain).map(|record| self.root_of(record)).filter(|root| *root != domain);
@@ -310,7 +288,7 @@ impl Directory {
 
     /// The domains that name an account as assigned administrator or delegate, unless they are deleted.
     fn appointments(&self, account: AccountId) -> impl Iterator<Item = DomainId> {
-        self.access.naming(account).filter(|domain| self.domains.contains_key(domain))
+        self.domains_naming(account).filter(|domain| self.domains.contains_key(domain))
     }
 
     /// The domains of an account's own plan that name it as their administrator.
@@ -341,11 +319,11 @@ impl Directory {
 
     /// Whether an operator has assigned an account to exactly this domain as an administrator.
     pub fn is_assigned(&self, account: AccountId, domain: DomainId) -> bool {
-        self.access.domains.get(&domain).is_some_and(|access| access.administrators.contains(&account))
+        self.domain_access.get(&domain).is_some_and(|access| access.administrators.contains(&account))
     }
 
     fn delegations(&self, actor: AccountId, domain: DomainId) -> impl Iterator<Item = &Delegation> {
-        self.lineage(domain).filter_map(move |id| self.access.domains.get(&id)?.delegates.get(&actor))
+        self.lineage(domain).filter_map(move |id| self.domain_access.get(&id)?.delegates.get(&actor))
     }
 
     /// Whether an account administers a domain or is a delegate there with this right.
@@ -393,9 +371,8 @@ impl Directory {
         for entry in self.lineage(domain).filter_map(|id| self.domains.get(&id)) {
             let by_role = entry.accounts.iter().chain([&entry.record.administrator]);
             found.extend(by_role.filter(|id| self.role_of(**id) == Some(Role::DomainAdministrator)));
-            found.extend(
-                self.access.domains.get(&entry.record.id).into_iter().flat_map(|a| &a.administrators),
-            );
+            found
+                .extend(self.domain_access.get(&entry.record.id).into_iter().flat_map(|a| &a.administrators));
         }
         found
     }
@@ -406,7 +383,7 @@ impl Directory {
 
     /// The delegates of a domain, each with the domain or parent that appointed it.
     pub fn delegates_of(&self, domain: DomainId) -> impl Iterator<Item = (AccountId, DomainId, &Delegation)> {
-        let records = self.lineage(domain).filter_map(|id| Some((id, self.access.domains.get(&id)?)));
+        let records = self.lineage(domain).filter_map(|id| Some((id, self.domain_access.get(&id)?)));
         records.flat_map(|(id, access)| access.delegates.iter().map(move |(account, d)| (*account, id, d)))
     }
 
@@ -454,10 +431,8 @@ impl Directory {
     /// The permissions that are set at exactly this scope.
     pub fn permission_choices(&self, scope: PermissionScope) -> Option<&PermissionChoices> {
         match scope {
-            PermissionScope::Domain(domain) => {
-                self.access.domains.get(&domain).map(|access| &access.defaults)
-            }
-            PermissionScope::Account(account) => self.access.accounts.get(&account),
+            PermissionScope::Domain(domain) => self.domain_access.get(&domain).map(|access| &access.defaults),
+            PermissionScope::Account(account) => self.permissions.get(&account),
         }
     }
 

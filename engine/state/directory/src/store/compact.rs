@@ -3,7 +3,6 @@
 //! None of them ever rehashes or moves all its entries, so no insertion holds the directory's lock for
 //! long.
 
-use crate::store::rows::decode_record;
 use estafette_record::Record;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -15,13 +14,13 @@ use std::sync::{Arc, LazyLock, OnceLock};
 
 /// The number of consecutive IDs whose rows share an allocation.
 const PAGE: usize = 32;
-/// The number of decoded records that [`Table::trim`] leaves.
+/// The number of decoded records that [`Packed::trim`] leaves.
 pub(crate) const DECODED_MAX: usize = 20_000;
 
 type Decoded<T> = Box<[OnceLock<Arc<T>>; PAGE]>;
 
 /// Records by ID, held as their rows. A record is decoded when it is first looked up.
-pub(crate) struct Table<T> {
+pub(crate) struct Packed<T> {
     pages: BTreeMap<u64, Box<Page<T>>>,
     len: usize,
     /// The pages that have decoded records, oldest first.
@@ -48,12 +47,17 @@ impl<T> Page<T> {
     }
 }
 
+/// Decodes a row that was decoded before, or encoded by this program, and so cannot be invalid.
+fn decode_record<T: Record>(row: &[u8]) -> Option<T> {
+    estafette_record::decode(row).inspect_err(|error| debug_assert!(false, "{error}")).ok()
+}
+
 /// The page of an ID, and its slot there.
 fn place(id: u64) -> (u64, usize) {
     (id / PAGE as u64, usize::try_from(id % PAGE as u64).unwrap_or(0))
 }
 
-impl<T: Record> Table<T> {
+impl<T: Record> Packed<T> {
     pub(crate) fn len(&self) -> usize {
         self.len
     }
@@ -75,8 +79,12 @@ impl<T: Record> Table<T> {
 
     /// Decodes a record without keeping it, for a scan.
     pub(crate) fn peek(&self, id: u64) -> Option<T> {
+        decode_record(self.row(id)?)
+    }
+
+    pub(crate) fn row(&self, id: u64) -> Option<&[u8]> {
         let (number, slot) = place(id);
-        decode_record(self.pages.get(&number)?.row(slot)?)
+        self.pages.get(&number)?.row(slot)
     }
 
     /// The IDs from `first` on, in ascending order.
@@ -93,12 +101,12 @@ impl<T: Record> Table<T> {
         self.ids_from(0).filter_map(|id| self.get(id))
     }
 
-    /// Replaces the row of a record, or removes it if `row` is empty. Returns the previous record.
-    pub(crate) fn set(&mut self, id: u64, row: &[u8]) -> Option<T> {
+    /// Replaces the row of a record, or removes it if `row` is empty.
+    pub(crate) fn set(&mut self, id: u64, row: &[u8]) {
         let (number, slot) = place(id);
         let empty = || Box::new(Page { rows: Vec::new(), ends: [0; PAGE], decoded: OnceLock::new() });
         let page = self.pages.entry(number).or_insert_with(empty);
-        let (previous, range) = (page.row(slot).and_then(decode_record), page.range(slot));
+        let range = page.range(slot);
         self.len = self.len + usize::from(!row.is_empty()) - usize::from(!range.is_empty());
         // The limits on names and destinations keep a page far below 4 GiB.
         let [removed, added] = [range.len(), row.len()].map(|len| u32::try_from(len).unwrap_or(u32::MAX));
@@ -110,10 +118,9 @@ impl<T: Record> Table<T> {
         if page.rows.is_empty() {
             self.pages.remove(&number);
         }
-        previous
     }
 
-    /// Whether [`Table::trim`] has work to do.
+    /// Whether [`Packed::trim`] has work to do.
     pub(crate) fn has_excess(&self) -> bool {
         self.decoded_records.load(Ordering::Relaxed).max(self.decoded_pages.lock().len()) > DECODED_MAX
     }
@@ -132,9 +139,9 @@ impl<T: Record> Table<T> {
     }
 }
 
-impl<T> Default for Table<T> {
-    fn default() -> Table<T> {
-        Table {
+impl<T> Default for Packed<T> {
+    fn default() -> Packed<T> {
+        Packed {
             pages: BTreeMap::new(),
             len: 0,
             decoded_pages: Mutex::default(),
@@ -143,15 +150,15 @@ impl<T> Default for Table<T> {
     }
 }
 
-impl<T> PartialEq for Table<T> {
-    fn eq(&self, other: &Table<T>) -> bool {
+impl<T> PartialEq for Packed<T> {
+    fn eq(&self, other: &Packed<T>) -> bool {
         let mut pairs = self.pages.values().zip(other.pages.values());
         self.pages.keys().eq(other.pages.keys())
             && pairs.all(|(one, two)| one.ends == two.ends && one.rows == two.rows)
     }
 }
 
-impl<T: Record + fmt::Debug> fmt::Debug for Table<T> {
+impl<T: Record + fmt::Debug> fmt::Debug for Packed<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.ids_from(0).filter_map(|id| self.peek(id))).finish()
     }
@@ -255,8 +262,8 @@ mod tests {
 
     #[test]
     fn trimming_bounds_the_decoded_records_and_loses_none() {
-        let (mut table, count) = (Table::<String>::default(), DECODED_MAX as u64 * 2);
-        (0..count).for_each(|id| drop(table.set(id, &row(&id.to_string()))));
+        let (mut table, count) = (Packed::<String>::default(), DECODED_MAX as u64 * 2);
+        (0..count).for_each(|id| table.set(id, &row(&id.to_string())));
         assert!(!table.has_excess());
         assert_eq!(table.values().count() as u64, count);
         assert!(table.has_excess());
@@ -268,9 +275,10 @@ mod tests {
     proptest! {
         #[test]
         fn a_table_behaves_like_a_map(steps in proptest::collection::vec((0..70_u64, proptest::option::of(".{0,9}")), 0..200)) {
-            let (mut table, mut map) = (Table::<String>::default(), BTreeMap::new());
+            let (mut table, mut map) = (Packed::<String>::default(), BTreeMap::new());
             for (id, text) in steps {
-                let previous = table.set(id, &text.as_deref().map(row).unwrap_or_default());
+                let previous = table.peek(id);
+                table.set(id, &text.as_deref().map(row).unwrap_or_default());
                 prop_assert_eq!(previous, match text { Some(text) => map.insert(id, text), None => map.remove(&id) });
                 prop_assert_eq!(table.get(id).map(AsRef::as_ref), map.get(&id));
                 prop_assert!(table.ids_from(id).eq(map.range(id..).map(|(id, _)| *id)));

@@ -3,9 +3,8 @@
 //! The journal is local to a node and is never stored. A reader that has fallen behind by more than
 //! the journal keeps, or whose directory was replaced, must start afresh.
 
-use crate::model::{AliasId, PlanId, PlanSource};
-use crate::store::rows::{Record, RecordName};
-use crate::store::tables::Directory;
+use crate::model::{AliasId, PlanId};
+use crate::store::tables::{Directory, Record, RecordName};
 use estafette_types::{AccountId, DomainId};
 use std::collections::VecDeque;
 use std::fmt;
@@ -86,19 +85,16 @@ impl Directory {
     /// Notes a record that is about to be set.
     pub(crate) fn note_set(&mut self, record: &Record) {
         match record {
-            Record::Account(account) => self.journal.push(Touched::Account(account.id)),
-            Record::Alias(alias) => self.journal.push(Touched::Alias(alias.id)),
-            Record::DomainAlias(alias) => self.journal.push(Touched::Domain(alias.domain)),
-            Record::Plan(plan) => self.journal.push(Touched::Plan(plan.id)),
-            Record::Domain(domain) => {
-                self.note_domain(domain.id);
+            Record::Account(_, account) => self.journal.push(Touched::Account(account.id)),
+            Record::Alias(_, alias) => self.journal.push(Touched::Alias(alias.id)),
+            Record::DomainAlias(_, id) => self.journal.push(Touched::Domain(*id)),
+            Record::Plan(_, plan) => self.journal.push(Touched::Plan(plan.id)),
+            Record::Domain(_, domain) => {
+                self.journal.push(Touched::Domain(domain.id));
                 // A new name changes the addresses of everything in the domain.
                 if let Some(old) = self.domains.get(&domain.id).filter(|old| old.record.name != domain.name) {
                     old.accounts.iter().for_each(|id| self.journal.push(Touched::Account(*id)));
                     old.aliases.iter().for_each(|id| self.journal.push(Touched::Alias(*id)));
-                }
-                if let PlanSource::Plan(plan) = domain.plan_source {
-                    self.plan_domains.entry(plan).or_default().insert(domain.id);
                 }
             }
             _ => {}
@@ -111,7 +107,7 @@ impl Directory {
         match name {
             RecordName::Account(id) => self.journal.push(Touched::Account(*id)),
             RecordName::Alias(id) => self.journal.push(Touched::Alias(*id)),
-            RecordName::Domain(id) => self.note_domain(*id),
+            RecordName::Domain(id) => self.journal.push(Touched::Domain(*id)),
             RecordName::DomainAlias(name) => {
                 if let Some(domain) = self.names.get(name) {
                     self.journal.push(Touched::Domain(*domain));
@@ -120,19 +116,6 @@ impl Directory {
             _ => {}
         }
         self.journal.trim(self.accounts.len());
-    }
-
-    /// Notes a domain, and takes it from the domains of its present plan.
-    fn note_domain(&mut self, id: DomainId) {
-        self.journal.push(Touched::Domain(id));
-        if let Some(PlanSource::Plan(plan)) = self.domain(id).map(|domain| domain.plan_source)
-            && let Some(domains) = self.plan_domains.get_mut(&plan)
-        {
-            domains.remove(&id);
-            if domains.is_empty() {
-                self.plan_domains.remove(&plan);
-            }
-        }
     }
 }
 

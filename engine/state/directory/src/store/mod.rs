@@ -1,7 +1,85 @@
 //! The form of the directory in memory and in rows.
+//!
+//! Invariant: applying a command and loading rows change the memory through the same functions.
 
 pub(crate) mod compact;
 pub(crate) mod encoding;
+pub(crate) mod image;
+pub(crate) mod indexes;
 pub(crate) mod journal;
+pub(crate) mod references;
 pub(crate) mod rows;
+pub(crate) mod table;
 pub(crate) mod tables;
+
+use crate::error::Error;
+use crate::model::{Account, Alias, HostedDomain, PlanSource};
+use compact::NameIndex;
+use rows::{RowSource, Rows, record_range, table_of};
+use table::Restore;
+use tables::{Directory, RESTORES, Record, RecordName};
+
+/// Whether a row describes the nodes of a cluster or their work. Without these rows, a directory is
+/// that of a standalone node.
+pub fn is_membership_key(key: &[u8]) -> bool {
+    membership_tables().any(|table| table_of(key) == Some(table))
+}
+
+/// The numbers of the tables for whose rows [`is_membership_key`] is true.
+pub(crate) fn membership_tables() -> impl Iterator<Item = u8> {
+    RESTORES.iter().filter(|(_, restore)| *restore == Restore::Never).map(|(table, _)| *table)
+}
+
+impl Directory {
+    /// Loads the directory from its rows.
+    ///
+    /// # Errors
+    /// If the store fails, a row cannot be decoded, or a record refers to one that does not exist.
+    pub fn load(rows: &dyn RowSource) -> Result<Directory, Error> {
+        let mut directory = Directory::default();
+        directory.name_indexes().into_iter().for_each(NameIndex::begin_load);
+        rows.scan(record_range(), false, &mut |key, value| {
+            directory.set(Record::read(key, value)?, value).map(|()| true)
+        })?;
+        directory.name_indexes().into_iter().for_each(NameIndex::end_load);
+        directory.domains.values_mut().for_each(|entry| entry.accounts.shrink());
+        // Collecting fills the nodes of a tree, which insertions in order leave half empty.
+        directory.domains = std::mem::take(&mut directory.domains).into_iter().collect();
+        directory.prefixes = std::mem::take(&mut directory.prefixes).into_iter().collect();
+        Ok(directory)
+    }
+
+    fn name_indexes(&mut self) -> [&mut NameIndex; 3] {
+        [&mut self.usernames, &mut self.account_addresses, &mut self.alias_addresses]
+    }
+
+    /// Writes a record to its row and to memory, replacing the previous version.
+    pub(crate) fn put(&mut self, record: Record, rows: &mut impl Rows) -> Result<(), Error> {
+        let (key, value) = record.row();
+        self.set(record, &value)?;
+        rows.put(key, value)
+    }
+
+    fn set(&mut self, record: Record, row: &[u8]) -> Result<(), Error> {
+        // These records are indexed in the entry of a domain, which must therefore exist.
+        if let Record::Account(_, Account { domain: Some(id), .. })
+        | Record::Alias(_, Alias { domain: id, .. })
+        | Record::Domain(_, HostedDomain { plan_source: PlanSource::Subdomain { of: id }, .. })
+        | Record::DomainAlias(_, id) = &record
+            && !self.domains.contains_key(id)
+        {
+            return Err(Error::Dangling { what: "a record of domain", id: id.0 });
+        }
+        self.note_set(&record);
+        self.insert(record, row);
+        Ok(())
+    }
+
+    /// Deletes a record from its row and from memory.
+    pub(crate) fn remove(&mut self, name: &RecordName, rows: &mut impl Rows) -> Result<(), Error> {
+        rows.delete(name.key())?;
+        self.note_removal(name);
+        self.erase(name);
+        Ok(())
+    }
+}

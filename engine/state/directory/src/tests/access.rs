@@ -403,7 +403,7 @@ fn closing_an_account_revokes_the_password_and_the_forward_of_a_delegate() {
     assert_eq!(bench.directory.paused_forwarding(bob), None);
     let left = bench.directory.credentials(ann).unwrap();
     assert!(left.app_passwords.is_empty() && left.links.is_empty());
-    assert!(bench.directory.access.delegated.is_empty());
+    assert!(bench.directory.delegated.is_empty());
     assert_eq!(bench.reloaded(), bench.directory);
 }
 

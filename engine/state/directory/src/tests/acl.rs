@@ -46,7 +46,7 @@ fn rights_add_up_inside_the_domain_only() {
     assert_eq!(bench.reloaded(), bench.directory);
     bench.done(set(ann, Grantee::Anyone, ""));
     bench.done(set(ann, Grantee::Account(bob), "-rs"));
-    assert_eq!(bench.directory.acls, Default::default());
+    assert!(bench.directory.acls.is_empty() && bench.directory.acl_owners.is_empty());
 }
 
 #[test]

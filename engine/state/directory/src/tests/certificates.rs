@@ -1,8 +1,7 @@
 //! Certificates, ACME accounts and the host names of nodes.
 
 use super::*;
-use crate::domain::certificates::{CertificateRecord, CertifiedHost};
-use crate::store::rows::Record;
+use crate::domain::certificates::CertifiedHost;
 use crate::{
     AuditQuery, CertificateChange, IssuanceCause, IssuanceFailure, NodeNames, SecretText, StoredCertificate,
 };
@@ -86,47 +85,5 @@ fn a_domain_administrator_may_only_request_names_of_its_domain() {
     let requests = [request(foreign, Some(own)), request(foreign, Some(other)), request(HOST, None)];
     for change in requests.into_iter().chain(changes()) {
         assert_eq!(run(change), Err(Refusal::NotAllowed));
-    }
-}
-
-/// Format fixtures, as in `fixtures.rs`: lines may be added, but never changed.
-#[test]
-fn encodings_are_stable() {
-    let encoded = changes().map(|change| hex::encode(postcard::to_allocvec(&change).unwrap()));
-    let expected = [
-        "00010161016306736563726574016901ac0200",
-        "010161",
-        "0201016100",
-        "03016103742e6b",
-        "04016102016d020304",
-        "05016106736563726574",
-        "06020161010162",
-    ];
-    assert_eq!(encoded, expected);
-    let host = CertifiedHost {
-        name: "a".to_owned(),
-        certificate: Some(certificate(true)),
-        challenge: Some("k".to_owned()),
-        failure: Some(failure()),
-        requested: true,
-    };
-    let (authority, credentials) = ("a".to_owned(), SecretText::new("k".to_owned()));
-    for (record, key, value) in [
-        (
-            CertificateRecord::Host(Box::new(host)),
-            "0061",
-            "0100016101016306736563726574016901ac020101016b0102016d02030401",
-        ),
-        (CertificateRecord::Account { authority, credentials }, "0161", "01010161016b"),
-        (
-            CertificateRecord::Node { node: NodeId(2), names: names() },
-            "020000000000000002",
-            "0102020161010162",
-        ),
-    ] {
-        let record = Record::Certificate(record);
-        let row = record.row().unwrap();
-        assert_eq!((hex::encode(&row.0), hex::encode(&row.1)), (format!("641e{key}"), value.to_owned()));
-        assert_eq!(Record::read(&row.0, &row.1).unwrap(), Some(record));
     }
 }

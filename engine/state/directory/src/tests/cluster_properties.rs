@@ -40,7 +40,7 @@ fn change(bench: &Bench, (kind, [a, b, c, d]): Step) -> Option<Change> {
 
 /// All rows but the counters and the audit.
 fn records(bench: &Bench) -> BTreeMap<Vec<u8>, Vec<u8>> {
-    let kept = |key: &&Vec<u8>| ![1, 10, 44].contains(&key[1]);
+    let kept = |key: &&Vec<u8>| ![1, AUDIT, AUDIT_INDEX].contains(&key[1]);
     let rows = bench.rows.0.iter().filter(|(key, _)| kept(key));
     rows.map(|(key, value)| (key.clone(), value.clone())).collect()
 }
@@ -65,7 +65,7 @@ fn check(directory: &Directory) {
         assert_ne!(migration.from, migration.to);
         assert!(directory.shards().contains(&migration.to));
     }
-    assert!(directory.cluster.placements.keys().all(|shard| directory.shards().contains(shard)));
+    assert!(directory.placements.keys().all(|shard| directory.shards().contains(shard)));
 }
 
 proptest! {

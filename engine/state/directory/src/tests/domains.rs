@@ -185,7 +185,7 @@ fn subdomains_lie_below() {
     bench.done(Change::DeleteDomain { domain: below });
     bench.done(Change::DeleteDomain { domain: id });
     assert_eq!(bench.directory.counts(), (0, 0, 0));
-    assert!(bench.directory.mentions.is_empty() && bench.directory.shard_load.is_empty());
+    assert!(bench.directory.referrers.is_empty() && bench.directory.shard_load.is_empty());
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn a_deleted_domain_leaves_nothing_that_leads_to_it() {
     let account = bench.directory.account(group).unwrap();
     assert!(account.forwarding.is_none() && account.group.is_none());
     assert_eq!(bench.directory.domain(stays).unwrap().catch_all, None);
-    assert!(!bench.directory.mentions.contains_key(&admin));
+    assert!(!bench.directory.referrers.contains_key(&admin));
     assert_eq!(bench.reloaded(), bench.directory);
 }
 

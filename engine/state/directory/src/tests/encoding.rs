@@ -1,4 +1,4 @@
-//! Unknown versions and damaged bytes. The format fixtures are in `fixtures.rs`.
+//! Unknown commands and damaged bytes. The format fixtures are in `fixtures.rs`.
 
 use super::*;
 use crate::Applied;
@@ -17,9 +17,8 @@ fn commands_and_responses_round_trip() {
     for cut in 0..bytes.len() {
         assert!(Command::decode(&bytes[..cut]).is_err());
     }
-    let mut newer = bytes;
-    newer[0] = 9;
-    assert!(matches!(Command::decode(&newer), Err(Error::Version { version: 9, .. })));
+    let newer = estafette_record::encode(&(command.actor, command.origin, [9_999]));
+    assert!(matches!(Command::decode(&newer), Err(Error::Encoding { .. })));
 }
 
 #[test]
@@ -31,12 +30,12 @@ fn damaged_rows_are_errors() {
         for cut in 0..value.len() {
             let mut rows = whole.clone();
             rows.0.insert(key.clone(), value[..cut].to_vec());
-            let audit_row = key[1] == 10;
+            let audit_row = key[1] == AUDIT;
             assert_eq!(Directory::load(&rows).is_ok(), audit_row, "{key:?} cut at {cut}");
         }
     }
     let mut rows = whole.clone();
-    rows.0.retain(|key, _| key[1] != 6);
+    rows.0.retain(|key, _| key[1] != 60);
     assert!(matches!(Directory::load(&rows), Err(Error::Dangling { .. })));
     let mut rows = whole;
     rows.0.insert(vec![b'd', 0], vec![1]);

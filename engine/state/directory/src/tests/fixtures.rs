@@ -1,53 +1,46 @@
-//! Format fixtures: rows, commands and responses as version 1 encodes them. They must stay
-//! readable.
+//! Format fixtures: the encodings of rows, commands and responses.
 //!
-//! A failure here means that an encoding changed. Give the new encoding a new version byte and a
-//! new file, and keep reading the old one. Lines may be added to a file, but never changed.
+//! A failure here means that an encoding changed. If the rules of `estafette_record` allow the change,
+//! run the tests with `ESTAFETTE_UPDATE_FIXTURES=1` and review the difference.
 
 mod administration;
 
 use super::*;
-use crate::account::send_as::{SendAsRecord, SenderPattern};
-use crate::account::user_rules::UserRulesRecord;
-use crate::audit::{AuditEntry, AuditField};
+use crate::account::send_as::SenderPattern;
+use crate::audit::{AuditEntry, AuditField, audit_row, read_audit};
 use crate::cluster::{
-    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement,
+    AuthorityKey, Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Migration, NodeState,
+    Placement,
 };
 use crate::command::{AccountChange, DomainChange, NewCluster, NodeChange, Removed};
 use crate::login::password::PasswordHash;
 use crate::model::{Account, AccountAddress, Alias, CatchAll, Counters, Group, HostedDomain, Plan, Prefix};
-use crate::policy::filter::{FilterChange, FilterPolicy, FilterRecord, FilterScope, SpamMode};
+use crate::policy::filter::{FilterChange, FilterPolicy, FilterScope, SpamMode};
 use crate::policy::sending::{
     AccountSending, DomainSending, DomainSendingChange, Language, MtaSts, MtaStsMode, SendingHold,
     SendingLimit, SendingLimits,
 };
 use crate::refusal::LimitKind;
-use crate::store::rows::{DomainAlias, Record, RecordName, audit_row, read_audit};
+use crate::store::tables::{Record, RecordName};
 use crate::{Applied, AutoReplyRule, Settings, SieveScript, UserRules};
 use estafette_raft::NodeId;
 use estafette_types::Username;
-use serde::de::DeserializeOwned;
 use std::collections::HashSet;
 use std::mem::discriminant;
 
-const ROWS: &str = include_str!("fixtures/rows_1.hex");
-const COMMANDS: &str = include_str!("fixtures/commands_1.hex");
-const RESPONSES: &str = include_str!("fixtures/responses_1.hex");
-
-/// The lines of a file, each in columns.
-fn lines(file: &str) -> Vec<Vec<&str>> {
-    file.lines().map(|line| line.split(' ').collect()).collect()
-}
-
 fn same(made: &[String], file: &str) {
-    let made = made.join("\n") + "\n";
-    assert!(made == file, "an encoding has changed; this is how it is now:\n{made}");
+    let (made, path) = (made.join("\n") + "\n", format!("src/tests/fixtures/{file}.hex"));
+    if std::env::var_os("ESTAFETTE_UPDATE_FIXTURES").is_some() {
+        std::fs::write(&path, &made).unwrap();
+    }
+    assert!(made == std::fs::read_to_string(&path).unwrap(), "{path} has changed; it is now:\n{made}");
 }
 
-/// Counts an enum's variants from serde's error about an unknown one.
-fn variants<T: DeserializeOwned>() -> usize {
-    let error = serde_json::from_str::<T>("\"?\"").err().unwrap().to_string();
-    error.split('`').count() / 2 - 1
+/// Counts an enum's variants: the numbers that its decoder knows.
+fn variants<T: estafette_record::Record>() -> usize {
+    let is_unknown =
+        |bytes: &[u8]| minicbor::decode::<T>(bytes).is_err_and(|error| error.is_unknown_variant());
+    (0..=u8::MAX).filter(|&number| !is_unknown(&[0x18, number]) && !is_unknown(&[0x81, 0x18, number])).count()
 }
 
 fn username(text: &str) -> Username {
@@ -65,7 +58,7 @@ fn account() -> Account {
         ],
         real_name: "Jan Z".into(),
         quota_bytes: Some(300),
-        password_hash: Some(PasswordHash::new("$argon2id$x")),
+        password_hash: Some(PasswordHash::new("$argon2id$v=19$m=19456,t=2,p=1$x")),
         role: Role::DomainAdministrator,
         services: Services { group: true, filter: false, ..Services::default() },
         disabled: false,
@@ -113,6 +106,10 @@ fn domain() -> HostedDomain {
         catch_all: Some(CatchAll::Account(AccountId(9))),
         created_ms: 7,
         created_by: "console".into(),
+        manager_host: Some(name("mail.example.org")),
+        address_book: false,
+        storage_full: true,
+        session_epoch: 300,
     }
 }
 
@@ -151,21 +148,30 @@ fn records() -> Vec<Record> {
         catch_all: Some(CatchAll::Alias(AliasId(300))),
         ..domain()
     };
-    let counters = Counters { plan: 2, domain: 3, account: 300, alias: 5, audit: 6, audit_from_ms: 70_000 };
+    let counters = Counters {
+        plan: 2,
+        domain: 3,
+        account: 300,
+        alias: 5,
+        audit: 6,
+        audit_from_ms: 70_000,
+        last_shard: ShardId(300),
+        last_migration: Some(70_000),
+    };
     vec![
         Record::Counters(counters),
         Record::Settings(settings()),
         Record::Settings(Settings { audit_days: 1, detail_separator: None, postmaster_domain: None }),
         Record::Shards(vec![ShardId(1), ShardId(300)]),
-        Record::Plan(Plan { id: PlanId(300), fields: plan_fields() }),
-        Record::Prefix(Prefix { name: "example".into(), next_number: 10_000, domain: Some(DomainId(3)) }),
-        Record::Prefix(Prefix { name: "old".into(), next_number: 1, domain: None }),
-        Record::Domain(domain()),
-        Record::Domain(sub),
-        Record::DomainAlias(DomainAlias { name: name("example.test"), domain: DomainId(3) }),
-        Record::Account(account()),
-        Record::Account(operator()),
-        Record::Alias(alias()),
+        Record::from(Plan { id: PlanId(300), fields: plan_fields(), overcommit: true }),
+        Record::from(Prefix { name: "example".into(), next_number: 10_000, domain: Some(DomainId(3)) }),
+        Record::from(Prefix { name: "old".into(), next_number: 1, domain: None }),
+        Record::from(domain()),
+        Record::from(sub),
+        Record::DomainAlias(name("example.test"), DomainId(3)),
+        Record::from(account()),
+        Record::from(operator()),
+        Record::from(alias()),
     ]
 }
 
@@ -187,38 +193,44 @@ fn records_of_cluster() -> Vec<Record> {
         used_by: Some(NodeId(300)),
     };
     vec![
-        Record::Cluster(Cluster {
-            id: [5; 16],
-            authority_certificate: vec![1, 2],
-            authority_key: AuthorityKey::new(vec![3]),
-            replicas: 3,
-            replace_after_ms: 600_000,
-        }),
-        Record::Node(node(NodeState::Active)),
-        Record::Node(node(NodeState::Leaving)),
-        Record::Node(node(NodeState::Dead)),
-        Record::FormerNode(FormerNode { id: NodeId(2), key_hash, removed_ms: 70_000 }),
-        Record::JoinToken(JoinToken { zone: None, used_by: None, ..token.clone() }),
-        Record::JoinToken(token),
-        Record::Placement(Placement {
+        Record::Cluster(
+            (),
+            Cluster {
+                id: [5; 16],
+                authority_certificate: vec![1, 2],
+                authority_key: AuthorityKey::new(vec![3]),
+                replicas: 3,
+                replace_after_ms: 600_000,
+            },
+        ),
+        Record::from(node(NodeState::Active)),
+        Record::from(node(NodeState::Leaving)),
+        Record::from(node(NodeState::Dead)),
+        Record::from(FormerNode { id: NodeId(2), key_hash, removed_ms: 70_000 }),
+        Record::from(JoinToken { zone: None, used_by: None, ..token.clone() }),
+        Record::from(token),
+        Record::from(Placement {
             shard: ShardId(300),
             replicas: vec![NodeId(1), NodeId(300)],
             bootstrapped: true,
         }),
-        Record::Placement(Placement { shard: ShardId(2), replicas: vec![NodeId(1)], bootstrapped: false }),
-        Record::Migration(migration()),
-        Record::LastShard(ShardId(300)),
-        Record::MigrationRate(300),
-        Record::LastMigration(70_000),
-        Record::Filter(FilterRecord { scope: FilterScope::Account(AccountId(258)), policy: filter_policy() }),
-        Record::UserRules(UserRulesRecord { account: AccountId(258), user_rules: user_rules() }),
+        Record::from(Placement { shard: ShardId(2), replicas: vec![NodeId(1)], bootstrapped: false }),
+        Record::from(migration()),
+        Record::Options(ClusterOptions {
+            format: 300,
+            migration_rate_kib: 200,
+            rebalancing: crate::Rebalancing { automatic: true, draining: vec![ShardId(300)] },
+            keep_deleted_ms: 70_000,
+        }),
+        Record::Filter(FilterScope::Account(AccountId(258)), filter_policy()),
+        Record::UserRules(AccountId(258), user_rules()),
     ]
 }
 
 fn send_as() -> Record {
     let grants = [("a@b.c", Some(DomainId(3))), ("@b.c", None), ("*", None)];
     let grants = grants.map(|(text, bound)| (SenderPattern::parse(text).unwrap(), bound)).into();
-    Record::SendAs(SendAsRecord { account: AccountId(258), grants })
+    Record::SendAs(AccountId(258), grants)
 }
 
 fn sending() -> Vec<Record> {
@@ -264,7 +276,7 @@ fn signing() -> Vec<Record> {
         [crate::DkimState::Pending, crate::DkimState::Active, crate::DkimState::Retired].map(key).into();
     let srs =
         crate::SrsSettings { disabled: true, domain: Some(name("a.b")), secrets: vec![signing::secret("k")] };
-    vec![Record::Dkim(crate::domain::dkim::DkimRecord { name: name("a.b"), keys }), Record::Srs(srs)]
+    vec![Record::Dkim(name("example.test"), keys), Record::Srs(srs)]
 }
 
 fn changes_of_signing() -> Vec<Change> {
@@ -311,6 +323,29 @@ fn migration() -> Migration {
     Migration { account: AccountId(258), from: ShardId(1), to: ShardId(300), started_ms: 70_000 }
 }
 
+/// At least one record of every table.
+fn all_records() -> Vec<Record> {
+    [records(), records_of_cluster(), vec![send_as()], sending(), signing(), administration::records()]
+        .concat()
+}
+
+#[test]
+fn a_purge_leaves_nothing_in_any_table_of_a_domain_or_an_account() {
+    let is_foreign =
+        |record: &Record| matches!(record, Record::Domain(DomainId(4), _) | Record::Account(AccountId(1), _));
+    let rows =
+        MemoryRows(all_records().iter().filter(|record| !is_foreign(record)).map(Record::row).collect());
+    let domain = DomainId(3);
+    let undoable = [crate::HostingChange::DeleteDomain(domain), crate::HostingChange::PurgeDomain(domain)];
+    for changes in [vec![Change::DeleteDomain { domain }], undoable.map(Change::Hosting).into()] {
+        let mut bench = Bench { directory: Directory::load(&rows).unwrap(), rows: rows.clone(), now_ms: 0 };
+        changes.into_iter().for_each(|change| bench.done(change));
+        let owned = RecordName::Domain(DomainId(0)).key()..crate::store::rows::record_range().end;
+        assert_eq!(bench.rows.0.range(owned).next(), None);
+        assert_eq!(bench.reloaded(), bench.directory);
+    }
+}
+
 #[test]
 fn rows() {
     let entry = |origin| AuditEntry {
@@ -324,25 +359,26 @@ fn rows() {
         domain: Some(DomainId(3)),
         fields: vec![AuditField { name: "to".into(), before: None, after: Some("x".into()) }],
     };
-    let entries = origins().map(entry);
-    let records = [records(), records_of_cluster(), vec![send_as()], sending(), signing()].concat();
-    let record_rows = records.iter().map(|record| record.row().unwrap());
-    let made: Vec<_> = record_rows.chain(entries.iter().map(|entry| audit_row(entry).unwrap())).collect();
-    let made: Vec<_> =
-        made.iter().map(|(key, value)| format!("{} {}", hex::encode(key), hex::encode(value))).collect();
-    same(&made, ROWS);
-    for (number, line) in lines(ROWS).into_iter().enumerate() {
-        let (key, value) = (hex::decode(line[0]).unwrap(), hex::decode(line[1]).unwrap());
-        match records.get(number) {
-            Some(record) => assert_eq!(Record::read(&key, &value).unwrap().as_ref(), Some(record)),
-            None => assert_eq!(read_audit(&value).unwrap(), entries[number - records.len()]),
-        }
+    let mut rows = Vec::new();
+    for record in all_records() {
+        let (key, value) = record.row();
+        assert!(record.name().is_none_or(|name| name.key() == key));
+        assert_eq!(Record::read(&key, &value).unwrap(), record);
+        rows.push((key, value));
     }
-    // Records, the audit (10) and records of the cluster. The later kinds are in `administration`.
-    let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| hex::decode(line[0]).unwrap()[1]).collect();
-    assert_eq!(kinds, (1..=26).collect());
-    let removed = RecordName::DomainAlias(name("example.test"));
-    assert!(lines(ROWS).iter().any(|line| hex::decode(line[0]).unwrap() == removed.key()));
+    let is_known =
+        |table: &u8| !matches!(Record::read(&[b'd', *table], &[]), Err(Error::Row { reason: None, .. }));
+    let tables: HashSet<u8> = rows.iter().map(|(key, _)| key[1]).collect();
+    assert_eq!(tables, (0..=u8::MAX).filter(is_known).collect(), "a table has no line");
+    assert!(crate::store::tables::RESTORES.is_sorted_by_key(|(table, _)| table));
+    for entry in origins().map(entry) {
+        rows.push(audit_row(&entry));
+        assert_eq!(read_audit(&audit_row(&entry).1).unwrap(), entry);
+    }
+    let scopes = [crate::AuditScope::Domain(DomainId(3)), crate::AuditScope::Account(AccountId(258))];
+    rows.extend(scopes.map(|scope| (crate::audit::index_key(scope, (1_700_000_000_000, 300)), Vec::new())));
+    let line = |(key, value)| format!("{} {}", hex::encode(key), hex::encode(value)).trim_end().to_owned();
+    same(&rows.into_iter().map(line).collect::<Vec<_>>(), "rows");
 }
 
 fn origins() -> [Origin; 4] {
@@ -508,6 +544,7 @@ fn filter_change() -> FilterChange {
         allow: vec!["a@example.org".to_owned()],
         deny: vec!["*.example".to_owned()],
         unlist: vec!["b".to_owned()],
+        options: Default::default(),
     }
 }
 
@@ -519,11 +556,6 @@ fn changes_of_manager() -> Vec<Change> {
         Change::Owner { account, change: crate::OwnerChange::DeleteDisposable { alias: AliasId(300) } },
         Change::SignIn { account, change: crate::SignInChange::RevokeToken { id: 300 } },
         Change::Access(crate::AccessChange::AssignAdministrator { domain, account, assigned: true }),
-        Change::ChangeFilterOptions {
-            scope: FilterScope::Account(account),
-            change: filter_change(),
-            options: Box::default(),
-        },
         Change::ImapImport { account, change: Box::new(crate::ImapImportChange::Cancel) },
         Change::RenameDomain { domain, name: name("example.net") },
         Change::MoveAccount { account, domain, local: local("j") },
@@ -554,9 +586,9 @@ fn commands() {
         .map(|(change, (actor, origin))| Command { actor: *actor, origin, change })
         .collect();
     let line = |command: &Command| format!("{} {}", command.change.code(), hex::encode(command.encode()));
-    same(&commands.iter().map(line).collect::<Vec<_>>(), COMMANDS);
-    for (line, command) in lines(COMMANDS).iter().zip(&commands) {
-        assert_eq!(Command::decode(&hex::decode(line[1]).unwrap()).unwrap(), *command, "{}", line[0]);
+    same(&commands.iter().map(line).collect::<Vec<_>>(), "commands");
+    for command in commands {
+        assert_eq!(Command::decode(&command.encode()).unwrap(), command);
     }
 }
 
@@ -656,20 +688,11 @@ fn responses() {
     assert_eq!(kinds.len(), variants::<Refusal>(), "a refusal has no line");
     let all: Vec<Applied> = replies.into_iter().map(Ok).chain(refusals.into_iter().map(Err)).collect();
     let line = |applied: &Applied| {
-        // The first column is only a label. It keeps the codes that were in use when the file was made.
-        let word = match applied {
-            Ok(_) => "done",
-            Err(Refusal::IsCluster) => "is-cluster",
-            Err(Refusal::NoCluster) => "no-cluster",
-            Err(Refusal::AccountMigrating { .. }) => "account-moving",
-            Err(Refusal::NotMigrating) => "not-moving",
-            Err(Refusal::UnknownResponder { .. }) => "unknown-responder",
-            Err(refusal) => refusal.code(),
-        };
+        let word = applied.as_ref().map_or_else(Refusal::code, |_| "done");
         format!("{word} {}", hex::encode(Reply::encode_applied(applied)))
     };
-    same(&all.iter().map(line).collect::<Vec<_>>(), RESPONSES);
-    for (line, applied) in lines(RESPONSES).iter().zip(&all) {
-        assert_eq!(Reply::decode_applied(&hex::decode(line[1]).unwrap()).unwrap(), *applied, "{}", line[0]);
+    same(&all.iter().map(line).collect::<Vec<_>>(), "responses");
+    for applied in all {
+        assert_eq!(Reply::decode_applied(&Reply::encode_applied(&applied)).unwrap(), applied);
     }
 }

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::HostingChange::{self, *};
-use crate::hosting::HostingTables;
-use crate::{AccountChange, CatchAll, LimitKind, Removed};
+use crate::store::tables::Record;
+use crate::{AccountChange, CatchAll, IdMap, Image, LimitKind, Owner, Removed};
 
 impl Bench {
     fn host(&mut self, change: HostingChange) -> Result<Reply, Refusal> {
@@ -16,7 +16,12 @@ impl Bench {
     /// the earlier sessions.
     fn state(&self) -> MemoryRows {
         MemoryRows(
-            self.rows.0.clone().into_iter().filter(|(key, _)| ![1, 10, 36, 44].contains(&key[1])).collect(),
+            self.rows
+                .0
+                .clone()
+                .into_iter()
+                .filter(|(key, _)| ![1, 112, AUDIT, AUDIT_INDEX].contains(&key[1]))
+                .collect(),
         )
     }
 
@@ -70,7 +75,7 @@ fn accounts_come_back_in_any_order() {
         }
         assert_eq!(bench.directory.alias_at(&address("both@x.test")).unwrap().destinations.len(), 2);
         assert_eq!(bench.targets("ann@x.test"), ["x0002", "x0003"], "{order:?}");
-        assert_eq!(bench.directory.hosting, HostingTables::default());
+        assert!(bench.has_nothing_deleted());
     }
 }
 
@@ -125,7 +130,7 @@ fn a_domain_comes_back_whole_and_is_purged_when_due() {
     assert_eq!(bench.directory.due_purges(due_ms).collect::<Vec<_>>(), [PurgeDomain(domain)]);
     let both = [1, 2].map(|shard| Removed { account: admin, shard: Some(ShardId(shard)) });
     assert_eq!(bench.host(PurgeDomain(domain)), Ok(Reply::Removed(both.to_vec())));
-    assert_eq!(bench.directory.hosting, HostingTables::default());
+    assert!(bench.has_nothing_deleted());
     assert!(bench.directory.user_rules(admin).is_none());
 }
 
@@ -199,4 +204,38 @@ fn an_alias_defers_its_mail_while_the_domain_of_one_destination_changes() {
         assert_eq!(bench.resolve(address), Resolution::Suspended, "{address}");
     }
     assert_eq!(bench.targets("admin@y.test"), ["y0001"]);
+}
+
+impl IdMap for BTreeMap<AccountId, AccountId> {
+    fn account(&self, id: AccountId) -> Option<AccountId> {
+        self.get(&id).copied()
+    }
+}
+
+#[test]
+fn a_recreated_account_gets_its_records_with_live_references() {
+    let mut bench = Bench::new();
+    let (domain, admin) = bench.domain("x.test");
+    let [old, gone] = ["ann", "bob"].map(|name| bench.account(domain, name));
+    let bcc = [admin, gone].map(Destination::Account).into();
+    bench.done(Change::SetBcc { account: old, local: local("ann"), to: bcc });
+    bench.done(Change::HoldSending { account: old, reason: "earlier".into() });
+    bench.done(Change::SetSendAs { account: old, sender: crate::SenderPattern::Any, granted: true });
+    let backup = bench.reloaded();
+    [old, gone].into_iter().for_each(|account| bench.done(Change::DeleteAccount { account }));
+    let new = bench.account(domain, "ann");
+    bench.done(Change::HoldSending { account: new, reason: "later".into() });
+
+    let ids = BTreeMap::from([(old, new), (admin, admin), (gone, gone)]);
+    let records = backup.restorable_records(Owner::Account(old), &ids);
+    let restore = |id| RestoreRecords { owner: Owner::Account(id), records: records.clone() };
+    assert_eq!(bench.run(Actor::Account(admin), Change::Hosting(restore(new))), Err(Refusal::NotAllowed));
+    assert_eq!(bench.host(restore(admin)), Err(Refusal::NotAllowed));
+    bench.host(restore(new)).unwrap();
+    assert_eq!(bench.directory.user_rules(new).unwrap().bcc["ann"], [Destination::Account(admin)]);
+    assert_eq!(bench.directory.sending_hold(new).unwrap().reason, "later");
+    assert_eq!(bench.directory.send_as_grants(new).count(), 0);
+
+    let records = Image::of([Record::SendAs(new, backup.send_as[&old].clone())]);
+    assert_eq!(bench.host(RestoreRecords { owner: Owner::Account(new), records }), Err(Refusal::NotAllowed));
 }

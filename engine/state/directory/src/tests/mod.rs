@@ -34,7 +34,7 @@ use crate::command::{
 use crate::error::Error;
 use crate::model::{AliasId, AliasOptions, Destination, Forwarding, PlanFields, PlanId, PlanSource, Role};
 use crate::refusal::Refusal;
-use crate::store::rows::{RowSource, Rows, Visit};
+use crate::store::rows::{AUDIT, AUDIT_INDEX, RowSource, Rows, Visit};
 use crate::store::tables::Directory;
 use crate::{QuotaChoice, Resolution, Services};
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId};
@@ -212,6 +212,23 @@ impl Bench {
             boxes.chain(targets.outside.iter().map(|target| target.address.to_string())).collect();
         names.sort();
         names
+    }
+
+    /// Whether no deleted object, and no reference to one, is left.
+    pub(crate) fn has_nothing_deleted(&self) -> bool {
+        let all = &self.directory;
+        all.deleted_accounts.len()
+            + all.deleted_by_domain.len()
+            + all.deleted_domains.len()
+            + all.detached.len()
+            == 0
+    }
+
+    /// Whether no preferences, scripts or disposable aliases are left.
+    pub(crate) fn has_no_owner_records(&self) -> bool {
+        let all = &self.directory;
+        let disposable = all.disposables.len() + all.disposables_by_owner.len() + all.expiries.len();
+        all.owner_settings.len() + all.libraries.len() + disposable == 0
     }
 
     pub(crate) fn reloaded(&self) -> Directory {

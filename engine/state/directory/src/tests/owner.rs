@@ -153,5 +153,5 @@ fn the_records_of_an_owner_go_with_the_account() {
     bench.done(Change::SetSieve { account, rules: Some("keep;".to_owned()) });
     bench.done(Change::DeleteAccount { account });
     assert_eq!(bench.resolve("shop@x.example"), Resolution::Unknown);
-    assert_eq!(bench.directory.owner, crate::account::owner::OwnerTables::default());
+    assert!(bench.has_no_owner_records());
 }

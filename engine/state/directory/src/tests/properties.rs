@@ -3,7 +3,7 @@
 use super::*;
 use crate::command::{AccountChange, DomainChange};
 use crate::model::CatchAll;
-use crate::store::tables::Referrer;
+use crate::store::indexes::Referrer;
 use crate::{HostingChange, RouteOutcome};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,8 +46,8 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
         bounce: n[3] & 192 == 192,
         everyone: n[4] & 192 == 192,
     };
-    let deleted_account = pick(&directory.hosting.accounts.keys().copied().collect::<Vec<_>>(), n[1]);
-    let deleted_domain = pick(&directory.hosting.domains.keys().copied().collect::<Vec<_>>(), n[0]);
+    let deleted_account = pick(&directory.deleted_accounts.keys().copied().collect::<Vec<_>>(), n[1]);
+    let deleted_domain = pick(&directory.deleted_domains.keys().copied().collect::<Vec<_>>(), n[0]);
     let switch = n[3] & 1 != 0;
     Some(match kind {
         0 => {
@@ -201,13 +201,13 @@ proptest! {
     #[test]
     fn no_destination_dangles(steps in steps(KINDS)) {
         let directory = run(&steps).directory;
-        for id in directory.mentions.keys() {
+        for id in directory.referrers.keys() {
             prop_assert!(directory.is_kept(*id));
         }
-        for (id, mentions) in directory.mentions.iter().filter(|(id, _)| directory.account(**id).is_none()) {
+        for (id, referrers) in directory.referrers.iter().filter(|(id, _)| directory.account(**id).is_none()) {
             // Accounts that were deleted together keep each other as Bcc recipients.
             let is_inert = |by: &Referrer| matches!(by, Referrer::UserRules(of) if directory.account(*of).is_none());
-            prop_assert!(mentions.iter().all(is_inert), "{id}: {mentions:?}");
+            prop_assert!(referrers.iter().all(is_inert), "{id}: {referrers:?}");
         }
         for domain in directory.all_domains() {
             prop_assert!(directory.account(domain.administrator).is_some());

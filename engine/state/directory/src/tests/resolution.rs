@@ -198,7 +198,7 @@ fn loops_are_found_at_delivery_too() {
     bench.services(a, |s| s.mailbox = false).unwrap_err();
     let mut record = bench.directory.account(a).unwrap().as_ref().clone();
     record.services.mailbox = false;
-    bench.directory.put(crate::store::rows::Record::Account(record), &mut bench.rows).unwrap();
+    bench.directory.put(crate::store::tables::Record::from(record), &mut bench.rows).unwrap();
     assert_eq!(bench.resolve("a@example.org"), Resolution::Loop);
 }
 

@@ -3,7 +3,7 @@
 use super::credentials::hash;
 use super::*;
 use crate::hosting::HostingChange;
-use crate::login::credentials::{AppProtocol, CredentialChange, CredentialEdit as Edit, Digest};
+use crate::login::credentials::{AppProtocol, CredentialChange, Digest, Edit};
 use crate::login::scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};
 use std::num::NonZeroU32;
 
@@ -41,7 +41,7 @@ fn bench() -> (Bench, AccountId, AccountId) {
 /// The verifiers in the rows, whether or not they are valid.
 fn stored(bench: &Bench) -> Vec<&'static str> {
     let directory = bench.reloaded();
-    let all = directory.credentials.scram.values().flatten();
+    let all = directory.scram.values().flatten();
     all.map(|(secret, _)| if matches!(secret, ScramSecret::Password(_)) { "password" } else { "app" })
         .collect()
 }

@@ -77,7 +77,7 @@ fn one_of_several_scripts_is_active() {
     ask(&mut bench, account, ScriptChange::Delete("a".into())).unwrap();
     assert_eq!((&*shown(&bench, account), previous(&bench, account)), ("c=discard;", Some("keep;")));
     bench.done(Change::DeleteAccount { account });
-    assert_eq!(bench.directory.owner, crate::account::owner::OwnerTables::default());
+    assert!(bench.has_no_owner_records());
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::login::password::{Hasher, Parameters, PasswordHash};
-use crate::store::rows::Record;
 use crate::{AccountChange, ApiToken, DomainChange, SignInChange, TokenScope};
 
 fn set_password(bench: &mut Bench, actor: Actor, account: AccountId) -> PasswordHash {
@@ -85,20 +84,4 @@ fn an_administrator_revokes_tokens_but_creates_only_its_own() {
     (0..50).for_each(|id| assert_eq!(run(admin, admin, token(id)), Ok(Reply::Done)));
     assert!(matches!(run(admin, admin, token(50)), Err(Refusal::TooMany { .. })));
     assert_eq!(Vec::from_iter(bench.directory.token_holders().map(|(holder, _)| holder)), [admin]);
-}
-
-#[test]
-fn rows_keep_their_format() {
-    let mut bench = Bench::new();
-    let (_, admin) = bench.domain("example.org");
-    bench.now_ms = 4;
-    bench.done(Change::SignIn { account: admin, change: token(9) });
-    let record = Record::SignIn(admin, (**bench.directory.sign_in(admin).unwrap()).clone());
-    let rows = [record, Record::DomainEpoch(DomainId(3), 5)].map(|record| {
-        let (key, value) = record.row().unwrap();
-        assert_eq!(Record::read(&key, &value).unwrap(), Some(record));
-        format!("{} {}", hex::encode(key), hex::encode(value))
-    });
-    let first = format!("64240000000000000001 010100000109{}016100000005000000", "07".repeat(32));
-    assert_eq!(rows, [first, "64250000000000000003 010305".to_owned()]);
 }

@@ -7,8 +7,7 @@ use crate::model::{Account, AccountAddress, HostedDomain, Prefix, Role, Services
 use crate::policy::decide::limits::quota_bytes;
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
-use crate::store::rows::Record;
-use crate::store::tables::{DomainEntry, Usage};
+use crate::store::indexes::{DomainEntry, Usage};
 use estafette_types::{AccountId, DomainId, LocalPart, Username};
 
 /// The most addresses of one account.
@@ -28,8 +27,8 @@ impl Draft<'_> {
         self.audit.set("real-name", &account.real_name);
         self.audit.changed("quota-bytes", None, account.quota_bytes);
         self.audit.set("role", format!("{:?}", account.role));
-        self.put(Record::Prefix(prefix));
-        self.put(Record::Account(account));
+        self.put(prefix);
+        self.put(account);
         Ok(Reply::Account { id, username })
     }
 
@@ -84,7 +83,7 @@ impl Draft<'_> {
         let id = self.next_account()?;
         self.forget_setup_link();
         self.audit.object = username.to_string();
-        self.put(Record::Account(Account {
+        self.put(Account {
             id,
             username: username.clone(),
             domain: None,
@@ -101,7 +100,7 @@ impl Draft<'_> {
             group: None,
             created_ms: self.time_ms,
             password_ms: if password_hash.is_some() { self.time_ms } else { 0 },
-        }));
+        });
         Ok(Reply::Account { id, username: username.clone() })
     }
 
@@ -150,7 +149,7 @@ impl Draft<'_> {
         }
         let works = account.role == Role::Operator && !account.disabled;
         self.directory.need_operator(|other| other.id != id || works)?;
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(Reply::Done)
     }
 
@@ -174,7 +173,7 @@ impl Draft<'_> {
         account.addresses.push(AccountAddress { local: local.clone(), enabled: true });
         self.check_account_loop(&account)?;
         self.audit.set("address", at(local, &entry.record));
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(Reply::Done)
     }
 
@@ -190,7 +189,7 @@ impl Draft<'_> {
             self.audit.changed(address.local.as_str(), Some(address.enabled), Some(enabled));
             address.enabled = enabled;
         }
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(Reply::Done)
     }
 
@@ -203,7 +202,7 @@ impl Draft<'_> {
         }
         account.addresses.remove(place);
         self.audit.changed("address", Some(at(local, &entry.record)), None);
-        self.put(Record::Account(account));
+        self.put(account);
         let mut user_rules = self.user_rules(id);
         if user_rules.bcc.remove(&local.folded()).is_some() {
             self.put_user_rules(id, user_rules)?;
@@ -224,7 +223,7 @@ impl Draft<'_> {
         account.password_hash = hash.cloned();
         account.password_ms = self.time_ms;
         self.password_changed(&account);
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(Reply::Done)
     }
 
@@ -241,7 +240,7 @@ impl Draft<'_> {
         self.audit.changed("auto-reply", Some(before.autoresponders), Some(services.autoresponders));
         self.audit.changed("filter", Some(before.filter), Some(services.filter));
         self.audit.changed("antivirus", Some(before.antivirus), Some(services.antivirus));
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(Reply::Done)
     }
 

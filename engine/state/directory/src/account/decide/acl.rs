@@ -4,7 +4,7 @@ use crate::account::acl::{ACL_ENTRIES_MAX, AclChange, AclRecord, Grantee};
 use crate::command::Reply;
 use crate::decide::Draft;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::RecordName;
 use estafette_types::{AccountId, DomainId, Rights};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,9 +53,9 @@ impl Draft<'_> {
             return Err(Refusal::TooMany { field, max: ACL_ENTRIES_MAX as u64 });
         }
         if grants.is_empty() {
-            self.forget_acl(owner);
+            self.remove(RecordName::Acl(owner));
         } else {
-            self.put(Record::Acl(AclRecord { owner, domain, grants }));
+            self.put(AclRecord { owner, domain, grants });
         }
         Ok(Reply::Done)
     }
@@ -65,12 +65,5 @@ impl Draft<'_> {
         let Grantee::Account(id) = grantee else { return Ok(()) };
         let account = self.directory.account(id).filter(|account| account.domain == Some(domain));
         if account.is_some() && id != owner { Ok(()) } else { Err(Refusal::UnknownAccount) }
-    }
-
-    /// Removes all grants on the mailboxes of an account.
-    pub(crate) fn forget_acl(&mut self, owner: AccountId) {
-        if self.directory.acls.records.contains_key(&owner) {
-            self.remove(RecordName::Acl(owner));
-        }
     }
 }

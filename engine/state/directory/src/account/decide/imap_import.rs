@@ -8,7 +8,7 @@ use crate::decide::{Draft, check_text};
 use crate::login::password::PasswordHash;
 use crate::model::Account;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::RecordName;
 use estafette_types::AccountId;
 
 impl Draft<'_> {
@@ -66,7 +66,7 @@ impl Draft<'_> {
             }
             _ => return Ok(Reply::Done),
         };
-        self.put(Record::ImapImport(Box::new(ImapImport { updated_ms: now_ms, ..job })));
+        self.put(ImapImport { updated_ms: now_ms, ..job });
         Ok(Reply::Done)
     }
 
@@ -77,7 +77,7 @@ impl Draft<'_> {
             && account.password_hash.as_ref().is_some_and(|old| old == hash && old.is_imported())
         {
             let password_hash = Some(hash.clone());
-            self.put(Record::Account(Account { password_hash, ..Account::clone(account) }));
+            self.put(Account { password_hash, ..Account::clone(account) });
         }
     }
 }

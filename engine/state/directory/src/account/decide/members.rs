@@ -4,7 +4,6 @@ use crate::command::Reply;
 use crate::decide::Draft;
 use crate::model::{Destination, Forwarding};
 use crate::refusal::Refusal;
-use crate::store::rows::Record;
 use estafette_types::AccountId;
 
 /// The most destinations of one alias or forward.
@@ -68,7 +67,7 @@ impl Draft<'_> {
         let (old_words, new_words) = (old.map(|r| self.words(&r.to)), new.map(|r| self.words(&r.to)));
         self.audit.changed("to", old_words, new_words);
         self.audit.changed("keep-copy", old.map(|r| r.keep_copy), new.map(|r| r.keep_copy));
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(Reply::Done)
     }
 
@@ -104,7 +103,7 @@ impl Draft<'_> {
         let (added, removed) = (self.words(&add), self.words(remove));
         self.audit.changed("removed", Some(removed).filter(|words| !words.is_empty()), None);
         self.audit.changed("added", None, Some(added).filter(|words| !words.is_empty()));
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(Reply::Done)
     }
 }

@@ -1,18 +1,16 @@
-//! Decides commands on preferences, disposable aliases, paused forwards and the Sieve history.
+//! Decides commands on preferences, disposable aliases and paused forwards.
 
 use crate::account::owner::{
     DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, OwnerSettings, Preferences,
-    SieveHistory,
 };
-use crate::account::scripts::ScriptLibrary;
 use crate::command::{Actor, Change, Command, Reply};
 use crate::decide::{Draft, Write, at, check_text};
 use crate::model::{Alias, AliasId, AliasOptions, Destination, Forwarding, is_default_name};
 use crate::policy::sending::Language;
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
-use crate::store::rows::{Record, RecordName};
-use crate::store::tables::{LocalPartEntry, Usage};
+use crate::store::indexes::{LocalPartEntry, Usage};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, LocalPart};
 
 /// The names that no disposable alias may have, besides the default addresses: the role addresses
@@ -106,7 +104,7 @@ impl Draft<'_> {
     fn check_deliverable(&self) -> Result<(), Refusal> {
         let before = Overlay::saving(self.directory);
         for write in &self.writes {
-            let Write::Put(Record::Account(account)) = write else { continue };
+            let Write::Put(Record::Account(_, account)) = write else { continue };
             let (after, node) = (Overlay { account: Some(account), ..before }, Node::Account(account.id));
             if !after.delivers(node) && before.delivers(node) {
                 return Err(OwnerRefusal::NowhereToDeliver.into());
@@ -116,7 +114,7 @@ impl Draft<'_> {
     }
 
     pub(crate) fn edit_owner_settings(&mut self, id: AccountId, edit: impl FnOnce(&mut OwnerSettings)) {
-        let before = self.directory.owner.settings.get(&id);
+        let before = self.directory.owner_settings.get(&id);
         let mut settings = before.cloned().unwrap_or_default();
         edit(&mut settings);
         if settings != OwnerSettings::default() {
@@ -154,14 +152,6 @@ impl Draft<'_> {
         if self.directory.paused_forwarding(id).is_some() {
             self.edit_owner_settings(id, |settings| settings.paused_forwarding = None);
         }
-    }
-
-    /// Counts a change of the Sieve script, and keeps the `replaced` source if there is one.
-    pub(crate) fn note_sieve_change(&mut self, id: AccountId, replaced: Option<&str>) {
-        let SieveHistory { revision, previous } =
-            self.directory.sieve_history(id).cloned().unwrap_or_default();
-        let previous = replaced.map(str::to_owned).or(previous);
-        self.put(Record::SieveHistory(id, SieveHistory { revision: revision.saturating_add(1), previous }));
     }
 
     fn create_disposable(
@@ -222,8 +212,8 @@ impl Draft<'_> {
             before.and_then(|old| old.fields.expires_ms),
             record.fields.expires_ms,
         );
-        self.put(Record::Alias(alias));
-        self.put(Record::Disposable(record));
+        self.put(alias);
+        self.put(record);
         Ok(Reply::Done)
     }
 
@@ -231,16 +221,6 @@ impl Draft<'_> {
     pub(crate) fn forget_disposable(&mut self, alias: AliasId) {
         if self.directory.disposable(alias).is_some() {
             self.remove(RecordName::Disposable(alias));
-        }
-    }
-
-    /// Removes the records of a deleted account, other than its disposable aliases.
-    pub(crate) fn forget_owner(&mut self, id: AccountId) {
-        self.edit_owner_settings(id, |settings| *settings = OwnerSettings::default());
-        self.put_library(id, ScriptLibrary::default());
-        self.forget_acl(id);
-        if self.directory.sieve_history(id).is_some() {
-            self.remove(RecordName::SieveHistory(id));
         }
     }
 }

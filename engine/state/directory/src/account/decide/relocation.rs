@@ -3,7 +3,7 @@
 //! Both keep every ID and username, so no mail is touched, and both leave the old addresses in
 //! service: the old name becomes a domain alias, and an account's old addresses become aliases.
 
-use crate::account::send_as::{SendAsRecord, SenderPattern};
+use crate::account::send_as::SenderPattern;
 use crate::command::Reply;
 use crate::decide::{Draft, at};
 use crate::model::{
@@ -12,8 +12,9 @@ use crate::model::{
 };
 use crate::refusal::Refusal;
 use crate::resolve::Overlay;
-use crate::store::rows::{DomainAlias, Record, RecordName};
-use crate::store::tables::{DomainEntry, Usage};
+use crate::store::indexes::{DomainEntry, Usage};
+use crate::store::table::{Lifetime, Owner};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart};
 
 impl Draft<'_> {
@@ -36,8 +37,8 @@ impl Draft<'_> {
             }
         }
         self.audit.changed("name", Some(old), Some(name));
-        self.put(Record::Domain(HostedDomain { name: name.clone(), ..HostedDomain::clone(&entry.record) }));
-        self.put(Record::DomainAlias(DomainAlias { name: old.clone(), domain: id }));
+        self.put(HostedDomain { name: name.clone(), ..HostedDomain::clone(&entry.record) });
+        self.put(Record::DomainAlias(old.clone(), id));
         // Send-as grants are stored under the domain's own name.
         let is_old = |(pattern, bound): (&SenderPattern, &Option<DomainId>)| {
             *bound == Some(id) && pattern.domain() == Some(old)
@@ -50,7 +51,7 @@ impl Draft<'_> {
             let others = others.into_iter().map(|(pattern, bound)| (pattern.clone(), *bound));
             let renamed = renamed.into_iter().map(|(pattern, bound)| (pattern.folded(Some(name)), *bound));
             let grants = others.chain(renamed).collect();
-            self.put(Record::SendAs(SendAsRecord { account: *account, grants }));
+            self.put(Record::SendAs(*account, grants));
         }
         Ok(Reply::Done)
     }
@@ -92,7 +93,7 @@ impl Draft<'_> {
             primary.map(|local| at(local, &from.record)),
             Some(at(local, &to.record)),
         );
-        self.put(Record::Account(account));
+        self.put(account);
         let alias = self.leave_aliases(old, from)?;
         // A catch-all can name only an account of its own plan.
         for entry in directory.family(root).filter(|_| leaves_plan) {
@@ -101,11 +102,10 @@ impl Draft<'_> {
                 if catch_all.is_none() {
                     self.audit.changed("catch-all of", Some(&entry.record.name), None);
                 }
-                self.put(Record::Domain(HostedDomain { catch_all, ..HostedDomain::clone(&entry.record) }));
+                self.put(HostedDomain { catch_all, ..HostedDomain::clone(&entry.record) });
             }
         }
-        // Folders are shared only within a domain, and a grant to `anyone` would reach the new one.
-        self.forget_acl(id);
+        self.remove_owned(Owner::Account(id), |lifetime, _| lifetime == Lifetime::UntilMove);
         let mut rules = self.user_rules(id);
         let bcc = primary.and_then(|primary| rules.bcc.remove(&primary.folded()));
         rules.bcc = bcc.map(|to| (local.folded(), to)).into_iter().collect();
@@ -135,7 +135,7 @@ impl Draft<'_> {
                 alias.destinations.push(Destination::Account(account.id));
             }
             first = first.or(Some(CatchAll::Alias(alias.id)).filter(|_| *enabled));
-            self.put(Record::Alias(alias));
+            self.put(alias);
         }
         self.check_growth(domain, Usage::default(), added)?;
         Ok(first)

@@ -7,7 +7,7 @@ use crate::account::user_rules::{SieveScript, UserRules};
 use crate::command::Reply;
 use crate::decide::Draft;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::Record;
 use estafette_types::AccountId;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -140,20 +140,15 @@ impl Draft<'_> {
             let field = if name == RULES_SCRIPT { "sieve".to_owned() } else { format!("sieve {name}") };
             self.audit.changed(&field, size(&before), size(after));
         }
-        self.note_sieve_change(id, replaced.filter(|source| !source.is_empty()));
+        let mut history = self.directory.sieve_history(id).cloned().unwrap_or_default();
+        history.revision = history.revision.saturating_add(1);
+        history.previous =
+            replaced.filter(|source| !source.is_empty()).map(str::to_owned).or(history.previous);
         let owned = |(name, text): (&&str, &&str)| ((*name).to_owned(), SieveScript::new((*text).to_owned()));
         let mut inactive: BTreeMap<String, SieveScript> = after.sources.iter().map(owned).collect();
         let rules = after.active.and_then(|name| inactive.remove(name));
         let active_name = after.active.filter(|name| *name != RULES_SCRIPT).map(str::to_owned);
-        self.put_library(id, ScriptLibrary { active_name, inactive });
+        self.put(Record::ScriptLibrary(id, ScriptLibrary { active_name, inactive, history }));
         self.put_user_rules(id, UserRules { rules, ..self.user_rules(id) })
-    }
-
-    pub(crate) fn put_library(&mut self, id: AccountId, library: ScriptLibrary) {
-        if library != ScriptLibrary::default() {
-            self.put(Record::ScriptLibrary(id, library));
-        } else if self.directory.owner.libraries.contains_key(&id) {
-            self.remove(RecordName::ScriptLibrary(id));
-        }
     }
 }

@@ -1,10 +1,10 @@
 //! Decides commands on "send as" grants.
 
-use crate::account::send_as::{GRANTS_MAX, SendAsRecord, SenderPattern};
+use crate::account::send_as::{GRANTS_MAX, SenderPattern};
 use crate::command::Reply;
 use crate::decide::Draft;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::AccountId;
 
 impl Draft<'_> {
@@ -34,7 +34,7 @@ impl Draft<'_> {
         if grants.is_empty() {
             self.remove(RecordName::SendAs(id));
         } else {
-            self.put(Record::SendAs(SendAsRecord { account: id, grants }));
+            self.put(Record::SendAs(id, grants));
         }
         Ok(Reply::Done)
     }

@@ -2,13 +2,13 @@
 
 use crate::account::user_rules::{
     AutoReplyRule, BCC_MAX, FILES_MAX, PER_DAY_MAX, RESPONDERS_MAX, TEXT_MAX_BYTES, TRACKED_MAX,
-    USER_RULES_MAX_BYTES, UserRules, UserRulesRecord, WORDS_MAX,
+    USER_RULES_MAX_BYTES, UserRules, WORDS_MAX,
 };
 use crate::command::Reply;
 use crate::decide::{Draft, at, check_range, check_text};
 use crate::model::Destination;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, LocalPart};
 
 impl Draft<'_> {
@@ -102,7 +102,7 @@ impl Draft<'_> {
             return Err(Refusal::TooMany { field: "bytes".to_owned(), max: USER_RULES_MAX_BYTES as u64 });
         }
         if !user_rules.is_empty() {
-            self.put(Record::UserRules(UserRulesRecord { account, user_rules }));
+            self.put(Record::UserRules(account, user_rules));
         } else if self.directory.user_rules(account).is_some() {
             self.remove(RecordName::UserRules(account));
         }

@@ -3,13 +3,11 @@
 //! These commands are idempotent, because a procedure of several steps may repeat them after a
 //! restart.
 
-use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, NodeState, token_name};
+use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, NodeState, token_name};
 use crate::command::{NewCluster, NodeChange, Reply};
 use crate::decide::{DAY_MS, Draft, check_range, check_text};
-use crate::domain::certificates::CertificateKey;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
-use crate::store::tables::Directory;
+use crate::store::tables::{Directory, Record, RecordName};
 use estafette_raft::NodeId;
 use std::net::Ipv6Addr;
 
@@ -48,10 +46,10 @@ impl Directory {
     }
 
     fn next_node(&self) -> Result<NodeId, Refusal> {
-        if self.cluster.nodes.len() >= NODES_MAX {
+        if self.nodes.len() >= NODES_MAX {
             return Err(Refusal::TooMany { field: "nodes".to_owned(), max: NODES_MAX as u64 });
         }
-        let last = self.cluster.nodes.keys().chain(self.cluster.former_nodes.keys()).max();
+        let last = self.nodes.keys().chain(self.former_nodes.keys()).max();
         last.map_or(0, |id| id.0).checked_add(1).map(NodeId).ok_or(Refusal::Exhausted)
     }
 
@@ -71,13 +69,16 @@ impl Draft<'_> {
         if authority > AUTHORITY_MAX {
             return Err(Refusal::TooMany { field: "authority".to_owned(), max: AUTHORITY_MAX as u64 });
         }
-        self.put(Record::Cluster(Cluster {
-            id: new.id,
-            authority_certificate: new.authority_certificate.clone(),
-            authority_key: new.authority_key.clone(),
-            replicas: REPLICAS,
-            replace_after_ms: REPLACE_AFTER_MS,
-        }));
+        self.put(Record::Cluster(
+            (),
+            Cluster {
+                id: new.id,
+                authority_certificate: new.authority_certificate.clone(),
+                authority_key: new.authority_key.clone(),
+                replicas: REPLICAS,
+                replace_after_ms: REPLACE_AFTER_MS,
+            },
+        ));
         self.put_new_node(new.node, &new.key_hash, &new.address, &new.zone)
     }
 
@@ -93,14 +94,14 @@ impl Draft<'_> {
         self.audit.object = node_name(id);
         self.audit.set("address", address);
         self.audit.set("zone", zone);
-        self.put(Record::Node(ClusterNode {
+        self.put(ClusterNode {
             id,
             address: address.to_owned(),
             zone: zone.to_owned(),
             key_hash: *key_hash,
             admitted_ms: self.time_ms,
             state: NodeState::Active,
-        }));
+        });
         Ok(Reply::Node(id))
     }
 
@@ -115,18 +116,19 @@ impl Draft<'_> {
         check_range("replace-after-ms", replace_after_ms, min, max)?;
         self.audit.changed("replicas", Some(before.replicas), Some(replicas));
         self.audit.changed("replace-after-ms", Some(before.replace_after_ms), Some(replace_after_ms));
-        self.put(Record::Cluster(Cluster { replicas, replace_after_ms, ..before.clone() }));
+        self.put(Record::Cluster((), Cluster { replicas, replace_after_ms, ..before.clone() }));
         Ok(Reply::Done)
     }
 
     pub(crate) fn activate_format(&mut self, format: u32) -> Reply {
         let before = self.directory.format();
         self.audit.changed("format", Some(before), Some(format.max(before)));
-        self.put(Record::Format(format.max(before)));
+        let mut options = ClusterOptions { format: format.max(before), ..self.directory.options.clone() };
         // The operator of an older cluster may have placed accounts by hand, and could not turn this off.
         if (before..format).contains(&crate::FORMAT_FIRST) && self.directory.cluster().is_some() {
-            self.put(Record::Rebalancing(crate::Rebalancing { automatic: false, draining: Vec::new() }));
+            options.rebalancing.automatic = false;
         }
+        self.put(Record::Options(options));
         Reply::Done
     }
 
@@ -148,13 +150,13 @@ impl Draft<'_> {
         }
         self.audit.set("valid-ms", valid_ms);
         self.audit.changed("zone", None, zone);
-        self.put(Record::JoinToken(JoinToken {
+        self.put(JoinToken {
             secret_hash: *secret_hash,
             expires_ms: self.time_ms.saturating_add(valid_ms),
             zone: zone.map(str::to_owned),
             created_ms: self.time_ms,
             used_by: None,
-        }));
+        });
         Ok(Reply::Done)
     }
 
@@ -201,7 +203,7 @@ impl Draft<'_> {
         }
         let id = known.map_or_else(|| self.directory.next_node(), |known| Ok(known.id))?;
         self.audit.set("token", token.name());
-        self.put(Record::JoinToken(JoinToken { used_by: Some(id), ..token.clone() }));
+        self.put(JoinToken { used_by: Some(id), ..token.clone() });
         if known.is_some() {
             self.change_node(id, &NodeChange::Address(address.to_owned()))?;
             return Ok(Reply::Node(id));
@@ -236,7 +238,7 @@ impl Draft<'_> {
                 node.state = *state;
             }
         }
-        self.put(Record::Node(node));
+        self.put(node);
         Ok(Reply::Done)
     }
 
@@ -253,9 +255,9 @@ impl Draft<'_> {
         self.directory.need_active_beside(id)?;
         self.audit.changed("address", Some(&node.address), None);
         self.remove(RecordName::Node(id));
-        self.remove(RecordName::Certificate(CertificateKey::Node(id)));
+        self.remove(RecordName::NodeNames(id));
         let removed_ms = self.time_ms;
-        self.put(Record::FormerNode(FormerNode { id, key_hash: node.key_hash, removed_ms }));
+        self.put(FormerNode { id, key_hash: node.key_hash, removed_ms });
         Ok(Reply::Done)
     }
 }

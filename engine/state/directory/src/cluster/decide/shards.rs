@@ -5,12 +5,11 @@
 use crate::Account;
 use crate::cluster::decide::nodes::REPLICAS_MAX;
 use crate::cluster::placement::SHARDS_MAX;
-use crate::cluster::{Migration, NodeState, Placement, Rebalancing};
+use crate::cluster::{ClusterOptions, Migration, NodeState, Placement, Rebalancing};
 use crate::command::Reply;
 use crate::decide::{Draft, check_range};
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
-use crate::store::tables::Directory;
+use crate::store::tables::{Directory, Record, RecordName};
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +33,7 @@ impl Draft<'_> {
         if let Some(zero) = shards.iter().find(|shard| shard.0 == 0) {
             return Err(Refusal::UnknownShard { shard: zero.0 });
         }
-        for shard in self.directory.cluster.placements.keys().filter(|shard| !shards.contains(shard)) {
+        for shard in self.directory.placements.keys().filter(|shard| !shards.contains(shard)) {
             self.remove(RecordName::Placement(*shard));
         }
         self.put_shards(shards);
@@ -47,7 +46,7 @@ impl Draft<'_> {
         check_count(total)?;
         let before = self.directory.shards();
         let mut loads = self.directory.active_loads();
-        let mut last = self.directory.last_shard();
+        let mut last = self.counters.last_shard;
         let mut added = Vec::new();
         for _ in before.len()..total {
             last = ShardId(last.0.checked_add(1).ok_or(Refusal::Exhausted)?);
@@ -55,7 +54,7 @@ impl Draft<'_> {
             if let Some((node, load)) = loads.iter_mut().min_by_key(|(node, load)| (**load, **node)) {
                 *load += 1;
                 let placement = Placement { shard: last, replicas: vec![*node], bootstrapped: false };
-                self.put(Record::Placement(placement));
+                self.put(placement);
             }
         }
         if !added.is_empty() {
@@ -67,10 +66,7 @@ impl Draft<'_> {
     /// Writes the new list of shards, which must be sorted.
     fn put_shards(&mut self, shards: Vec<ShardId>) {
         self.audit.changed("shards", Some(words(self.directory.shards())), Some(words(&shards)));
-        let last = shards.last().copied().max(Some(self.directory.last_shard()));
-        if let Some(last) = last.filter(|last| self.directory.cluster.last_shard != Some(*last)) {
-            self.put(Record::LastShard(last));
-        }
+        self.counters.last_shard = shards.iter().copied().fold(self.counters.last_shard, Ord::max);
         self.put(Record::Shards(shards));
     }
 
@@ -96,7 +92,7 @@ impl Draft<'_> {
         }
         self.audit.object = format!("shard {shard}");
         self.audit.changed("replicas", Some(words(&before)), Some(words(replicas)));
-        self.put(Record::Placement(Placement { shard, replicas: replicas.to_vec(), bootstrapped: true }));
+        self.put(Placement { shard, replicas: replicas.to_vec(), bootstrapped: true });
         Ok(Reply::Done)
     }
 
@@ -112,7 +108,7 @@ impl Draft<'_> {
     fn put_in_shard(&mut self, id: AccountId, shard: ShardId) -> Result<Reply, Refusal> {
         let account = self.edit(id)?;
         self.audit.changed("shard", account.shard, Some(shard));
-        self.put(Record::Account(Account { shard: Some(shard), ..account }));
+        self.put(Account { shard: Some(shard), ..account });
         Ok(Reply::Done)
     }
 
@@ -124,7 +120,7 @@ impl Draft<'_> {
         match self.directory.migration_of(id) {
             Some(migration) if migration.to != to => Err(Refusal::AccountMigrating { shard: migration.to.0 }),
             None if from != to => {
-                if self.directory.cluster.migrations.len() >= MIGRATIONS_MAX {
+                if self.directory.migrations.len() >= MIGRATIONS_MAX {
                     return Err(Refusal::TooMany {
                         field: "migrations".to_owned(),
                         max: MIGRATIONS_MAX as u64,
@@ -141,8 +137,8 @@ impl Draft<'_> {
     /// Assigns a new `started_ms`, which fences late commands of earlier migrations.
     fn put_migration(&mut self, migration: Migration) {
         let started_ms = self.directory.next_migration(self.time_ms);
-        self.put(Record::LastMigration(started_ms));
-        self.put(Record::Migration(Migration { started_ms, ..migration }));
+        self.counters.last_migration = Some(started_ms);
+        self.put(Migration { started_ms, ..migration });
     }
 
     pub(crate) fn finish_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
@@ -176,7 +172,10 @@ impl Draft<'_> {
     pub(crate) fn set_migration_rate(&mut self, kib_per_second: u32) -> Result<Reply, Refusal> {
         check_range("migration-rate", kib_per_second.into(), 1, MIGRATION_RATE_MAX_KIB.into())?;
         self.audit.changed("migration-rate", Some(self.directory.migration_rate_kib()), Some(kib_per_second));
-        self.put(Record::MigrationRate(kib_per_second));
+        self.put(Record::Options(ClusterOptions {
+            migration_rate_kib: kib_per_second,
+            ..self.directory.options.clone()
+        }));
         Ok(Reply::Done)
     }
 
@@ -186,7 +185,10 @@ impl Draft<'_> {
         let before = self.directory.rebalancing();
         self.audit.changed("automatic", Some(before.automatic), Some(new.automatic));
         self.audit.changed("draining", Some(words(&before.draining)), Some(words(&new.draining)));
-        self.put(Record::Rebalancing(new.clone()));
+        self.put(Record::Options(ClusterOptions {
+            rebalancing: new.clone(),
+            ..self.directory.options.clone()
+        }));
         Ok(Reply::Done)
     }
 

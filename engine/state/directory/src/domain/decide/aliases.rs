@@ -8,8 +8,7 @@ use crate::decide::{Draft, at};
 use crate::model::{Alias, AliasId, AliasOptions, Destination};
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
-use crate::store::rows::Record;
-use crate::store::tables::Usage;
+use crate::store::indexes::Usage;
 
 impl Draft<'_> {
     pub(crate) fn create_alias(&mut self, new: &NewAlias) -> Result<Reply, Refusal> {
@@ -30,7 +29,7 @@ impl Draft<'_> {
         self.check_alias(&alias)?;
         self.note_alias(None, &alias);
         let id = alias.id;
-        self.put(Record::Alias(alias));
+        self.put(alias);
         Ok(Reply::Alias(id))
     }
 
@@ -48,7 +47,7 @@ impl Draft<'_> {
         if alias != **before {
             self.forget_disposable(id);
         }
-        self.put(Record::Alias(alias));
+        self.put(alias);
         Ok(Reply::Done)
     }
 

@@ -2,11 +2,9 @@
 
 use crate::command::Reply;
 use crate::decide::{Draft, check_range, check_text};
-use crate::domain::certificates::{
-    CertificateChange, CertificateKey, CertificateRecord, CertifiedHost, StoredCertificate,
-};
+use crate::domain::certificates::{CertificateChange, CertifiedHost, StoredCertificate};
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{Domain, DomainId};
 
 /// The most host names in one command.
@@ -23,7 +21,7 @@ impl Draft<'_> {
             CertificateChange::Remove { name } => {
                 check_host(name)?;
                 self.audit.object.clone_from(name);
-                self.remove(RecordName::Certificate(CertificateKey::Host(name.clone())));
+                self.remove(RecordName::Certificate(name.clone()));
             }
             CertificateChange::Request { names, domain } => self.request_certificates(names, *domain)?,
             CertificateChange::Challenge { name, key_authorization } => {
@@ -40,8 +38,7 @@ impl Draft<'_> {
                 check_text("ACME directory", authority, false)?;
                 check_range("size of the account", credentials.expose().len() as u64, 1, PEM_MAX_BYTES)?;
                 self.audit.object.clone_from(authority);
-                let (authority, credentials) = (authority.clone(), credentials.clone());
-                self.put(Record::Certificate(CertificateRecord::Account { authority, credentials }));
+                self.put(Record::AcmeAccount(authority.clone(), credentials.clone()));
             }
             CertificateChange::SetNodeNames { node, names } => {
                 if self.directory.former_node(*node).is_some() {
@@ -50,7 +47,7 @@ impl Draft<'_> {
                 check_range("number of host names", names.certificate_names.len() as u64, 0, NAMES_MAX)?;
                 check_text("host name", &names.hostname, false)?;
                 names.certificate_names.iter().try_for_each(|name| check_host(name))?;
-                self.put(Record::Certificate(CertificateRecord::Node { node: *node, names: names.clone() }));
+                self.put(Record::NodeNames(*node, names.clone()));
             }
         }
         Ok(Reply::Done)
@@ -97,7 +94,7 @@ impl Draft<'_> {
             None => CertifiedHost { name: name.to_owned(), ..CertifiedHost::default() },
         };
         update(&mut host);
-        self.put(Record::Certificate(CertificateRecord::Host(Box::new(host))));
+        self.put(host);
         Ok(())
     }
 }

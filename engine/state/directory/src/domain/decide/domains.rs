@@ -8,8 +8,8 @@ use crate::model::{
 use crate::policy::decide::limits::{check_subdomains, check_usage};
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
-use crate::store::rows::{DomainAlias, Record, RecordName};
-use crate::store::tables::{Directory, Referrer, Usage};
+use crate::store::indexes::{Referrer, Usage};
+use crate::store::tables::{Directory, Record, RecordName};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart};
 
 /// The longest explicit prefix, and the longest derived one before its suffix is added.
@@ -41,6 +41,10 @@ impl Draft<'_> {
             catch_all: None,
             created_ms: self.time_ms,
             created_by: self.actor.clone(),
+            manager_host: None,
+            address_book: true,
+            storage_full: false,
+            session_epoch: 0,
         };
         let (administrator, made) = match &new.administrator {
             Administrator::New(account) => {
@@ -66,11 +70,11 @@ impl Draft<'_> {
         self.audit.set("plan", &plan.fields.name);
         self.audit.set("prefix", &domain.prefix);
         self.audit.set("administrator", &administrator.username);
-        self.put(Record::Prefix(prefix));
-        self.put(Record::Domain(domain));
+        self.put(prefix);
+        self.put(domain);
         let taken = made.as_ref().and_then(|account| account.addresses.first()).map(|a| a.local.folded());
         if let Some(account) = made {
-            self.put(Record::Account(account));
+            self.put(account);
         }
         for name in DEFAULT_ADDRESSES.into_iter().filter(|name| taken.as_deref() != Some(name)) {
             let local =
@@ -149,9 +153,15 @@ impl Draft<'_> {
         Err(Refusal::Exhausted)
     }
 
-    pub(crate) fn change_domain(&mut self, id: DomainId, change: &DomainChange) -> Result<Reply, Refusal> {
-        let mut domain = HostedDomain::clone(&self.directory.need_domain(id)?.record);
+    /// Returns a copy of a domain for updating, and names it in the audit entry.
+    pub(crate) fn edit_domain(&mut self, id: DomainId) -> Result<HostedDomain, Refusal> {
+        let domain = HostedDomain::clone(&self.directory.need_domain(id)?.record);
         self.audit.object = domain.name.to_string();
+        Ok(domain)
+    }
+
+    pub(crate) fn change_domain(&mut self, id: DomainId, change: &DomainChange) -> Result<Reply, Refusal> {
+        let mut domain = self.edit_domain(id)?;
         if let Some(description) = &change.description {
             check_text("description", description, true)?;
             self.audit.changed("description", Some(&domain.description), Some(description));
@@ -181,7 +191,7 @@ impl Draft<'_> {
         if let Some(administrator) = change.administrator {
             self.change_administrator(&mut domain, administrator)?;
         }
-        self.put(Record::Domain(domain));
+        self.put(domain);
         Ok(Reply::Done)
     }
 
@@ -231,7 +241,7 @@ impl Draft<'_> {
         domain.administrator = to;
         for alias in following {
             let destinations = vec![Destination::Account(to)];
-            self.put(Record::Alias(Alias { destinations, ..alias.clone() }));
+            self.put(Alias { destinations, ..alias.clone() });
         }
         Ok(())
     }
@@ -246,7 +256,7 @@ impl Draft<'_> {
         }
         self.audit.object = record.name.to_string();
         self.audit.set("alias", name);
-        self.put(Record::DomainAlias(DomainAlias { name: name.clone(), domain: id }));
+        self.put(Record::DomainAlias(name.clone(), id));
         Ok(Reply::Done)
     }
 
@@ -258,7 +268,8 @@ impl Draft<'_> {
         self.audit.object = domain.name.to_string();
         self.audit.changed("alias", Some(name), None);
         self.remove(RecordName::DomainAlias(name.clone()));
-        self.forget_name(name);
+        self.remove(RecordName::Dkim(name.clone()));
+        self.forget_srs_domain(name);
         Ok(Reply::Done)
     }
 
@@ -292,7 +303,7 @@ impl Draft<'_> {
         };
         self.audit.object = domain.name.to_string();
         self.audit.changed("catch-all", before.map(name), to.map(name));
-        self.put(Record::Domain(domain));
+        self.put(domain);
         Ok(Reply::Done)
     }
 }
@@ -300,8 +311,8 @@ impl Draft<'_> {
 impl Directory {
     /// The accounts and aliases that have a destination in the domain `name`.
     pub(crate) fn nodes_naming(&self, name: &Domain) -> Vec<Node> {
-        let mentions = self.domain_mentions.get(name).into_iter().flatten();
-        let nodes = mentions.filter_map(|mention| match mention {
+        let referrers = self.domain_referrers.get(name).into_iter().flatten();
+        let nodes = referrers.filter_map(|referrer| match referrer {
             Referrer::Account(id) => Some(Node::Account(*id)),
             Referrer::Alias(id) => Some(Node::Alias(*id)),
             Referrer::UserRules(_) => None,

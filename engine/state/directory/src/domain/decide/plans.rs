@@ -2,10 +2,9 @@
 
 use crate::command::Reply;
 use crate::decide::{Draft, check_text};
-use crate::hosting::HostingKey;
 use crate::model::{Plan, PlanFields, PlanId, Settings};
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 
 impl Draft<'_> {
     pub(crate) fn create_plan(&mut self, fields: &PlanFields) -> Result<Reply, Refusal> {
@@ -13,7 +12,7 @@ impl Draft<'_> {
         let id = self.next_plan()?;
         self.audit.object.clone_from(&fields.name);
         self.note_plan(None, fields);
-        self.put(Record::Plan(Plan { id, fields: fields.clone() }));
+        self.put(Plan { id, fields: fields.clone(), overcommit: false });
         Ok(Reply::Plan(id))
     }
 
@@ -22,7 +21,7 @@ impl Draft<'_> {
         self.check_plan_fields(fields, Some(id))?;
         self.audit.object.clone_from(&plan.fields.name);
         self.note_plan(Some(&plan.fields), fields);
-        self.put(Record::Plan(Plan { id, fields: fields.clone() }));
+        self.put(Plan { fields: fields.clone(), ..*plan });
         Ok(Reply::Done)
     }
 
@@ -34,7 +33,6 @@ impl Draft<'_> {
         }
         self.audit.object.clone_from(&plan.fields.name);
         self.remove(RecordName::Plan(id));
-        self.remove(RecordName::Hosting(HostingKey::Overcommit(id)));
         Ok(Reply::Done)
     }
 

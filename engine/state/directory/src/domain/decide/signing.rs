@@ -2,12 +2,10 @@
 
 use crate::command::Reply;
 use crate::decide::{Draft, check_range};
-use crate::domain::dkim::{
-    DKIM_KEYS_MAX, DkimAlgorithm, DkimChange, DkimKey, DkimRecord, DkimState, NewDkimKey,
-};
+use crate::domain::dkim::{DKIM_KEYS_MAX, DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey};
 use crate::domain::srs::{SRS_SECRET_MAX_BYTES, SRS_SECRETS_MAX, SrsChange, SrsSettings};
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::Record;
 use estafette_types::Domain;
 
 /// The longest name in the DNS, without the final dot (RFC 1035 §2.3.4).
@@ -54,7 +52,7 @@ impl Draft<'_> {
             let field = format!("{} key {}", key.algorithm.as_str(), key.selector);
             self.audit.changed(&field, state(before), state(&keys));
         }
-        self.put(Record::Dkim(DkimRecord { name: name.clone(), keys }));
+        self.put(Record::Dkim(name.clone(), keys));
         Ok(Reply::Done)
     }
 
@@ -153,12 +151,8 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    /// Deletes what belongs to a domain or domain alias that is being removed: its DKIM keys, and
-    /// its role as the SRS domain.
-    pub(crate) fn forget_name(&mut self, name: &Domain) {
-        if self.directory.dkim.contains_key(name) {
-            self.remove(RecordName::Dkim(name.clone()));
-        }
+    /// Ends the role of a domain or domain alias that is being removed as the SRS domain.
+    pub(crate) fn forget_srs_domain(&mut self, name: &Domain) {
         if self.directory.srs().domain.as_ref() == Some(name) {
             self.audit.changed("srs-domain", Some(name), None);
             self.put(Record::Srs(SrsSettings { domain: None, ..self.directory.srs().clone() }));

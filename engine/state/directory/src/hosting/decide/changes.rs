@@ -1,16 +1,18 @@
 //! Decides [`HostingChange`]s, except for restores.
 
+use crate::cluster::ClusterOptions;
 use crate::command::{Removed, Reply};
 use crate::decide::{DAY_MS, Draft, check_range};
-use crate::domain::dkim::DkimRecord;
 use crate::hosting::{
-    DeletedAccount, DeletedDomain, DeletionNote, HostingChange, HostingKey, HostingRecord, Reference,
-    in_account, in_alias, in_user_rules,
+    DeletedAccount, DeletedDomain, DeletionNote, HostingChange, Reference, in_account, in_alias,
+    in_user_rules,
 };
-use crate::model::{Account, Alias, CatchAll, HostedDomain, PlanId};
+use crate::model::{Account, CatchAll, HostedDomain, Plan, PlanId};
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
-use crate::store::tables::Referrer;
+use crate::store::image::Image;
+use crate::store::indexes::Referrer;
+use crate::store::table::{Lifetime, Owner};
+use crate::store::tables::Record;
 use estafette_types::{AccountId, Domain, DomainId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,6 +26,7 @@ impl Draft<'_> {
             HostingChange::DeleteDomain(id) => self.set_domain_aside(*id),
             HostingChange::RestoreAccount(id) => self.restore_account(*id),
             HostingChange::RestoreDomain { domain, plan } => self.restore_domain(*domain, *plan),
+            HostingChange::RestoreRecords { owner, records } => self.restore_records(*owner, records),
             HostingChange::PurgeAccount(id) => {
                 let deleted = self.directory.deleted_account(*id).filter(|deleted| !deleted.with_domain);
                 let deleted = deleted.ok_or(Refusal::UnknownAccount)?;
@@ -33,60 +36,55 @@ impl Draft<'_> {
             HostingChange::PurgeDomain(id) => {
                 let deleted = self.directory.deleted_domain(*id).ok_or(Refusal::UnknownDomain)?;
                 self.audit.object = deleted.domain.name.to_string();
-                self.remove(RecordName::Hosting(HostingKey::DeletedDomain(*id)));
-                self.forget_domain(*id);
+                self.purge(Owner::Domain(*id));
                 Ok(Reply::Removed(self.purge_accounts_of(*id)))
             }
             HostingChange::KeepDeleted { keep_ms } => {
                 check_range("keep_ms", *keep_ms, 0, KEEP_MAX_MS)?;
                 self.audit.changed("keep-ms", Some(self.directory.keep_deleted_ms()), Some(*keep_ms));
-                self.put(Record::Hosting(HostingRecord::KeepDeleted(*keep_ms)));
+                self.put(Record::Options(ClusterOptions {
+                    keep_deleted_ms: *keep_ms,
+                    ..self.directory.options.clone()
+                }));
                 Ok(Reply::Done)
             }
             HostingChange::Overcommit { plan, allowed } => self.overcommit(*plan, *allowed),
             HostingChange::StorageFull { domain, full } => {
-                self.audit.object = self.directory.need_domain(*domain)?.record.name.to_string();
+                let domain = self.edit_domain(*domain)?;
                 self.audit.set("full", full);
-                self.put_if(*full, HostingRecord::StorageFull(*domain));
+                self.put(HostedDomain { storage_full: *full, ..domain });
                 Ok(Reply::Done)
             }
             HostingChange::ManagerHost { domain, host } => self.set_manager_host(*domain, host.as_ref()),
             HostingChange::AddressBook { domain, enabled } => {
-                self.audit.object = self.directory.need_domain(*domain)?.record.name.to_string();
-                let before = self.directory.has_address_book(*domain);
-                self.audit.changed("address-book", Some(before), Some(*enabled));
-                self.put_if(!*enabled, HostingRecord::NoAddressBook(*domain));
+                let domain = self.edit_domain(*domain)?;
+                self.audit.changed("address-book", Some(domain.address_book), Some(*enabled));
+                self.put(HostedDomain { address_book: *enabled, ..domain });
                 Ok(Reply::Done)
             }
         }
     }
 
-    fn put_if(&mut self, wanted: bool, record: HostingRecord) {
-        if wanted {
-            self.put(Record::Hosting(record));
-        } else {
-            self.remove(RecordName::Hosting(record.key()));
-        }
-    }
-
     fn overcommit(&mut self, plan: PlanId, allowed: bool) -> Result<Reply, Refusal> {
-        self.audit.object.clone_from(&self.directory.plan(plan).ok_or(Refusal::UnknownPlan)?.fields.name);
-        self.audit.changed("overcommit", Some(self.directory.is_overcommitted(plan)), Some(allowed));
-        self.put_if(allowed, HostingRecord::Overcommit(plan));
+        let plan = self.directory.plan(plan).ok_or(Refusal::UnknownPlan)?;
+        self.audit.object.clone_from(&plan.fields.name);
+        self.audit.changed("overcommit", Some(plan.overcommit), Some(allowed));
+        self.put(Plan { overcommit: allowed, ..plan.clone() });
         Ok(Reply::Done)
     }
 
     fn set_manager_host(&mut self, domain: DomainId, host: Option<&Domain>) -> Result<Reply, Refusal> {
-        self.audit.object = self.directory.need_domain(domain)?.record.name.to_string();
+        let record = self.edit_domain(domain)?;
         self.audit.changed("manager-host", self.directory.manager_host(domain), host);
-        match host {
-            Some(host) if !self.directory.controls_host(domain, host) => {
-                return Err(Refusal::InvalidDomain { name: host.to_string() });
-            }
-            Some(host) => self.put(Record::Hosting(HostingRecord::ManagerHost(domain, host.clone()))),
-            None => self.remove(RecordName::Hosting(HostingKey::ManagerHost(domain))),
+        if let Some(host) = host.filter(|host| !self.directory.controls_host(domain, host)) {
+            return Err(Refusal::InvalidDomain { name: host.to_string() });
         }
+        self.put(HostedDomain { manager_host: host.cloned(), ..record });
         Ok(Reply::Done)
+    }
+
+    fn set_aside(&self, owner: Owner) -> Image {
+        Image::of(self.directory.records_of(owner, |lifetime, _| lifetime == Lifetime::SetAside))
     }
 
     fn note(&self) -> DeletionNote {
@@ -107,19 +105,8 @@ impl Draft<'_> {
             self.keep_account(account, true);
         }
 
-        let names = [&entry.record.name].into_iter().chain(&entry.domain_aliases);
-        let dkim = names.filter_map(|name| {
-            Some(DkimRecord { name: name.clone(), keys: directory.dkim.get(name)?.clone() })
-        });
-        let aliases = entry.aliases.iter().filter_map(|id| directory.alias(*id));
-        let deleted = DeletedDomain {
-            domain: HostedDomain::clone(&entry.record),
-            note: self.note(),
-            domain_aliases: entry.domain_aliases.iter().cloned().collect(),
-            aliases: aliases.map(|alias| Alias::clone(alias)).collect(),
-            dkim: dkim.collect(),
-        };
-        self.put(Record::Hosting(HostingRecord::DeletedDomain(Box::new(deleted))));
+        let set_aside = self.set_aside(Owner::Domain(id));
+        self.put(DeletedDomain { domain: HostedDomain::clone(&entry.record), note: self.note(), set_aside });
         self.detach_domain(id)?;
         self.keep_references(&entry.accounts.iter().copied().collect(), Some(id));
         Ok(Reply::Done)
@@ -128,20 +115,19 @@ impl Draft<'_> {
     fn keep_account(&mut self, account: &Account, with_domain: bool) {
         self.audit.deleted_or_restored.push(account.id);
         let migrating_to = self.directory.migration_of(account.id).map(|migration| migration.to);
-        let deleted =
-            DeletedAccount { account: account.clone(), note: self.note(), with_domain, migrating_to };
-        self.put(Record::Hosting(HostingRecord::DeletedAccount(Box::new(deleted))));
+        let (note, set_aside) = (self.note(), self.set_aside(Owner::Account(account.id)));
+        self.put(DeletedAccount { account: account.clone(), note, with_domain, migrating_to, set_aside });
     }
 
     /// Records the places from which the deletion of `accounts`, and of `domain`, takes them.
     fn keep_references(&mut self, accounts: &BTreeSet<AccountId>, domain: Option<DomainId>) {
         let directory = self.directory;
         let goes = |id: AccountId| accounts.contains(&id);
-        let mentions: BTreeSet<&Referrer> =
-            accounts.iter().filter_map(|id| directory.mentions.get(id)).flatten().collect();
+        let referrers: BTreeSet<&Referrer> =
+            accounts.iter().filter_map(|id| directory.referrers.get(id)).flatten().collect();
         let mut found = Vec::new();
-        for mention in mentions {
-            let more = match *mention {
+        for referrer in referrers {
+            let more = match *referrer {
                 Referrer::Account(id) | Referrer::UserRules(id) if goes(id) => None,
                 Referrer::Account(id) => directory.account(id).map(|account| in_account(account, &goes)),
                 Referrer::UserRules(id) => {
@@ -179,18 +165,17 @@ impl Draft<'_> {
         let directory = self.directory;
         let mut lists: BTreeMap<AccountId, Vec<Reference>> = BTreeMap::new();
         for (id, reference) in found.into_iter().filter(|(id, _)| directory.is_kept(*id)) {
-            let waiting = || directory.hosting.references.get(&id).cloned().unwrap_or_default();
+            let waiting = || directory.detached.get(&id).cloned().unwrap_or_default();
             lists.entry(id).or_insert_with(waiting).push(reference);
         }
         for (id, list) in lists {
-            self.put(Record::Hosting(HostingRecord::References(id, list)));
+            self.put(Record::Detached(id, list));
         }
     }
 
     fn purge_account(&mut self, deleted: &DeletedAccount) -> Vec<Removed> {
         let account = deleted.account.id;
-        self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account)));
-        self.forget_account(account);
+        self.purge(Owner::Account(account));
         let shards = [deleted.account.shard].into_iter().chain(deleted.migrating_to.map(Some));
         shards.map(|shard| Removed { account, shard }).collect()
     }

@@ -4,17 +4,17 @@
 //! stays. An alias without any remaining effect is deleted too. A default address falls back to the
 //! domain's administrator.
 //!
-//! A deletion has two halves. Detaching takes the object out of the directory. Forgetting removes
-//! the records that are keyed by its ID, and waits for the purge if the deletion can be undone.
+//! A deletion has two halves. Detaching takes the object out of the directory. Purging removes its
+//! remaining records, and comes later if the deletion can be undone. Each table declares its half.
 
 use crate::command::{Removed, Reply};
 use crate::decide::{Draft, at};
-use crate::hosting::HostingKey;
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Prefix, Settings};
-use crate::policy::filter::FilterScope;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
-use crate::store::tables::{DomainEntry, Referrer};
+use crate::store::indexes::{DomainEntry, Referrer};
+use crate::store::references::{References, Without};
+use crate::store::table::{Lifetime, Owner, Restore, Selection};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 
@@ -29,7 +29,7 @@ struct Deletion {
 impl<'a> Draft<'a> {
     pub(crate) fn delete_account(&mut self, id: AccountId) -> Result<Reply, Refusal> {
         let account = self.detach_account(id)?;
-        self.forget_account(id);
+        self.purge(Owner::Account(id));
         Ok(Reply::Removed(self.removed(account)))
     }
 
@@ -74,8 +74,8 @@ impl<'a> Draft<'a> {
 
     pub(crate) fn delete_domain(&mut self, id: DomainId) -> Result<Reply, Refusal> {
         let entry = self.detach_domain(id)?;
-        entry.accounts.iter().for_each(|account| self.forget_account(*account));
-        self.forget_domain(id);
+        entry.accounts.iter().for_each(|account| self.purge(Owner::Account(*account)));
+        self.purge(Owner::Domain(id));
         let accounts = entry.accounts.iter().filter_map(|id| self.directory.account(*id));
         let mut removed: Vec<Removed> = accounts.flat_map(|account| self.removed(account)).collect();
         removed.extend(self.purge_accounts_of(id));
@@ -100,66 +100,35 @@ impl<'a> Draft<'a> {
         self.delete_all(&mut deletion)?;
         for name in &entry.domain_aliases {
             self.audit.changed("alias", Some(name), None);
-            self.remove(RecordName::DomainAlias(name.clone()));
-            self.forget_name(name);
+            self.forget_srs_domain(name);
         }
-        self.forget_name(&entry.record.name);
+        self.forget_srs_domain(&entry.record.name);
         if let Some(prefix) = self.directory.prefixes.get(&entry.record.prefix) {
-            self.put(Record::Prefix(Prefix { domain: None, ..prefix.clone() }));
+            self.put(Prefix { domain: None, ..prefix.clone() });
         }
         if self.directory.settings().postmaster_domain == Some(id) {
             let settings = Settings { postmaster_domain: None, ..self.directory.settings().clone() };
             self.put(Record::Settings(settings));
         }
-        self.remove(RecordName::Domain(id));
+        // The domain's own record goes last, because it holds the indexes of the others.
+        self.owned(Owner::Domain(id), is_detached).into_iter().rev().for_each(|name| self.remove(name));
         Ok(entry)
     }
 
-    /// Removes the records that are keyed by a domain's ID. The domain may be detached already.
-    pub(crate) fn forget_domain(&mut self, id: DomainId) {
-        if self.directory.filter_policy(FilterScope::Domain(id)).is_some() {
-            self.remove(RecordName::Filter(FilterScope::Domain(id)));
-        }
-        if self.directory.domain_sending.contains_key(&id) {
-            self.remove(RecordName::DomainSending(id));
-        }
-        self.remove(RecordName::DomainAccess(id));
-        self.remove(RecordName::Hosting(HostingKey::StorageFull(id)));
-        self.remove(RecordName::Hosting(HostingKey::ManagerHost(id)));
-        self.remove(RecordName::Hosting(HostingKey::NoAddressBook(id)));
+    /// Removes the records that outlast the detachment of their owner.
+    pub(crate) fn purge(&mut self, owner: Owner) {
+        self.remove_owned(owner, |lifetime, restore| !is_detached(lifetime, restore));
     }
 
-    /// Removes the records that are keyed by an account's ID. The account may be detached already.
-    pub(crate) fn forget_account(&mut self, id: AccountId) {
-        if self.directory.filter_policy(FilterScope::Account(id)).is_some() {
-            self.remove(RecordName::Filter(FilterScope::Account(id)));
-        }
-        if self.directory.credentials(id).is_some() {
-            self.remove(RecordName::Credentials(id));
-        }
-        if self.directory.credentials.scram.contains_key(&id) {
-            self.remove(RecordName::Scram(id));
-        }
-        self.put_delegated(id, Default::default());
-        self.forget_owner(id);
-        for (_, alias) in self.directory.owner.by_owner.range((id, AliasId(0))..=(id, AliasId(u64::MAX))) {
-            self.forget_disposable(*alias);
-        }
-        if self.directory.user_rules(id).is_some() {
-            self.remove(RecordName::UserRules(id));
-        }
-        if self.directory.access.accounts.contains_key(&id) {
-            self.remove(RecordName::Permissions(id));
-        }
-        if self.directory.send_as.contains_key(&id) {
-            self.remove(RecordName::SendAs(id));
-        }
-        if self.directory.account_sending.contains_key(&id) {
-            self.remove(RecordName::AccountSending(id));
-        }
-        if self.directory.hosting.references.contains_key(&id) {
-            self.remove(RecordName::Hosting(HostingKey::References(id)));
-        }
+    /// Removes the records of an owner from the selected tables.
+    pub(crate) fn remove_owned(&mut self, owner: Owner, tables: Selection) {
+        self.owned(owner, tables).into_iter().for_each(|name| self.remove(name));
+    }
+
+    fn owned(&self, owner: Owner, tables: Selection) -> Vec<RecordName> {
+        let mut names = self.directory.names_of(owner, tables);
+        names.retain(|name| self.directory.has_record(name));
+        names
     }
 
     /// The shards that hold an account's mail: its own, and the target of its migration.
@@ -184,14 +153,14 @@ impl<'a> Draft<'a> {
     fn delete_all(&mut self, deletion: &mut Deletion) -> Result<(), Refusal> {
         let disposables = deletion.accounts.iter().flat_map(|id| self.directory.disposables_of(*id));
         deletion.aliases.extend(disposables.map(|(alias, _)| alias.id));
-        let mentions: BTreeSet<Referrer> = deletion
+        let referrers: BTreeSet<Referrer> = deletion
             .accounts
             .iter()
-            .filter_map(|id| self.directory.mentions.get(id))
+            .filter_map(|id| self.directory.referrers.get(id))
             .flat_map(|set| set.iter().copied())
             .collect();
-        for mention in mentions {
-            match mention {
+        for referrer in referrers {
+            match referrer {
                 Referrer::Account(id) if !deletion.accounts.contains(&id) => {
                     self.forget_in_account(id, deletion)?
                 }
@@ -206,40 +175,31 @@ impl<'a> Draft<'a> {
         }
         self.forget_catch_alls(deletion);
         for id in &deletion.aliases {
-            self.remove(RecordName::Alias(*id));
+            // The aliases of a deleted domain go with its other records.
+            if self.directory.alias(*id).map(|alias| alias.domain) != deletion.domain {
+                self.remove(RecordName::Alias(*id));
+            }
             if self.directory.disposable(*id).is_some_and(|one| !deletion.accounts.contains(&one.owner)) {
                 self.forget_disposable(*id);
             }
         }
         for id in &deletion.accounts {
-            self.remove(RecordName::Account(*id));
-            if self.directory.migration_of(*id).is_some() {
-                self.remove(RecordName::Migration(*id));
-            }
-            if self.directory.imap_import(*id).is_some() {
-                self.remove(RecordName::ImapImport(*id));
-            }
+            self.remove_owned(Owner::Account(*id), is_detached);
         }
         Ok(())
     }
 
     fn forget_in_account(&mut self, id: AccountId, deletion: &Deletion) -> Result<(), Refusal> {
         let mut account = Account::clone(self.directory.need_account(id)?);
-        account.retain_destinations(|to| stays(to, deletion));
+        account.translate(&Without(&|id| deletion.accounts.contains(&id)));
         self.audit.changed("removed from", Some(account.username.to_string()), None);
-        self.put(Record::Account(account));
+        self.put(account);
         Ok(())
     }
 
     fn forget_in_user_rules(&mut self, id: AccountId, deletion: &Deletion) -> Result<(), Refusal> {
         let mut user_rules = self.user_rules(id);
-        for bcc in user_rules.bcc.values_mut() {
-            bcc.retain(|to| stays(to, deletion));
-        }
-        user_rules.bcc.retain(|_, bcc| !bcc.is_empty());
-        for responder in user_rules.responders.values_mut() {
-            responder.forward_to = responder.forward_to.take().filter(|to| stays(to, deletion));
-        }
+        user_rules.translate(&Without(&|id| deletion.accounts.contains(&id)));
         let username = self.directory.kept_account(id).map(|account| account.username.to_string());
         self.audit.changed("removed from", username, None);
         self.put_user_rules(id, user_rules).map(drop)
@@ -253,7 +213,7 @@ impl<'a> Draft<'a> {
             deletion.aliases.insert(id);
             return Ok(());
         }
-        self.put(Record::Alias(alias));
+        self.put(alias);
         Ok(())
     }
 
@@ -273,7 +233,7 @@ impl<'a> Draft<'a> {
             if entry.record.catch_all.is_some_and(goes) && Some(entry.record.id) != deletion.domain {
                 let domain = HostedDomain { catch_all: None, ..HostedDomain::clone(&entry.record) };
                 self.audit.changed("catch-all of", Some(domain.name.to_string()), None);
-                self.put(Record::Domain(domain));
+                self.put(domain);
             }
         }
     }
@@ -281,4 +241,9 @@ impl<'a> Draft<'a> {
 
 fn stays(destination: &Destination, deletion: &Deletion) -> bool {
     !matches!(destination, Destination::Account(id) if deletion.accounts.contains(id))
+}
+
+/// Whether the records of a table leave the directory as soon as their owner is deleted.
+fn is_detached(lifetime: Lifetime, _: Restore) -> bool {
+    matches!(lifetime, Lifetime::SetAside | Lifetime::UntilDeletion)
 }

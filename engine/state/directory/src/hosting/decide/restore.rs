@@ -5,19 +5,24 @@
 
 use crate::command::Reply;
 use crate::decide::{Draft, at};
-use crate::hosting::{DeletedDomain, HostingKey, Reference, in_account, in_alias};
-use crate::model::{
-    Account, Alias, AliasOptions, CatchAll, Destination, HostedDomain, PlanId, PlanSource, Prefix,
-};
+use crate::hosting::{DeletedAccount, Reference, in_account, in_alias};
+use crate::model::{Alias, AliasOptions, CatchAll, Destination, HostedDomain, PlanId, PlanSource, Prefix};
 use crate::policy::decide::limits::{check_subdomains, check_usage};
 use crate::refusal::Refusal;
-use crate::store::rows::{DomainAlias, Record, RecordName};
-use crate::store::tables::Usage;
+use crate::store::image::Image;
+use crate::store::indexes::Usage;
+use crate::store::references::{References, Without};
+use crate::store::table::{Owner, Restore};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 
 fn stays(to: &Destination, is_absent: &impl Fn(AccountId) -> bool) -> bool {
     !matches!(to, Destination::Account(id) if is_absent(*id))
+}
+
+fn records(image: &Image) -> Result<Vec<Record>, Refusal> {
+    image.records().ok_or_else(|| Refusal::InvalidText { field: "records".to_owned() })
 }
 
 impl Draft<'_> {
@@ -48,7 +53,7 @@ impl Draft<'_> {
             }
             self.check_growth(domain, Usage::default(), Usage::of_account(account))?;
         }
-        let waiting = self.put_back(account, &|other| other != id && directory.account(other).is_none());
+        let waiting = self.put_back(deleted, &|other| other != id && directory.account(other).is_none())?;
         self.put_references(waiting);
         Ok(Reply::Account { id, username: account.username.clone() })
     }
@@ -56,30 +61,56 @@ impl Draft<'_> {
     /// Writes an account without its absent destinations, and returns those.
     fn put_back(
         &mut self,
-        account: &Account,
+        deleted: &DeletedAccount,
         is_absent: &impl Fn(AccountId) -> bool,
-    ) -> Vec<(AccountId, Reference)> {
+    ) -> Result<Vec<(AccountId, Reference)>, Refusal> {
+        let account = &deleted.account;
         self.audit.deleted_or_restored.push(account.id);
         let mut restored = account.clone();
-        restored.retain_destinations(|to| stays(to, is_absent));
-        self.put(Record::Account(restored));
-        self.remove(RecordName::Hosting(HostingKey::DeletedAccount(account.id)));
-        in_account(account, is_absent)
+        restored.translate(&Without(is_absent));
+        self.put(restored);
+        self.put_without(records(&deleted.set_aside)?, is_absent);
+        self.remove(RecordName::DeletedAccount(account.id));
+        Ok(in_account(account, is_absent))
+    }
+
+    /// Writes records without their references to absent accounts.
+    fn put_without(&mut self, records: Vec<Record>, is_absent: &dyn Fn(AccountId) -> bool) {
+        let records = records.into_iter().filter_map(|record| record.translated(&Without(is_absent)));
+        records.for_each(|record| self.put(record));
+    }
+
+    /// Accepts only records of `owner` in the tables that are copied from a backup.
+    pub(crate) fn restore_records(&mut self, owner: Owner, image: &Image) -> Result<Reply, Refusal> {
+        let directory = self.directory;
+        (self.audit.object, self.audit.account) = match owner {
+            Owner::Domain(id) => (directory.need_domain(id)?.record.name.to_string(), None),
+            Owner::Account(id) => (directory.need_mailbox(id)?.0.username.to_string(), Some(id)),
+        };
+        let allowed = directory.names_of(owner, |_, restore| restore == Restore::Copied);
+        let mut missing = Vec::new();
+        for record in records(image)? {
+            let name = record.name().filter(|name| allowed.contains(name)).ok_or(Refusal::NotAllowed)?;
+            missing.extend((!directory.has_record(&name)).then_some(record));
+        }
+        self.put_without(missing, &|id| directory.need_mailbox(id).is_err());
+        Ok(Reply::Done)
     }
 
     pub(crate) fn restore_domain(&mut self, id: DomainId, plan: Option<PlanId>) -> Result<Reply, Refusal> {
         let directory = self.directory;
         let deleted = directory.deleted_domain(id).ok_or(Refusal::UnknownDomain)?;
         let accounts = directory.deleted_accounts_of(id).filter(|one| one.with_domain);
-        let accounts: Vec<&Account> = accounts.map(|one| &one.account).collect();
-        let own: BTreeSet<AccountId> = accounts.iter().map(|account| account.id).collect();
+        let accounts: Vec<&DeletedAccount> = accounts.map(AsRef::as_ref).collect();
+        let set_aside = records(&deleted.set_aside)?;
+        let own: BTreeSet<AccountId> = accounts.iter().map(|one| one.account.id).collect();
         let is_absent = |id: AccountId| !own.contains(&id) && directory.account(id).is_none();
         let mut domain = deleted.domain.clone();
         if let Some(plan) = plan {
             let PlanSource::Plan(_) = domain.plan_source else { return Err(Refusal::SubdomainPlan) };
             domain.plan_source = PlanSource::Plan(plan);
         }
-        self.check_room(&domain, deleted, &accounts)?;
+        self.check_room(&domain, &set_aside, &accounts)?;
         if is_absent(domain.administrator) {
             domain.administrator = match domain.plan_source {
                 PlanSource::Subdomain { of } => directory.need_domain(of)?.record.administrator,
@@ -87,10 +118,13 @@ impl Draft<'_> {
             };
         }
         let mut waiting = Vec::new();
-        let mut aliases = Vec::new();
-        for alias in &deleted.aliases {
-            waiting.extend(in_alias(alias, &is_absent));
-            let mut alias = alias.clone();
+        let (mut aliases, mut others) = (Vec::new(), Vec::new());
+        for record in set_aside {
+            let Record::Alias(_, mut alias) = record else {
+                others.push(record);
+                continue;
+            };
+            waiting.extend(in_alias(&alias, &is_absent));
             if alias.retain_destinations(|to| stays(to, &is_absent), domain.administrator) {
                 aliases.push(alias);
             }
@@ -106,16 +140,13 @@ impl Draft<'_> {
         self.audit.object = domain.name.to_string();
         self.audit.set("accounts", accounts.len());
         self.take_prefix(&domain)?;
-        self.put(Record::Domain(domain));
-        self.remove(RecordName::Hosting(HostingKey::DeletedDomain(id)));
-        for name in &deleted.domain_aliases {
-            self.put(Record::DomainAlias(DomainAlias { name: name.clone(), domain: id }));
-        }
-        deleted.dkim.iter().for_each(|keys| self.put(Record::Dkim(keys.clone())));
+        self.put(domain);
+        self.remove(RecordName::DeletedDomain(id));
+        self.put_without(others, &is_absent);
         for account in accounts {
-            waiting.extend(self.put_back(account, &is_absent));
+            waiting.extend(self.put_back(account, &is_absent)?);
         }
-        aliases.into_iter().for_each(|alias| self.put(Record::Alias(alias)));
+        aliases.into_iter().for_each(|alias| self.put(alias));
         self.put_references(waiting);
         Ok(Reply::Done)
     }
@@ -124,12 +155,21 @@ impl Draft<'_> {
     fn check_room(
         &self,
         domain: &HostedDomain,
-        deleted: &DeletedDomain,
-        accounts: &[&Account],
+        set_aside: &[Record],
+        accounts: &[&DeletedAccount],
     ) -> Result<(), Refusal> {
         let directory = self.directory;
-        let mut names = [&domain.name].into_iter().chain(&deleted.domain_aliases);
-        if let Some(name) = names.find(|name| directory.is_local_domain(name)) {
+        let mut names = vec![&domain.name];
+        let mut asked =
+            accounts.iter().fold(Usage::default(), |sum, one| sum.plus(Usage::of_account(&one.account)));
+        for record in set_aside {
+            match record {
+                Record::DomainAlias(name, _) => names.push(name),
+                Record::Alias(_, alias) => asked = asked.plus(Usage::of_alias(alias)),
+                _ => {}
+            }
+        }
+        if let Some(name) = names.into_iter().find(|name| directory.is_local_domain(name)) {
             return Err(Refusal::NameTaken { name: name.to_string() });
         }
         let (plan, total) = match domain.plan_source {
@@ -141,9 +181,6 @@ impl Draft<'_> {
                 (plan, directory.family_usage(of))
             }
         };
-        let usages = accounts.iter().map(|account| Usage::of_account(account));
-        let asked =
-            usages.chain(deleted.aliases.iter().map(Usage::of_alias)).fold(Usage::default(), Usage::plus);
         check_usage(&directory.limits_of(plan), total, Usage::default(), asked)
     }
 
@@ -152,7 +189,7 @@ impl Draft<'_> {
         if prefix.domain.is_some() {
             return Err(Refusal::PrefixTaken { prefix: domain.prefix.clone() });
         }
-        self.put(Record::Prefix(Prefix { domain: Some(domain.id), ..prefix.clone() }));
+        self.put(Prefix { domain: Some(domain.id), ..prefix.clone() });
         Ok(())
     }
 }

@@ -12,7 +12,7 @@ use crate::login::credentials::{
 use crate::login::password::PasswordHash;
 use crate::model::{Account, Role};
 use crate::refusal::Refusal;
-use crate::store::rows::Record;
+use crate::store::tables::Record;
 use estafette_types::{AccountId, Address};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ const NAME_MAX_CHARS: usize = 100;
 
 impl Draft<'_> {
     pub(crate) fn change_credential(&mut self, change: &CredentialChange) -> Result<Reply, Refusal> {
-        let mut cluster = self.directory.credentials.cluster.clone();
+        let mut cluster = self.directory.cluster_credentials.clone();
         match change {
             CredentialChange::Account(id, edit) => return self.edit_credentials(*id, edit),
             CredentialChange::RecordUse(used) => {
@@ -56,7 +56,7 @@ impl Draft<'_> {
 
     /// A new operator ends the set-up link, which may still be readable in a log.
     pub(crate) fn forget_setup_link(&mut self) {
-        let cluster = &self.directory.credentials.cluster;
+        let cluster = &self.directory.cluster_credentials;
         if cluster.setup_link.is_some() {
             self.put(Record::ClusterCredentials(ClusterCredentials { setup_link: None, ..cluster.clone() }));
         }
@@ -232,7 +232,7 @@ impl Draft<'_> {
         }
         self.supersede(all, false);
         let password_hash = Some(hash.clone());
-        self.put(Record::Account(Account { password_hash, password_ms: self.time_ms, ..account }));
+        self.put(Account { password_hash, password_ms: self.time_ms, ..account });
         Ok(())
     }
 

@@ -1,8 +1,9 @@
 //! Decides changes to SCRAM verifiers, and deletes the verifiers that other changes make obsolete.
 
 use crate::decide::{Draft, Write};
+use crate::login::credentials::ClusterCredentials;
 use crate::login::scram::{ScramChange, ScramSecret, ScramVerifiers};
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
 
@@ -11,7 +12,13 @@ impl Draft<'_> {
         let directory = self.directory;
         match change {
             ScramChange::Init(_) if directory.scram_parameters().is_some() => {}
-            ScramChange::Init(parameters) => self.put(Record::ScramParameters(*parameters)),
+            ScramChange::Init(parameters) => {
+                let all = ClusterCredentials {
+                    scram_parameters: Some(*parameters),
+                    ..directory.cluster_credentials.clone()
+                };
+                self.put(Record::ClusterCredentials(all));
+            }
             ScramChange::Store(id, secret, keys) => {
                 let Some(account) = directory.account(*id) else { return };
                 if secret.is_of(Some(account), directory.credentials(*id)) {
@@ -21,8 +28,8 @@ impl Draft<'_> {
             }
             ScramChange::DeleteAll => {
                 self.audit.object = "cluster".to_owned();
-                self.audit.set("accounts", directory.credentials.scram.len());
-                directory.credentials.scram.keys().for_each(|id| self.remove(RecordName::Scram(*id)));
+                self.audit.set("accounts", directory.scram.len());
+                directory.scram.keys().for_each(|id| self.remove(RecordName::Scram(*id)));
             }
         }
     }
@@ -30,11 +37,11 @@ impl Draft<'_> {
     /// Deletes the verifiers of the passwords and app passwords that the pending writes end. It reads
     /// those writes, so no command can bypass it.
     pub(crate) fn delete_obsolete_verifiers(&mut self) {
-        let stored = &self.directory.credentials.scram;
+        let stored = &self.directory.scram;
         let mut kept: BTreeMap<AccountId, ScramVerifiers> = BTreeMap::new();
         for write in &self.writes {
             let (id, account, credentials) = match write {
-                Write::Put(Record::Account(account)) => (account.id, Some(account), None),
+                Write::Put(Record::Account(_, account)) => (account.id, Some(account), None),
                 Write::Put(Record::Credentials(id, all)) => (*id, None, Some(all)),
                 Write::Remove(RecordName::Scram(id)) => {
                     kept.insert(*id, Vec::new());

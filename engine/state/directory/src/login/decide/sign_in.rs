@@ -10,7 +10,7 @@ use crate::login::sign_in::{
 use crate::model::PlanSource;
 use crate::policy::permissions::DomainAccess;
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,6 @@ struct Events {
     promoted: BTreeSet<AccountId>,
     removed: BTreeSet<AccountId>,
     suspended: Vec<DomainId>,
-    removed_domains: Vec<DomainId>,
 }
 
 impl Draft<'_> {
@@ -135,7 +134,7 @@ impl Draft<'_> {
         let (directory, mut events) = (self.directory, Events::default());
         for write in &self.writes {
             match write {
-                Write::Put(Record::Account(new)) => match directory.account(new.id) {
+                Write::Put(Record::Account(_, new)) => match directory.account(new.id) {
                     Some(old) => {
                         if old.password_hash != new.password_hash {
                             events.new_password.insert(new.id);
@@ -150,7 +149,7 @@ impl Draft<'_> {
                     None if new.id.0 < directory.counters.account => drop(events.signed_out.insert(new.id)),
                     None => {}
                 },
-                Write::Put(Record::Domain(new)) => {
+                Write::Put(Record::Domain(_, new)) => {
                     let old = directory.domain(new.id);
                     if new.suspended && old.is_some_and(|old| !old.suspended) {
                         events.suspended.push(new.id);
@@ -174,7 +173,6 @@ impl Draft<'_> {
                     }
                 }
                 Write::Remove(RecordName::Account(id)) => drop(events.removed.insert(*id)),
-                Write::Remove(RecordName::Domain(id)) => events.removed_domains.push(*id),
                 _ => {}
             }
         }
@@ -246,11 +244,14 @@ impl Draft<'_> {
         for id in events.signed_out.iter().chain(locked_by_others) {
             changed.entry(*id).or_insert_with(|| self.sign_in_record(*id)).epoch = epoch;
         }
-        changed.extend(events.removed.iter().map(|id| (*id, SignInRecord::default())));
+        changed.retain(|id, _| !events.removed.contains(id));
         changed.into_iter().for_each(|(id, record)| self.put_sign_in(id, record));
-        events.suspended.into_iter().for_each(|id| self.put(Record::DomainEpoch(id, epoch)));
-        for id in events.removed_domains.into_iter().filter(|id| directory.sign_in.domains.contains_key(id)) {
-            self.remove(RecordName::DomainEpoch(id));
+        for write in &mut self.writes {
+            if let Write::Put(Record::Domain(id, domain)) = write
+                && events.suspended.contains(id)
+            {
+                domain.session_epoch = epoch;
+            }
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::decide::{Draft, Write};
 use crate::model::{Account, Destination, Forwarding};
 use crate::policy::permissions::{Delegated, Right};
 use crate::policy::rights::account_of;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
 
@@ -31,7 +31,7 @@ impl Draft<'_> {
             }
             _ => false,
         };
-        let mut set = directory.access.delegated.get(&id).cloned().unwrap_or_default();
+        let mut set = directory.delegated.get(&id).cloned().unwrap_or_default();
         if new.password_hash.as_ref() != old.and_then(|old| old.password_hash.as_ref()) {
             set.password = by_delegate && new.password_hash.is_some();
         }
@@ -49,7 +49,7 @@ impl Draft<'_> {
     pub(crate) fn revoke_delegated(&mut self) {
         let directory = self.directory;
         for id in self.closing() {
-            let Some((set, old)) = directory.access.delegated.get(&id).zip(directory.account(id)) else {
+            let Some((set, old)) = directory.delegated.get(&id).zip(directory.account(id)) else {
                 continue;
             };
             let mut account = self.pending_account(id).unwrap_or(old).clone();
@@ -71,13 +71,13 @@ impl Draft<'_> {
                     self.edit_owner_settings(id, |settings| settings.paused_forwarding = rest(&paused));
                 }
             }
-            self.put(Record::Account(account));
+            self.put(account);
             self.put_delegated(id, Delegated::default());
         }
     }
 
     pub(crate) fn put_delegated(&mut self, id: AccountId, set: Delegated) {
-        let old = self.directory.access.delegated.get(&id);
+        let old = self.directory.delegated.get(&id);
         if set == Delegated::default() {
             if old.is_some() {
                 self.remove(RecordName::Delegated(id));
@@ -90,7 +90,7 @@ impl Draft<'_> {
     /// The account as this command has written it, if it has.
     fn pending_account(&self, id: AccountId) -> Option<&Account> {
         self.writes.iter().rev().find_map(|write| match write {
-            Write::Put(Record::Account(account)) if account.id == id => Some(account),
+            Write::Put(Record::Account(_, account)) if account.id == id => Some(account),
             _ => None,
         })
     }

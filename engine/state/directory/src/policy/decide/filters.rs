@@ -3,14 +3,13 @@
 use crate::command::Reply;
 use crate::decide::{Draft, check_range, check_text};
 use crate::policy::filter::{
-    ENTRY_MAX_BYTES, FILE_ENTRY, FilterChange, FilterPolicy, FilterRecord, FilterScope, LIST_MAX, STAGES_MAX,
-    SpamMode,
+    ENTRY_MAX_BYTES, FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, LIST_MAX, STAGES_MAX, SpamMode,
 };
 use crate::policy::filter_options::{
     FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, SUBJECT_TAG_MAX_BYTES, WARNING_TEXT_MAX_BYTES,
 };
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 
 impl Draft<'_> {
     pub(crate) fn change_filter(
@@ -59,7 +58,7 @@ impl Draft<'_> {
         if policy == FilterPolicy::default() {
             self.remove(RecordName::Filter(scope));
         } else {
-            self.put(Record::Filter(FilterRecord { scope, policy }));
+            self.put(Record::Filter(scope, policy));
         }
         Ok(Reply::Done)
     }

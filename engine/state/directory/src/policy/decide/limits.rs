@@ -4,7 +4,7 @@ use crate::command::QuotaChoice;
 use crate::decide::Draft;
 use crate::model::{HostedDomain, Plan, PlanFields};
 use crate::refusal::{LimitKind, Refusal};
-use crate::store::tables::Usage;
+use crate::store::indexes::Usage;
 use estafette_types::DomainId;
 
 /// Refuses growth beyond a limit. Usage that already exceeds the limit may stay or shrink.

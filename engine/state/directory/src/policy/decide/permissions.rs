@@ -8,8 +8,9 @@ use crate::policy::permissions::{
     PermissionScope, STAFF_MAX,
 };
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
-use crate::store::tables::destinations_of;
+use crate::store::indexes::destinations_of;
+use crate::store::references::Without;
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 
@@ -118,7 +119,7 @@ impl Draft<'_> {
     }
 
     pub(crate) fn domain_access(&self, domain: DomainId) -> DomainAccess {
-        self.directory.access.domains.get(&domain).cloned().unwrap_or_default()
+        self.directory.domain_access.get(&domain).cloned().unwrap_or_default()
     }
 
     fn put_domain_access(&mut self, domain: DomainId, access: DomainAccess) {
@@ -160,13 +161,15 @@ impl Draft<'_> {
                 _ => {}
             }
         }
-        let tables = &self.directory.access;
-        let naming: BTreeSet<DomainId> = accounts.iter().flat_map(|id| tables.naming(*id)).collect();
+        let naming: BTreeSet<DomainId> =
+            accounts.iter().flat_map(|id| self.directory.domains_naming(*id)).collect();
         for domain in naming.difference(&domains) {
-            let mut access = self.domain_access(*domain);
-            access.administrators.retain(|id| !accounts.contains(id));
-            access.delegates.retain(|id, _| !accounts.contains(id));
-            self.put_domain_access(*domain, access);
+            let record = Record::DomainAccess(*domain, self.domain_access(*domain));
+            if let Some(Record::DomainAccess(_, access)) =
+                record.translated(&Without(&|id| accounts.contains(&id)))
+            {
+                self.put_domain_access(*domain, access);
+            }
         }
     }
 }

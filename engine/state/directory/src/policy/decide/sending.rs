@@ -7,7 +7,7 @@ use crate::policy::sending::{
     POOL_NAME_MAX_BYTES, SendingHold, SendingLimit, SendingLimits, UNLIMITED,
 };
 use crate::refusal::Refusal;
-use crate::store::rows::{Record, RecordName};
+use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId};
 
 /// The lowest size limit. Every server must accept messages of 64 KiB (RFC 5321 §4.5.3.1.7).

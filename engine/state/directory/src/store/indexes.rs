@@ -1,0 +1,242 @@
+//! The indexes of the tables. Invariant: every index is a function of the records.
+
+use crate::account::acl::AclRecord;
+use crate::account::owner::Disposable;
+use crate::account::user_rules::UserRules;
+use crate::hosting::DeletedAccount;
+use crate::login::sign_in::SignInRecord;
+use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, PlanSource, Role};
+use crate::policy::permissions::DomainAccess;
+use crate::store::compact::{IdSet, NameIndex};
+use crate::store::table::{Indexing, Slot};
+use crate::store::tables::Directory;
+use estafette_types::{AccountId, Domain, DomainId};
+use std::collections::BTreeSet;
+use std::hash::Hash;
+use std::sync::Arc;
+
+/// A domain and its indexes.
+#[derive(Debug, PartialEq)]
+pub(crate) struct DomainEntry {
+    pub(crate) record: Arc<HostedDomain>,
+    pub(crate) accounts: IdSet<AccountId>,
+    pub(crate) aliases: IdSet<AliasId>,
+    pub(crate) domain_aliases: BTreeSet<Domain>,
+    pub(crate) subdomains: BTreeSet<DomainId>,
+    pub(crate) usage: Usage,
+}
+
+/// The account and alias that have a local part. Both are set for an alias with local delivery.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LocalPartEntry {
+    pub(crate) account: Option<AccountId>,
+    pub(crate) alias: Option<AliasId>,
+}
+
+/// A domain's usage of its plan.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Usage {
+    pub(crate) mailboxes: u64,
+    /// Sum of the quotas of accounts with a mailbox.
+    pub(crate) quota_bytes: u64,
+    /// Accounts with a mailbox and no quota.
+    pub(crate) unlimited: u64,
+    /// Aliases, excluding default addresses.
+    pub(crate) aliases: u64,
+}
+
+impl Usage {
+    pub(crate) fn plus(self, other: Usage) -> Usage {
+        Usage {
+            mailboxes: self.mailboxes.saturating_add(other.mailboxes),
+            quota_bytes: self.quota_bytes.saturating_add(other.quota_bytes),
+            unlimited: self.unlimited.saturating_add(other.unlimited),
+            aliases: self.aliases.saturating_add(other.aliases),
+        }
+    }
+
+    pub(crate) fn minus(self, other: Usage) -> Usage {
+        Usage {
+            mailboxes: self.mailboxes.saturating_sub(other.mailboxes),
+            quota_bytes: self.quota_bytes.saturating_sub(other.quota_bytes),
+            unlimited: self.unlimited.saturating_sub(other.unlimited),
+            aliases: self.aliases.saturating_sub(other.aliases),
+        }
+    }
+
+    pub(crate) fn of_account(account: &Account) -> Usage {
+        let counted = u64::from(account.services.mailbox && account.domain.is_some());
+        Usage {
+            mailboxes: counted,
+            quota_bytes: if counted == 1 { account.quota_bytes.unwrap_or(0) } else { 0 },
+            unlimited: if account.quota_bytes.is_none() { counted } else { 0 },
+            aliases: 0,
+        }
+    }
+
+    pub(crate) fn of_alias(alias: &Alias) -> Usage {
+        Usage { aliases: u64::from(!alias.is_default()), ..Usage::default() }
+    }
+}
+
+/// A record that has destinations.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Referrer {
+    /// An account's group or forward.
+    Account(AccountId),
+    Alias(AliasId),
+    /// An account's Bcc lists and autoresponder forwards.
+    UserRules(AccountId),
+}
+
+/// The group members and forward destinations of an account, even if those services are disabled.
+pub(crate) fn destinations_of(account: &Account) -> impl Iterator<Item = &Destination> {
+    let members = account.group.iter().flat_map(|group| group.members.iter());
+    members.chain(account.forwarding.iter().flat_map(|forwarding| forwarding.to.iter()))
+}
+
+impl Slot<HostedDomain> for DomainEntry {
+    fn fill(previous: Option<DomainEntry>, domain: HostedDomain) -> DomainEntry {
+        let record = Arc::new(domain);
+        match previous {
+            Some(entry) => DomainEntry { record, ..entry },
+            None => DomainEntry {
+                record,
+                accounts: IdSet::new(),
+                aliases: IdSet::new(),
+                domain_aliases: BTreeSet::new(),
+                subdomains: BTreeSet::new(),
+                usage: Usage::default(),
+            },
+        }
+    }
+
+    fn value(&self) -> &HostedDomain {
+        &self.record
+    }
+}
+
+impl Indexing {
+    fn name(self, index: &mut NameIndex, name: impl Hash, id: u64) {
+        match self {
+            Indexing::Add => index.insert(name, id),
+            Indexing::Remove => index.remove(name, id),
+        }
+    }
+
+    fn domain_name(self, directory: &mut Directory, name: &Domain, id: DomainId) {
+        match self {
+            Indexing::Add => directory.names.insert(name.clone(), id),
+            Indexing::Remove => directory.names.remove(name),
+        };
+    }
+
+    fn member<T: Ord>(self, members: &mut IdSet<T>, id: T) {
+        match self {
+            Indexing::Add => members.insert(id),
+            Indexing::Remove => members.remove(&id),
+        }
+    }
+
+    fn usage(self, total: &mut Usage, part: Usage) {
+        *total = if self == Indexing::Add { total.plus(part) } else { total.minus(part) };
+    }
+
+    fn destinations<'a>(
+        self,
+        directory: &mut Directory,
+        all: impl Iterator<Item = &'a Destination>,
+        by: Referrer,
+    ) {
+        for destination in all {
+            match destination {
+                Destination::Account(id) => self.apply_under(&mut directory.referrers, id, by),
+                Destination::Address(to) => self.apply_under(&mut directory.domain_referrers, &to.domain, by),
+            }
+        }
+    }
+}
+
+pub(super) fn domain(directory: &mut Directory, &id: &DomainId, domain: &HostedDomain, step: Indexing) {
+    step.domain_name(directory, &domain.name, id);
+    step.apply(&mut directory.full_domains, domain.storage_full.then_some(id));
+    step.apply(&mut directory.manager_domains, domain.manager_host.is_some().then_some(id));
+    match domain.plan_source {
+        PlanSource::Plan(plan) => step.apply_under(&mut directory.plan_domains, &plan, id),
+        PlanSource::Subdomain { of } => {
+            if let Some(parent) = directory.domains.get_mut(&of) {
+                step.apply(&mut parent.subdomains, [id]);
+            }
+        }
+    }
+}
+
+pub(super) fn domain_alias(directory: &mut Directory, name: &Domain, id: &DomainId, step: Indexing) {
+    step.domain_name(directory, name, *id);
+    if let Some(entry) = directory.domains.get_mut(id) {
+        step.apply(&mut entry.domain_aliases, [name.clone()]);
+    }
+}
+
+pub(super) fn account(directory: &mut Directory, &id: &AccountId, account: &Account, step: Indexing) {
+    if let Some(domain) = account.domain
+        && let Some(entry) = directory.domains.get_mut(&domain)
+    {
+        step.member(&mut entry.accounts, id);
+        step.usage(&mut entry.usage, Usage::of_account(account));
+        for address in &account.addresses {
+            step.name(&mut directory.account_addresses, (domain, address.local.folded().as_str()), id.0);
+        }
+    }
+    step.name(&mut directory.usernames, account.username.as_str(), id.0);
+    step.apply(&mut directory.operators, (account.role == Role::Operator).then_some(id));
+    if let Some(shard) = account.shard {
+        let load = directory.shard_load.entry(shard).or_default();
+        *load = load.saturating_add_signed(if step == Indexing::Add { 1 } else { -1 });
+        if *load == 0 {
+            directory.shard_load.remove(&shard);
+        }
+    }
+    step.destinations(directory, destinations_of(account), Referrer::Account(id));
+}
+
+pub(super) fn alias(directory: &mut Directory, &id: &AliasId, alias: &Alias, step: Indexing) {
+    if let Some(entry) = directory.domains.get_mut(&alias.domain) {
+        step.member(&mut entry.aliases, id);
+        step.usage(&mut entry.usage, Usage::of_alias(alias));
+    }
+    step.name(&mut directory.alias_addresses, (alias.domain, alias.local.folded().as_str()), id.0);
+    step.destinations(directory, alias.destinations.iter(), Referrer::Alias(id));
+}
+
+pub(super) fn user_rules(directory: &mut Directory, &id: &AccountId, rules: &UserRules, step: Indexing) {
+    step.destinations(directory, rules.destinations(), Referrer::UserRules(id));
+}
+
+pub(super) fn domain_access(directory: &mut Directory, &id: &DomainId, all: &DomainAccess, step: Indexing) {
+    step.apply(&mut directory.staff, all.accounts().map(|account| (account, id)));
+}
+
+pub(super) fn acl(directory: &mut Directory, &id: &AccountId, acl: &AclRecord, step: Indexing) {
+    step.apply(&mut directory.acl_owners, acl.grants.keys().map(|(_, grantee)| (acl.domain, *grantee, id)));
+}
+
+pub(super) fn sign_in(directory: &mut Directory, &id: &AccountId, record: &SignInRecord, step: Indexing) {
+    step.apply(&mut directory.account_links, record.links.iter().map(|link| (link.to, id)));
+    step.apply(&mut directory.token_holders, (!record.tokens.is_empty()).then_some(id));
+}
+
+pub(super) fn disposable(directory: &mut Directory, &id: &AliasId, record: &Disposable, step: Indexing) {
+    step.apply(&mut directory.disposables_by_owner, [(record.owner, id)]);
+    let pending = record.fields.expires_ms.filter(|_| !record.expired);
+    step.apply(&mut directory.expiries, pending.map(|time_ms| (time_ms, id)));
+}
+
+pub(super) fn deleted_account(
+    directory: &mut Directory,
+    &id: &AccountId,
+    deleted: &DeletedAccount,
+    step: Indexing,
+) {
+    step.apply(&mut directory.deleted_by_domain, [(deleted.account.domain, id)]);
+}
