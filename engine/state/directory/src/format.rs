@@ -1,6 +1,5 @@
 //! The cluster format of each command. The directory refuses a command whose format is not active.
 
-use crate::store::table::Owner;
 use crate::{
     AccessChange, AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit,
     DkimChange, HostingChange, ImapImportChange, NodeChange, OwnerChange, ScramChange, ScriptChange,
