@@ -1,81 +1,68 @@
-//! The on-disk encoding of log entries and log metadata: a version byte followed by postcard.
+//! The on-disk encoding of log entries and log metadata, as records.
 //!
-//! Old versions must remain readable, so a new version gets its own number and structures. The
-//! structures are defined here, so that an upgrade of openraft cannot change the format.
+//! The structures are defined here, so that an upgrade of openraft cannot change the format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use estafette_record::{Decode, Decoder, Encode, as_bytes};
 use estafette_storage::BlobHash;
-use serde::{Deserialize, Serialize};
 
 use crate::types::{
     Command, Commands, Entry, EntryData, Leader, LogId, Membership, Payload, StoredMembership, Vote,
 };
 
-const VERSION: u8 = 1;
-
 /// The bytes are corrupt or belong to a newer version.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Undecodable;
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct EntryRow<'a> {
-    term: u64,
-    node: u64,
-    #[serde(borrow)]
-    payload: PayloadRow<'a>,
+    #[n(0)] term: u64,
+    #[n(1)] node: u64,
+    #[b(2)] payload: PayloadRow<'a>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
+#[cbor(flat)]
 enum PayloadRow<'a> {
-    Blank,
-    #[serde(borrow)]
-    Commands(CommandsRow<'a>),
-    Membership(MembershipRow),
+    #[n(0)] Blank,
+    #[n(1)] Commands(#[b(0)] CommandsRow<'a>),
+    #[n(2)] Membership(#[n(0)] MembershipRow),
 }
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct CommandsRow<'a> {
-    time_ms: u64,
-    seed: [u8; 16],
-    #[serde(borrow)]
-    list: Vec<CommandRow<'a>>,
+    #[n(0)] time_ms: u64,
+    #[cbor(n(1), with = "as_bytes")] seed: [u8; 16],
+    #[b(2)] list: Vec<CommandRow<'a>>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct CommandRow<'a> {
-    #[serde(borrow, with = "raw")]
-    payload: &'a [u8],
-    blobs: Vec<[u8; 32]>,
-}
-
-/// Serializes a byte slice as a whole instead of element by element.
-mod raw {
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    pub(super) fn serialize<S: Serializer>(bytes: &&[u8], serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(bytes)
-    }
-
-    pub(super) fn deserialize<'a, D: Deserializer<'a>>(deserializer: D) -> Result<&'a [u8], D::Error> {
-        <&'a [u8]>::deserialize(deserializer)
-    }
+    #[cbor(b(0), with = "as_bytes")] payload: &'a [u8],
+    #[cbor(n(1), with = "as_bytes")] blobs: Vec<[u8; 32]>,
 }
 
 /// The voters (two sets during joint consensus, Raft §6) and all members.
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct MembershipRow {
-    voters: Vec<BTreeSet<u64>>,
-    nodes: BTreeSet<u64>,
+    #[n(0)] voters: Vec<BTreeSet<u64>>,
+    #[n(1)] nodes: BTreeSet<u64>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct LogIdRow {
-    term: u64,
-    node: u64,
-    index: u64,
+    #[n(0)] term: u64,
+    #[n(1)] node: u64,
+    #[n(2)] index: u64,
 }
 
 /// The apply progress of the state machine, written atomically with the rows that it describes.
@@ -87,36 +74,31 @@ pub(crate) struct Applied {
     pub(crate) time_ms: u64,
 }
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct AppliedRow {
-    log_id: Option<LogIdRow>,
-    time_ms: u64,
-    membership_log_id: Option<LogIdRow>,
-    membership: MembershipRow,
+    #[n(0)] log_id: Option<LogIdRow>,
+    #[n(1)] time_ms: u64,
+    #[n(2)] membership_log_id: Option<LogIdRow>,
+    #[n(3)] membership: MembershipRow,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct VoteRow {
-    term: u64,
-    node: u64,
-    committed: bool,
+    #[n(0)] term: u64,
+    #[n(1)] node: u64,
+    #[n(2)] committed: bool,
 }
 
-pub(crate) fn encode(row: &impl Serialize, capacity: usize) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(capacity + 1);
-    bytes.push(VERSION);
-    // Encoding fails only for sequences of unknown length, which these structures do not contain.
-    postcard::to_extend(row, bytes).unwrap_or_default()
+pub(crate) fn encode(row: &impl Encode<()>, capacity: usize) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(capacity);
+    estafette_record::encode_into(row, &mut bytes);
+    bytes
 }
 
-pub(crate) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Undecodable> {
-    match bytes.split_first() {
-        Some((&VERSION, rest)) => match postcard::take_from_bytes(rest) {
-            Ok((row, [])) => Ok(row),
-            _ => Err(Undecodable),
-        },
-        _ => Err(Undecodable),
-    }
+pub(crate) fn decode<'a, T: Decode<'a, ()>>(bytes: &'a [u8]) -> Result<T, Undecodable> {
+    estafette_record::decode(bytes).map_err(|_| Undecodable)
 }
 
 /// Encodes an entry. Blobs are represented by their hashes.
@@ -132,7 +114,7 @@ pub(crate) fn encode_entry(entry: &Entry) -> Vec<u8> {
         }
     };
     let leader = &entry.log_id.leader_id;
-    encode(&EntryRow { term: leader.term, node: leader.node_id, payload }, capacity + 32)
+    encode(&EntryRow { term: leader.term, node: leader.node_id, payload }, capacity + 64)
 }
 
 /// Decodes an entry. `index` comes from the row's key.
@@ -152,11 +134,9 @@ pub(crate) fn decode_entry(index: u64, bytes: &[u8]) -> Result<Entry, Undecodabl
 
 /// Decodes only the log ID of an entry.
 pub(crate) fn decode_entry_id(index: u64, bytes: &[u8]) -> Result<LogId, Undecodable> {
-    match bytes.split_first() {
-        Some((&VERSION, rest)) => {
-            let ((term, node), _) = postcard::take_from_bytes::<(u64, u64)>(rest).map_err(|_| Undecodable)?;
-            Ok(log_id(term, node, index))
-        }
+    let mut fields = Decoder::new(bytes);
+    match (fields.array(), fields.u64(), fields.u64()) {
+        (Ok(_), Ok(term), Ok(node)) => Ok(log_id(term, node, index)),
         _ => Err(Undecodable),
     }
 }
@@ -304,12 +284,15 @@ mod tests {
         }
     }
 
-    /// Data written by version 1 must remain readable.
     #[test]
-    fn fixture_of_version_1() {
-        let bytes =
-            [&[1, 5, 1, 1, 0x80, 0xd0, 0xac, 0xf3, 0x0e][..], &[4; 16], &[1, 2, b'h', b'i', 1], &[6; 32]]
-                .concat();
+    fn an_entry_keeps_its_format() {
+        let bytes = [
+            &b"\x83\x05\x01\x82\x01\x83\x1a\xee\x6b\x28\x00\x50"[..],
+            &[4; 16],
+            b"\x81\x82\x42hi\x81\x58\x20",
+            &[6; 32],
+        ]
+        .concat();
         let read = decode_entry(9, &bytes).unwrap();
         assert_eq!(read.log_id, log_id(5, 1, 9));
         let Payload::Normal(data) = &read.payload else { panic!("not commands") };
@@ -348,19 +331,12 @@ mod tests {
             bad[place] ^= 0x80;
             let _ = decode_entry(1, &bad);
         }
+        // The payload has an unknown variant.
         let mut newer = good;
-        newer[0] = 2;
+        newer[6] = 9;
         assert!(decode_entry(1, &newer).is_err());
         // The encoded length far exceeds the input.
-        assert!(
-            decode_entry(
-                1,
-                &[
-                    1, 1, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff,
-                    0x0f
-                ]
-            )
-            .is_err()
-        );
+        let long = [&b"\x83\x01\x01\x82\x01\x83\x00\x50"[..], &[0; 16], b"\x9a\xff\xff\xff\xff"].concat();
+        assert!(decode_entry(1, &long).is_err());
     }
 }

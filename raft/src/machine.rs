@@ -122,7 +122,7 @@ pub enum MachineError {
 /// One command for a group's state machine, with the blobs that it refers to.
 #[derive(Clone, Debug, Default)]
 pub struct Proposal {
-    /// The command in the state machine's own encoding, starting with a version byte.
+    /// The command in the state machine's own encoding.
     pub command: Bytes,
     /// The blobs to store in the same write as the log entry. They are held until the entry is
     /// applied.

@@ -6,7 +6,7 @@ use estafette_record::{Decode, Encode};
 use estafette_storage::Health;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Instant as _, ServerState};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::leader_state::Leader;
@@ -48,18 +48,10 @@ pub struct Status {
     /// Whether the group is running. If it is not, proposals return the cause.
     #[n(11)] pub running: bool,
     /// Whether the group is in joint consensus, which needs a quorum of both the old and the new
-    /// voters (Raft §6). It is false if the peer omits the field.
-    #[serde(deserialize_with = "or_false")]
+    /// voters (Raft §6).
     #[n(12)] pub joint: bool,
-    /// Whether the node's disk is too full to accept mail, so that it should not lead. It is false
-    /// if the peer omits the field.
-    #[serde(deserialize_with = "or_false")]
+    /// Whether the node's disk is too full to accept mail, so that it should not lead.
     #[n(13)] pub full: bool,
-}
-
-/// Decodes an optional trailing field, which defaults to false.
-fn or_false<'a, D: Deserializer<'a>>(deserializer: D) -> Result<bool, D::Error> {
-    Ok(bool::deserialize(deserializer).unwrap_or_default())
 }
 
 /// The status of one member of a group.

@@ -17,8 +17,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::sync_channel;
 
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Batch, Direction, Family, Read};
-use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, Applied};
 use crate::error::{Error, SnapshotError};
@@ -32,7 +32,7 @@ use crate::{Checksum, GroupId, References};
 pub(crate) type Ranges = Vec<(Family, Range<Vec<u8>>)>;
 
 const MAGIC: &[u8; 8] = b"estasnap";
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 const END: u8 = 0;
 const HASH_BYTES: u64 = 32;
 /// The maximum length of a key or value.
@@ -42,12 +42,13 @@ const MAX_HEADER_BYTES: u32 = 1 << 20;
 /// The size of one write batch during installation.
 const INSTALL_BYTES: usize = 4 << 20;
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct Header {
-    group: u32,
-    applied: Vec<u8>,
+    #[n(0)] group: u32,
+    #[cbor(n(1), with = "as_bytes")] applied: Vec<u8>,
     /// The column family name, start key and end key of each range.
-    ranges: Vec<(String, Vec<u8>, Vec<u8>)>,
+    #[cbor(n(2), with = "as_bytes")] ranges: Vec<(String, Vec<u8>, Vec<u8>)>,
 }
 
 /// Returns the file name for a group at its applied index.

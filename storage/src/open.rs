@@ -27,11 +27,10 @@ use crate::spool::{self, Abandoned};
 use crate::store::{Behind, FolderLock, Settings, make_dir};
 use crate::watermark::{Watermark, WatermarkFile};
 
-/// The format version of a data directory that this build supports. Version 1 had no threads and no
-/// change logs.
-pub const FORMAT: u32 = 2;
+/// The format version of a data directory that this build supports. An older directory is refused.
+pub const FORMAT: u32 = 4;
 /// The version of a data directory that may hold packed chunks. It is otherwise equal to [`FORMAT`].
-pub(crate) const FORMAT_PACKED: u32 = 3;
+pub(crate) const FORMAT_PACKED: u32 = 5;
 
 pub(crate) struct Opened {
     pub(crate) database: Database,

@@ -15,7 +15,8 @@ from nodes import Cluster, Node
 
 PREFIX = "estafette-join-1."
 # A token begins with the cluster, the authority's fingerprint and the secret; then come addresses.
-CLUSTER_BYTES, ADDRESSES_AT = 16, 16 + 32 + 32
+# Two bytes of CBOR precede each of the three.
+CLUSTER_AT, AUTHORITY_AT, ADDRESSES_AT = 2, 2 + 16 + 2, 2 + 16 + 2 + 32 + 2 + 32
 
 
 @pytest.fixture(scope="module")
@@ -68,9 +69,9 @@ def test_damaged_tokens_are_refused(cluster, stranger):
     # The secret of nobody, an authority of nobody, a cluster of nobody.
     secret = whole[:ADDRESSES_AT - 1] + bytes([whole[ADDRESSES_AT - 1] ^ 1]) + whole[ADDRESSES_AT:]
     refused(stranger, joined(secret), "unknown join token")
-    authority = whole[:CLUSTER_BYTES] + bytes([whole[CLUSTER_BYTES] ^ 1]) + whole[CLUSTER_BYTES + 1:]
+    authority = whole[:AUTHORITY_AT] + bytes([whole[AUTHORITY_AT] ^ 1]) + whole[AUTHORITY_AT + 1:]
     refused(stranger, joined(authority), "authority|certificate|cluster")
-    refused(stranger, joined(bytes([whole[0] ^ 1]) + whole[1:]), "cluster")
+    refused(stranger, joined(whole[:CLUSTER_AT] + bytes([whole[CLUSTER_AT] ^ 1]) + whole[CLUSTER_AT + 1:]), "cluster")
     assert member_ids(cluster) == [1, 2, 3]
 
 

@@ -341,7 +341,12 @@ impl Client {
         let boxes = read::mailboxes(live, account);
         let Some(to) = self.random.pick(&boxes).copied() else { return };
         let before = self.cluster.history().reached().get(&key(mailbox)).copied();
-        let action = Action::Move { from: mailbox.mailbox, to: to.mailbox, uids: UidSet::one(uid) };
+        let action = Action::Move {
+            from: mailbox.mailbox,
+            to: to.mailbox,
+            uids: UidSet::one(uid),
+            require_all: false,
+        };
         let answer = sort(live.ask(live.mail.execute(account, action, Vec::new())).await);
         let mut history = self.cluster.history();
         history.count(told_of(&answer));

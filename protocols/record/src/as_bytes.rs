@@ -1,11 +1,12 @@
 //! Encodes byte data as CBOR byte strings: `with = "as_bytes"`.
 
-use crate::{DecodeError, Decoder, EncodeResult, Encoder, Write};
+use crate::{Decode, DecodeError, Decoder, Encode, EncodeResult, Encoder, Record, Write};
 use bytes::Bytes;
 use minicbor::data::Type;
+use std::ops::Range;
 use std::sync::Arc;
 
-/// A string of bytes, or an `Option` or `Vec` of such strings.
+/// A string of bytes, or an `Option`, `Vec`, `Range` or tuple that contains such strings.
 pub trait ByteData<'b>: Sized {
     /// Writes the value.
     ///
@@ -19,6 +20,18 @@ pub trait ByteData<'b>: Sized {
     /// The input has another type, or the wrong length for an array.
     fn read(from: &mut Decoder<'b>) -> Result<Self, DecodeError>;
 }
+
+/// A type that keeps its own encoding when it shares a tuple with byte data.
+pub trait Plain: Record {}
+
+impl Plain for u32 {}
+impl Plain for u64 {}
+impl Plain for String {}
+
+/// Byte data that is a whole record instead of a field.
+#[derive(Debug, Encode, Decode)]
+#[cbor(transparent)]
+pub struct AsBytes<T: for<'b> ByteData<'b>>(#[cbor(n(0), with = "crate::as_bytes")] pub T);
 
 /// Writes a field.
 ///
@@ -105,3 +118,39 @@ impl<'b, T: ByteData<'b>> ByteData<'b> for Vec<T> {
         Ok(values)
     }
 }
+
+impl<T: Plain> ByteData<'_> for T {
+    fn write<W: Write>(&self, to: &mut Encoder<W>) -> EncodeResult<W> {
+        self.encode(to, &mut ())
+    }
+
+    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        from.decode()
+    }
+}
+
+/// Encodes a type with a fixed number of members as an array.
+macro_rules! members {
+    ($count:literal, <$($parameter:ident),*> $type:ty, $($member:ident)* => $($shape:tt)*) => {
+        impl<'b, $($parameter: ByteData<'b>),*> ByteData<'b> for $type {
+            fn write<W: Write>(&self, to: &mut Encoder<W>) -> EncodeResult<W> {
+                let $($shape)* = self;
+                to.array($count)?;
+                $($member.write(to)?;)*
+                Ok(())
+            }
+
+            fn read(from: &mut Decoder<'b>) -> Result<Self, DecodeError> {
+                if from.array()? != Some($count) {
+                    return Err(DecodeError::message("an array has the wrong length"));
+                }
+                $(let $member = ByteData::read(from)?;)*
+                Ok($($shape)*)
+            }
+        }
+    };
+}
+
+members!(2, <A> Range<A>, start end => Range { start, end });
+members!(2, <A, B> (A, B), a b => (a, b));
+members!(3, <A, B, C> (A, B, C), a b c => (a, b, c));

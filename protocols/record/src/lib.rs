@@ -31,6 +31,7 @@ pub mod format;
 #[cfg(test)]
 mod tests;
 
+pub use as_bytes::AsBytes;
 pub use minicbor::encode::Write;
 pub use minicbor::{Decode, Decoder, Encode, Encoder};
 
@@ -40,7 +41,7 @@ pub type EncodeResult<W> = Result<(), minicbor::encode::Error<<W as Write>::Erro
 pub type DecodeError = minicbor::decode::Error;
 
 /// The initial size in bytes of the buffer of [`encode`]. Most records fit into it.
-const INITIAL_CAPACITY: usize = 64;
+const INITIAL_CAPACITY: usize = 128;
 
 /// A type that can be encoded, and decoded without borrowing from the input.
 pub trait Record: Encode<()> + for<'b> Decode<'b, ()> {}
@@ -71,6 +72,15 @@ pub fn encode<T: Encode<()> + ?Sized>(record: &T) -> Vec<u8> {
     bytes
 }
 
+/// Returns `prefix` followed by the encoding of `record`. The prefix is usually the tag that selects
+/// a state machine.
+pub fn encode_after<T: Encode<()> + ?Sized>(prefix: &[u8], record: &T) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(prefix.len() + INITIAL_CAPACITY);
+    bytes.extend_from_slice(prefix);
+    encode_into(record, &mut bytes);
+    bytes
+}
+
 /// Appends the encoding of `record` to `bytes`.
 pub fn encode_into<T: Encode<()> + ?Sized>(record: &T, bytes: &mut Vec<u8>) {
     // Writing to a vector cannot fail. Only a path that is not UTF-8 or a time before 1970 has no
@@ -88,6 +98,11 @@ pub fn decode<'b, T: Decode<'b, ()>>(bytes: &'b [u8]) -> Result<T, Error> {
         Ok((_, rest)) => Err(Error::TrailingBytes(rest.len())),
         Err(error) => Err(error),
     }
+}
+
+/// Decodes the output of [`encode_after`]. Returns `None` for another prefix or a malformed record.
+pub fn decode_after<'b, T: Decode<'b, ()>>(prefix: &[u8], bytes: &'b [u8]) -> Option<T> {
+    decode(bytes.strip_prefix(prefix)?).ok()
 }
 
 /// Decodes the record at the start of `bytes`, and returns it with the bytes that follow it.

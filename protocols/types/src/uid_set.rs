@@ -248,17 +248,30 @@ impl FromIterator<Uid> for UidSet {
     }
 }
 
-/// A set is encoded as the list of its runs.
+/// A set is encoded as the gap before and the length of each run. These numbers are small, so that
+/// an expunge stays within the size of a command that a nearly full disk accepts.
 impl<C> Encode<C> for UidSet {
     fn encode<W: Write>(&self, to: &mut Encoder<W>, context: &mut C) -> EncodeResult<W> {
         to.array(self.runs().count() as u64)?;
-        self.runs().try_for_each(|run| run.encode(to, context))
+        let mut previous = 0;
+        for (first, last) in self.runs() {
+            (first.value() - previous, last.value() - first.value()).encode(to, context)?;
+            previous = last.value();
+        }
+        Ok(())
     }
 }
 
 impl<C> Decode<'_, C> for UidSet {
     fn decode(from: &mut Decoder<'_>, context: &mut C) -> Result<UidSet, DecodeError> {
-        Vec::<(Uid, Uid)>::decode(from, context).map(UidSet::from_runs)
+        let mut previous = 0_u32;
+        let run = |(gap, length)| {
+            let first = previous.checked_add(gap)?;
+            previous = first.checked_add(length)?;
+            Uid::new(first).zip(Uid::new(previous))
+        };
+        let runs: Option<Vec<_>> = Vec::<(u32, u32)>::decode(from, context)?.into_iter().map(run).collect();
+        runs.map(UidSet::from_runs).ok_or_else(|| DecodeError::message("a UID is out of range"))
     }
 }
 
@@ -298,6 +311,17 @@ mod tests {
 
     fn uid(value: u32) -> Uid {
         Uid::new(value).unwrap()
+    }
+
+    #[test]
+    fn scattered_high_uids_have_a_short_encoding() {
+        use estafette_record::{decode, encode};
+        let set: UidSet = (0..2048).filter_map(|step| Uid::new(u32::MAX - 1000 * step)).collect();
+        assert!(encode(&set).len() < 12 * 1024);
+        assert_eq!(decode(&encode(&set)), Ok(set));
+        for run in [(0, 1), (u32::MAX, 1)] {
+            assert!(decode::<UidSet>(&encode(&[run])).is_err());
+        }
     }
 
     #[test]

@@ -24,8 +24,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use estafette_record::Record;
 use estafette_storage::Store;
-use serde::Deserialize;
 
 use self::blob_cache::{BlobCache, PinnedBlobs};
 use self::files::Files;
@@ -65,7 +65,7 @@ impl PeerClient {
     }
 
     /// Sends a request and decodes the response. An undecodable response counts as no response.
-    pub(crate) async fn call<T: for<'a> Deserialize<'a>>(
+    pub(crate) async fn call<T: Record>(
         &self,
         to: NodeId,
         channel: Channel,

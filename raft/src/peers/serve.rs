@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use estafette_record::Record;
 use futures_util::future::BoxFuture;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use openraft::{ChangeMembers, Snapshot};
-use serde::Serialize;
 
 use super::blobs::ReceiveError;
 use super::wire::{
@@ -113,7 +113,7 @@ fn closed(call: &Rpc) -> Bytes {
     }
 }
 
-fn reply<T: Serialize>(result: Result<T, Refused>) -> Bytes {
+fn reply<T: Record>(result: Result<T, Refused>) -> Bytes {
     wire::response(&match result {
         Ok(value) => Reply::Value(value),
         Err(refused) => Reply::Refused(refused),

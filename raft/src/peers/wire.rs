@@ -1,243 +1,237 @@
 //! The wire format of the RPCs between replicas.
 //!
-//! A request is: version (u8) ‖ head length (u32 BE) ‖ head (postcard) ‖ tail. The tail holds the
-//! raw bytes that the head describes, so that neither side copies blobs. A response is: version
-//! (u8) ‖ postcard.
+//! A request is a record, called the head, followed by a tail. The tail holds the raw bytes that the
+//! head describes, so that neither side copies blobs. A response is a record.
 //!
 //! This module only encodes and decodes. Malformed input yields an error and never a panic.
 
-use bytes::{Buf, Bytes};
-use serde::{Deserialize, Serialize};
+use bytes::Bytes;
+use estafette_record::{Decode, Encode, Record, as_bytes};
 
 use crate::Reconfiguration;
 use crate::codec::{LogIdRow, Undecodable, VoteRow};
 
-/// The version of requests and responses. The next version must still be able to read this one.
-const VERSION: u8 = 1;
-
 /// The head of a request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Request {
     /// The ID of the addressed group.
-    pub(crate) group: u32,
-    pub(crate) call: Rpc,
+    #[n(0)] pub(crate) group: u32,
+    #[n(1)] pub(crate) call: Rpc,
 }
 
-/// The request types, each with its response type. Add new variants at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The request types, each with its response type.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Rpc {
     /// AppendEntries. The tail holds the encoded entries and the inline blobs. → [`Appended`]
-    Append(Append),
+    #[n(0)] Append(#[n(0)] Append),
     /// RequestVote, or a pre-vote if `pre` is set. → [`Voted`]
-    Vote { pre: bool, vote: VoteRow, last: Option<LogIdRow>, transfer: bool },
+    #[n(1)] Vote {
+        #[n(0)] pre: bool,
+        #[n(1)] vote: VoteRow,
+        #[n(2)] last: Option<LogIdRow>,
+        #[n(3)] transfer: bool,
+    },
     /// A leadership transfer from the sender to the node `to`. → [`Done`]
-    TimeoutNow { from: VoteRow, to: u64, last: Option<LogIdRow> },
+    #[n(2)] TimeoutNow { #[n(0)] from: VoteRow, #[n(1)] to: u64, #[n(2)] last: Option<LogIdRow> },
     /// A forwarded proposal. The tail holds the command and the inline blobs. `reads` is set if the
     /// caller will read its own write. → [`Proposed`]
-    Propose { command_bytes: u32, blobs: Vec<BlobHead>, reads: bool },
+    #[n(3)] Propose { #[n(0)] command_bytes: u32, #[n(1)] blobs: Vec<BlobHead>, #[n(2)] reads: bool },
     /// Requests the read index from the leader. → [`Reply<u64>`]
-    ReadIndex,
+    #[n(4)] ReadIndex,
     /// Requests the receiver's status of the group. → [`Reply<crate::Status>`]
-    Status,
+    #[n(5)] Status,
     /// Asks the leader to reconfigure the group. → [`Done`]
-    Members(Reconfiguration),
+    #[n(6)] Members(#[n(0)] Reconfiguration),
     /// Pushes one part of a large blob, in the tail. → [`Done`]
-    BlobPart(BlobPart),
+    #[n(7)] BlobPart(#[n(0)] BlobPart),
     /// Reads one part of a blob. → [`Reply<Option<BlobBytes>>`]
-    BlobRead { hash: [u8; 32], offset: u64, bytes_max: u32 },
+    #[n(8)] BlobRead {
+        #[cbor(n(0), with = "as_bytes")] hash: [u8; 32],
+        #[n(1)] offset: u64,
+        #[n(2)] bytes_max: u32,
+    },
     /// InstallSnapshot. The tail holds one part of the file, and the last part triggers the
     /// installation. → [`Reply<Option<VoteRow>>`]
-    SnapshotPart(SnapshotPart),
+    #[n(9)] SnapshotPart(#[n(0)] SnapshotPart),
     /// Asks whether the node has no missing blobs. → [`Reply<bool>`]
-    HasAllBlobs,
+    #[n(10)] HasAllBlobs,
     /// Requests the checksum of the node's replica. → [`Reply<crate::Checksum>`]
-    Checksum,
+    #[n(11)] Checksum,
     /// Reads those of the listed blobs that are small and present. → [`Reply<Vec<SmallBlob>>`]
-    BlobsRead { hashes: Vec<[u8; 32]> },
+    #[n(12)] BlobsRead { #[cbor(n(0), with = "as_bytes")] hashes: Vec<[u8; 32]> },
 }
 
 /// The head of [`Rpc::Append`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Append {
-    pub(crate) vote: VoteRow,
-    pub(crate) prev: Option<LogIdRow>,
+    #[n(0)] pub(crate) vote: VoteRow,
+    #[n(1)] pub(crate) prev: Option<LogIdRow>,
     /// Whether `prev` was sent earlier in the same stream, so that the receiver should wait for it.
-    pub(crate) follows: bool,
-    pub(crate) commit: Option<LogIdRow>,
+    #[n(2)] pub(crate) follows: bool,
+    #[n(3)] pub(crate) commit: Option<LogIdRow>,
     /// The index and encoded size of each entry.
-    pub(crate) entries: Vec<(u64, u32)>,
-    pub(crate) blobs: Vec<BlobHead>,
+    #[n(4)] pub(crate) entries: Vec<(u64, u32)>,
+    #[n(5)] pub(crate) blobs: Vec<BlobHead>,
 }
 
 /// Describes one blob of a request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct BlobHead {
-    pub(crate) hash: [u8; 32],
-    pub(crate) len: u64,
-    pub(crate) transfer: Transfer,
+    #[cbor(n(0), with = "as_bytes")] pub(crate) hash: [u8; 32],
+    #[n(1)] pub(crate) len: u64,
+    #[n(2)] pub(crate) transfer: Transfer,
 }
 
 /// How the bytes of a blob reach the receiver.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Transfer {
     /// The blob is in the tail, after its structure row. A size of 0 means that it has none.
-    Inline { structure_bytes: u32 },
+    #[n(0)] Inline { #[n(0)] structure_bytes: u32 },
     /// The receiver has the blob stored, cached from a push, or pinned from its own proposal.
-    Separate,
+    #[n(1)] Separate,
     /// The blob is not sent, and the receiver fetches it later if necessary. The sender may have
     /// garbage-collected it if only old entries refer to it.
-    Omitted,
+    #[n(2)] Omitted,
 }
 
 /// The head of [`Rpc::BlobPart`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct BlobPart {
     /// A random ID that all parts of one transfer share.
-    pub(crate) transfer: u64,
-    pub(crate) hash: [u8; 32],
-    pub(crate) offset: u64,
-    pub(crate) last: bool,
+    #[n(0)] pub(crate) transfer: u64,
+    #[cbor(n(1), with = "as_bytes")] pub(crate) hash: [u8; 32],
+    #[n(2)] pub(crate) offset: u64,
+    #[n(3)] pub(crate) last: bool,
     /// The size of the structure row that follows the last part, or 0 if there is none.
-    pub(crate) structure_bytes: u32,
+    #[n(4)] pub(crate) structure_bytes: u32,
 }
 
 /// The head of [`Rpc::SnapshotPart`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SnapshotPart {
     /// A random ID that all parts of one transfer share.
-    pub(crate) transfer: u64,
-    pub(crate) offset: u64,
-    pub(crate) last: bool,
+    #[n(0)] pub(crate) transfer: u64,
+    #[n(1)] pub(crate) offset: u64,
+    #[n(2)] pub(crate) last: bool,
     /// The vote of the sending leader.
-    pub(crate) vote: VoteRow,
+    #[n(3)] pub(crate) vote: VoteRow,
 }
 
 /// The response to [`Rpc::Append`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Appended {
-    Success,
-    Conflict,
-    HigherVote(VoteRow),
+    #[n(0)] Success,
+    #[n(1)] Conflict,
+    #[n(2)] HigherVote(#[n(0)] VoteRow),
     /// These blobs are missing. The sender must push them and repeat the request.
-    Missing(Vec<[u8; 32]>),
+    #[n(3)] Missing(#[cbor(n(0), with = "as_bytes")] Vec<[u8; 32]>),
     /// These blobs do not match their hashes.
-    Damaged(Vec<[u8; 32]>),
-    Refused(Refused),
+    #[n(4)] Damaged(#[cbor(n(0), with = "as_bytes")] Vec<[u8; 32]>),
+    #[n(5)] Refused(#[n(0)] Refused),
 }
 
 /// The response to [`Rpc::Vote`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Voted {
-    Response { vote: VoteRow, granted: bool, last: Option<LogIdRow> },
-    Refused(Refused),
+    #[n(0)] Response { #[n(0)] vote: VoteRow, #[n(1)] granted: bool, #[n(2)] last: Option<LogIdRow> },
+    #[n(1)] Refused(#[n(0)] Refused),
 }
 
 /// The response to [`Rpc::Propose`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Proposed {
     /// The proposal was applied at this index, with this response from the state machine.
-    Applied {
-        index: u64,
-        #[serde(with = "serde_bytes")]
-        response: Vec<u8>,
-    },
-    Missing(Vec<[u8; 32]>),
-    Damaged(Vec<[u8; 32]>),
+    #[n(0)] Applied { #[n(0)] index: u64, #[cbor(n(1), with = "as_bytes")] response: Vec<u8> },
+    #[n(1)] Missing(#[cbor(n(0), with = "as_bytes")] Vec<[u8; 32]>),
+    #[n(2)] Damaged(#[cbor(n(0), with = "as_bytes")] Vec<[u8; 32]>),
     /// Nothing was proposed, because the leader's disk is nearly full.
-    Full,
+    #[n(3)] Full,
     /// The outcome of the proposal is unknown.
-    Interrupted,
-    Refused(Refused),
+    #[n(4)] Interrupted,
+    #[n(5)] Refused(#[n(0)] Refused),
 }
 
 /// A generic response: a value or a rejection.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Reply<T> {
-    Value(T),
-    Refused(Refused),
+    #[n(0)] Value(#[n(0)] T),
+    #[n(1)] Refused(#[n(0)] Refused),
 }
 
 pub(crate) type Done = Reply<()>;
 
 /// The reason why a request was rejected. It had no effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Refused {
     /// This node is not the leader. The value is a hint to the leader.
-    NotLeader(Option<u64>),
+    #[n(0)] NotLeader(#[n(0)] Option<u64>),
     /// The group is not open on this node, or is closing.
-    Closed,
+    #[n(1)] Closed,
     /// The group has stopped on this node.
-    Stopped,
+    #[n(2)] Stopped,
     /// The request is malformed or not supported by this version.
-    Unknown,
+    #[n(3)] Unknown,
     /// The store is full or has failed.
-    Storage,
+    #[n(4)] Storage,
     /// Any other reason, as text.
-    Other(String),
+    #[n(5)] Other(#[n(0)] String),
 }
 
 /// One part of a blob, with the blob's total length and structure row.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct BlobBytes {
-    pub(crate) len: u64,
-    #[serde(with = "serde_bytes")]
-    pub(crate) structure: Option<Vec<u8>>,
-    #[serde(with = "serde_bytes")]
-    pub(crate) bytes: Vec<u8>,
+    #[n(0)] pub(crate) len: u64,
+    #[cbor(n(1), with = "as_bytes")] pub(crate) structure: Option<Vec<u8>>,
+    #[cbor(n(2), with = "as_bytes")] pub(crate) bytes: Vec<u8>,
 }
 
 /// A complete small blob.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SmallBlob {
-    #[serde(with = "serde_bytes")]
-    pub(crate) structure: Option<Vec<u8>>,
-    #[serde(with = "serde_bytes")]
-    pub(crate) bytes: Vec<u8>,
+    #[cbor(n(0), with = "as_bytes")] pub(crate) structure: Option<Vec<u8>>,
+    #[cbor(n(1), with = "as_bytes")] pub(crate) bytes: Vec<u8>,
 }
 
 /// Encodes a request as a list of buffers: the head, followed by `tail`.
 pub(crate) fn request(request: &Request, tail: impl IntoIterator<Item = Bytes>) -> Vec<Bytes> {
-    let head = postcard::to_allocvec(request).unwrap_or_default();
-    let mut front = Vec::with_capacity(5 + head.len());
-    front.push(VERSION);
-    front.extend_from_slice(&u32::try_from(head.len()).unwrap_or(0).to_be_bytes());
-    front.extend_from_slice(&head);
-    std::iter::once(Bytes::from(front)).chain(tail).collect()
+    std::iter::once(Bytes::from(estafette_record::encode(request))).chain(tail).collect()
 }
 
 /// Splits a request into its decoded head and its tail.
-pub(crate) fn read_request(mut bytes: Bytes) -> Result<(Request, Bytes), Undecodable> {
-    let (version, length) = bytes
-        .split_first_chunk::<5>()
-        .map(|(front, _)| {
-            let [version, a, b, c, d] = *front;
-            (version, u32::from_be_bytes([a, b, c, d]))
-        })
-        .ok_or(Undecodable)?;
-    if version != VERSION {
-        return Err(Undecodable);
-    }
-    bytes.advance(5);
-    let length = usize::try_from(length).map_err(|_| Undecodable)?;
-    if length > bytes.len() {
-        return Err(Undecodable);
-    }
-    let head = bytes.split_to(length);
-    Ok((postcard::from_bytes(&head).map_err(|_| Undecodable)?, bytes))
+pub(crate) fn read_request(bytes: Bytes) -> Result<(Request, Bytes), Undecodable> {
+    let (head, tail) = estafette_record::decode_prefix(&bytes).map_err(|_| Undecodable)?;
+    Ok((head, bytes.slice_ref(tail)))
 }
 
 /// Encodes a response.
-pub(crate) fn response(response: &impl Serialize) -> Bytes {
-    // Encoding plain values cannot fail, and the receiver would reject an empty response.
-    postcard::to_extend(response, vec![VERSION]).unwrap_or_default().into()
+pub(crate) fn response(response: &impl Encode<()>) -> Bytes {
+    estafette_record::encode(response).into()
 }
 
 /// Decodes a response.
-pub(crate) fn read_response<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Result<T, Undecodable> {
-    match bytes.split_first() {
-        Some((&VERSION, rest)) => postcard::from_bytes(rest).map_err(|_| Undecodable),
-        _ => Err(Undecodable),
-    }
+pub(crate) fn read_response<T: Record>(bytes: &[u8]) -> Result<T, Undecodable> {
+    crate::codec::decode(bytes)
 }
 
 /// Removes `bytes` bytes from the front of a tail.
@@ -252,6 +246,7 @@ mod tests {
     use crate::codec::log_id;
     use crate::types::Vote;
     use crate::{GroupId, MemberStatus, NodeId, Status};
+    use estafette_fixture as fixture;
 
     #[test]
     fn requests_and_responses_round_trip() {
@@ -277,33 +272,17 @@ mod tests {
         assert_eq!(read_response::<Proposed>(&response(&reply)).unwrap(), reply);
     }
 
-    /// Version 1 must remain readable as long as a cluster can contain nodes that use it.
     #[test]
-    fn fixture_of_version_1() {
-        let asked = Request { group: 16, call: Rpc::ReadIndex };
-        assert_eq!(request(&asked, []).concat(), [1, 0, 0, 0, 2, 16, 4]);
+    fn requests_and_responses_keep_their_format() {
         let blob = BlobHead { hash: [7; 32], len: 4, transfer: Transfer::Separate };
-        let call = Rpc::Propose { command_bytes: 3, blobs: vec![blob.clone()], reads: true };
-        let named = [&[1][..], &[7; 32], &[4, 1]].concat();
-        let proposed = [&[1, 0, 0, 0, 39, 16, 3, 3][..], &named, &[1]].concat();
-        assert_eq!(request(&Request { group: 16, call }, []).concat(), proposed);
-        let id = || Some(LogIdRow::from(&log_id(1, 2, 9)));
-        let vote = VoteRow::from(&Vote::new_committed(1, 2));
-        let (prev, commit) = (id(), id());
-        let append =
-            Append { vote, prev, follows: true, commit, entries: vec![(10, 300)], blobs: vec![blob] };
-        let appended = [&[16, 0, 1, 2, 1, 1, 1, 2, 9, 1, 1, 1, 2, 9, 1, 10, 0xac, 2][..], &named].concat();
-        let bytes = request(&Request { group: 16, call: Rpc::Append(append) }, []).concat();
-        assert_eq!(bytes[5..], appended);
-        let hashes = vec![[7; 32]];
-        let bytes = request(&Request { group: 16, call: Rpc::BlobsRead { hashes } }, []).concat();
-        assert_eq!(bytes[5..], [&[16, 12, 1][..], &[7; 32]].concat());
-        assert_eq!(response(&Reply::Value(300_u64)), &[1, 0, 0xac, 2][..]);
-        assert_eq!(response(&Done::Refused(Refused::NotLeader(Some(2)))), &[1, 1, 0, 1, 2][..]);
-    }
-
-    #[test]
-    fn fixture_of_a_status_with_and_without_optional_fields() {
+        let id = Some(LogIdRow::from(&log_id(1, 2, 9)));
+        let (vote, entries) = (VoteRow::from(&Vote::new_committed(1, 2)), vec![(10, 300)]);
+        let calls = [
+            Rpc::ReadIndex,
+            Rpc::Propose { command_bytes: 3, blobs: vec![blob.clone()], reads: true },
+            Rpc::Append(Append { vote, prev: id, follows: true, commit: id, entries, blobs: vec![blob] }),
+            Rpc::BlobsRead { hashes: vec![[7; 32]] },
+        ];
         let status = Status {
             group: GroupId::shard(0),
             leader: Some(NodeId(1)),
@@ -320,12 +299,10 @@ mod tests {
             joint: true,
             full: true,
         };
-        let bytes = [1, 0, 16, 1, 1, 1, 2, 1, 9, 1, 9, 0, 0, 1, 1, 1, 1, 1, 9, 0, 1, 1, 1];
-        assert_eq!(response(&Reply::Value(status.clone())), &bytes[..]);
-        let earlier =
-            |lacking: usize| read_response::<Reply<Status>>(&bytes[..bytes.len() - lacking]).unwrap();
-        assert_eq!(earlier(1), Reply::Value(Status { full: false, ..status.clone() }));
-        assert_eq!(earlier(2), Reply::Value(Status { joint: false, full: false, ..status }));
+        let requests = calls.map(|call| fixture::record(&call.clone(), &Request { group: 16, call }));
+        let replies = [Reply::Value(status), Reply::Refused(Refused::NotLeader(Some(2)))];
+        let replies = replies.map(|reply| fixture::record(&reply, &reply));
+        fixture::check("src/tests/fixtures/wire.hex", requests.iter().chain(&replies));
     }
 
     #[test]
@@ -339,9 +316,9 @@ mod tests {
             assert!(read_request(Bytes::copy_from_slice(&whole[..cut])).is_err(), "cut at {cut}");
         }
         let mut newer = whole;
-        newer[0] = 9;
+        newer[3] = 23;
         assert!(read_request(newer.into()).is_err());
         assert!(read_response::<Appended>(&[]).is_err());
-        assert!(read_response::<Appended>(&[1, 99]).is_err());
+        assert!(read_response::<Appended>(&[0x81, 23]).is_err());
     }
 }

@@ -1,12 +1,10 @@
-//! Golden tests for version 1 of the log rows and the snapshot file.
-//!
-//! A failure here means that existing data would become unreadable. A new encoding needs a new
-//! version byte and its own fixture, and these fixtures must stay. `codec` has another fixture for
-//! entries with commands.
+//! Format fixtures of the log rows and the snapshot file. `codec` has another one for entries with
+//! commands.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use estafette_fixture as fixture;
 use estafette_storage::{Batch, Direction, Family, Read, Store};
 use openraft::RaftLogReader;
 use openraft::storage::RaftLogStorage;
@@ -21,8 +19,8 @@ use crate::state::StateMachine;
 use crate::types::{Entry, LogId, Membership, Payload, StoredMembership, Vote};
 use crate::{Node, NodeId};
 
-const ROWS: &str = include_str!("fixtures/rows_1.hex");
-const SNAPSHOT: &str = include_str!("fixtures/snapshot_1.hex");
+const ROWS: &str = "src/tests/fixtures/rows.hex";
+const SNAPSHOT: &str = "src/tests/fixtures/snapshot.hex";
 
 fn id(term: u64, index: u64) -> LogId {
     log_id(term, 1, index)
@@ -83,8 +81,7 @@ async fn written_rows_match_the_fixture() {
     let dir = Folder::new();
     let store = counter::store(dir.path());
     write(&store).await;
-    let rows = dump(&store);
-    assert_eq!(rows, ROWS, "the rows now:\n{rows}");
+    fixture::check(ROWS, dump(&store).lines());
 }
 
 #[tokio::test]
@@ -92,7 +89,7 @@ async fn fixture_rows_are_readable() {
     let dir = tempfile::tempdir().unwrap();
     let store = counter::store(dir.path());
     let mut batch = Batch::new();
-    for line in ROWS.lines().filter(|line| !line.starts_with("hold")) {
+    for line in fixture::read(ROWS).lines().filter(|line| !line.starts_with("hold")) {
         let [name, key, value] = line.splitn(3, ' ').collect::<Vec<_>>().try_into().unwrap();
         let family = Family::ALL.into_iter().find(|family| family.name() == name).unwrap();
         batch.put(family, hex::decode(key).unwrap(), hex::decode(value).unwrap());
@@ -121,11 +118,11 @@ async fn fixture_rows_are_readable() {
     let row = |what| store.read(Family::RaftMeta, &keys::meta(GROUP, what)).unwrap().unwrap();
     assert_eq!(codec::decode_applied(&row(Meta::Applied)).unwrap(), applied());
     assert_eq!(codec::decode_log_id(&row(Meta::Durable)).unwrap(), id(2, 300));
-    // A row with an unknown version is rejected.
-    for line in ROWS.lines().filter(|line| line.starts_with("raft_log")) {
-        let mut newer = hex::decode(line.rsplit(' ').next().unwrap()).unwrap();
-        newer[0] = 2;
-        assert!(codec::decode_entry(1, &newer).is_err() && codec::decode_entry_id(1, &newer).is_err());
+    // A row that is not a record is rejected.
+    for line in fixture::read(ROWS).lines().filter(|line| line.starts_with("raft_log")) {
+        let mut other = hex::decode(line.rsplit(' ').next().unwrap()).unwrap();
+        other[0] = 2;
+        assert!(codec::decode_entry(1, &other).is_err() && codec::decode_entry_id(1, &other).is_err());
     }
 }
 
@@ -170,10 +167,10 @@ async fn a_snapshot_matches_the_fixture() {
     store.apply_batch(batch).unwrap();
     let path = snapshot::write(&from.path().join("snapshots"), GROUP, &state(&store).rows()).unwrap();
     let now = hex::encode(std::fs::read(path).unwrap());
-    assert_eq!(now, SNAPSHOT.trim(), "the snapshot now");
+    fixture::check(SNAPSHOT, [now]);
 
     let path = to.path().join("received");
-    std::fs::write(&path, hex::decode(SNAPSHOT.trim()).unwrap()).unwrap();
+    std::fs::write(&path, hex::decode(fixture::read(SNAPSHOT).trim()).unwrap()).unwrap();
     let reader = snapshot::Reader::open(&path, GROUP).unwrap();
     assert_eq!(reader.applied, applied());
     let other = counter::store(to.path());

@@ -209,9 +209,11 @@ fn newer_format_and_second_opener_are_refused() {
     assert!(
         matches!(Store::open(dir.path(), settings()), Err(Error::NewerFormat { found, known, .. }) if found == known + 1)
     );
-    std::fs::write(dir.path().join("FORMAT"), "1\n").unwrap();
-    let error = Store::open(dir.path(), settings()).unwrap_err();
-    assert!(matches!(error, Error::OlderFormat { found: 1, .. }), "{error}");
+    for older in 1..=3 {
+        std::fs::write(dir.path().join("FORMAT"), format!("{older}\n")).unwrap();
+        let error = Store::open(dir.path(), settings()).unwrap_err();
+        assert!(matches!(error, Error::OlderFormat { found, .. } if found == older), "{error}");
+    }
     std::fs::write(dir.path().join("FORMAT"), "what").unwrap();
     assert!(matches!(Store::open(dir.path(), settings()), Err(Error::Damaged { .. })));
 }

@@ -129,7 +129,7 @@ fn failures_have_their_status() {
         (ApiError::from(estafette_mailbox::Refusal::OverQuota), 422),
         (ApiError::from(estafette_mailstore::Error::NoShard(estafette_types::ShardId(1))), 503),
         (ApiError::from(estafette_mailstore::Error::Raft(estafette_raft::Error::Full)), 503),
-        (ApiError::from(estafette_mailbox::Error::Version(9)), 500),
+        (ApiError::from(estafette_mailbox::Error::Undecodable), 500),
         (ApiError::TooManyFailures, 429),
     ] {
         let words = failure.to_string();

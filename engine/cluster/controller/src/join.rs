@@ -7,38 +7,39 @@
 use crate::init::{authority_of, key_hash};
 use crate::{Error, JoinToken, Membership};
 use bytes::Bytes;
-use estafette_directory::{Actor, Change, FORMAT_FIRST, FORMAT_NEWEST, Origin, Reply};
+use estafette_directory::{Actor, Change, FORMAT_NEWEST, Origin, Reply};
 use estafette_mesh::{BoxFuture, ClusterId, NodeKey, NodeName, PublicKey, request_join};
 use estafette_node::{CERTIFICATE_LIFE, JoinHandler, NodeIdentity, Peers, Settings, may_start};
 use estafette_raft::NodeId;
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode, as_bytes};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-const VERSION: u8 = 1;
 /// How long one member may take to respond.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Holds the key until the join is complete.
 const KEY_FILE: &str = "joining.key";
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct JoinRequest {
-    version: u8,
-    secret: [u8; 32],
-    public_key: [u8; 32],
-    address: String,
-    label: String,
+    /// The highest cluster format that the new node supports.
+    #[n(0)] format: u32,
+    #[cbor(n(1), with = "as_bytes")] secret: [u8; 32],
+    #[cbor(n(2), with = "as_bytes")] public_key: [u8; 32],
+    #[n(3)] address: String,
+    #[n(4)] label: String,
 }
 
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct JoinResponse {
-    version: u8,
-    node: u64,
-    certificate: Vec<u8>,
-    authority: Vec<u8>,
-    peers: Vec<(u64, String)>,
+    #[n(0)] node: u64,
+    #[cbor(n(1), with = "as_bytes")] certificate: Vec<u8>,
+    #[cbor(n(2), with = "as_bytes")] authority: Vec<u8>,
+    #[n(3)] peers: Vec<(u64, String)>,
 }
 
 impl JoinHandler for Membership {
@@ -49,14 +50,10 @@ impl JoinHandler for Membership {
 
 /// Admits a node, or returns the reason for rejecting it.
 async fn admit(peers: &Peers, from: SocketAddr, request: Bytes) -> Result<Bytes, String> {
-    let (join_request, rest) = postcard::take_from_bytes::<JoinRequest>(&request)
-        .ok()
-        .filter(|(join_request, _)| join_request.version == VERSION)
-        .ok_or("the join request is from an incompatible version")?;
-    // The highest format of the new node follows the request, where older members ignore it.
-    let (supported, active) =
-        (postcard::from_bytes(rest).unwrap_or(FORMAT_FIRST), peers.directory().read().format());
-    if supported < active {
+    let join_request: JoinRequest =
+        estafette_record::decode(&request).map_err(|_| "the join request is from an incompatible version")?;
+    let active = peers.directory().read().format();
+    if join_request.format < active {
         return Err(format!(
             "the cluster uses format {active}, which this program does not support; upgrade it"
         ));
@@ -69,7 +66,7 @@ async fn admit(peers: &Peers, from: SocketAddr, request: Bytes) -> Result<Bytes,
             return Err(format!("the cluster cannot admit a node now: {error}"));
         }
     };
-    postcard::to_allocvec(&admitted).map(Bytes::from).map_err(|error| error.to_string())
+    Ok(estafette_record::encode(&admitted).into())
 }
 
 async fn admit_known(
@@ -93,13 +90,7 @@ async fn admit_known(
     let nodes = peers.directory().read().nodes().map(|node| (node.id.0, node.address.clone())).collect();
     peers.sync_nodes();
     tracing::info!(%node, %from, "node admitted");
-    Ok(JoinResponse {
-        version: VERSION,
-        node: node.0,
-        certificate,
-        authority: authority.certificate().to_vec(),
-        peers: nodes,
-    })
+    Ok(JoinResponse { node: node.0, certificate, authority: authority.certificate().to_vec(), peers: nodes })
 }
 
 /// The result of [`join`].
@@ -132,14 +123,13 @@ pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result
     let key = key(data)?;
     let public = key.public_key()?;
     let join_request = JoinRequest {
-        version: VERSION,
+        format: FORMAT_NEWEST,
         secret: token.secret,
         public_key: public.0,
         address,
         label: settings.zone.clone(),
     };
-    let request =
-        Bytes::from(postcard::to_allocvec(&(join_request, FORMAT_NEWEST)).map_err(|_| Error::Token)?);
+    let request = Bytes::from(estafette_record::encode(&join_request));
     let admitted = request_admission(token, request).await?;
     let node = NodeId(admitted.node);
     let peers = admitted.peers.into_iter().map(|(node, address)| (NodeId(node), address)).collect();
@@ -162,7 +152,7 @@ async fn request_admission(token: &JoinToken, request: Bytes) -> Result<JoinResp
             REQUEST_TIMEOUT,
         );
         let error = match join_request.await {
-            Ok(answer) => return postcard::from_bytes(&answer).map_err(|_| Error::Token),
+            Ok(answer) => return estafette_record::decode(&answer).map_err(|_| Error::Token),
             Err(error) => error,
         };
         let is_rejection = matches!(error, estafette_mesh::Error::Refused { .. });

@@ -3,17 +3,18 @@
 use crate::Error;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode, as_bytes};
 
 const TOKEN_PREFIX: &str = "estafette-join-1.";
 
 /// Admits one node: the cluster id, the fingerprint of its CA, member addresses and a single-use secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct JoinToken {
-    pub(crate) cluster: [u8; 16],
-    pub(crate) fingerprint: [u8; 32],
-    pub(crate) secret: [u8; 32],
-    pub(crate) addresses: Vec<String>,
+    #[cbor(n(0), with = "as_bytes")] pub(crate) cluster: [u8; 16],
+    #[cbor(n(1), with = "as_bytes")] pub(crate) fingerprint: [u8; 32],
+    #[cbor(n(2), with = "as_bytes")] pub(crate) secret: [u8; 32],
+    #[n(3)] pub(crate) addresses: Vec<String>,
 }
 
 impl JoinToken {
@@ -23,7 +24,7 @@ impl JoinToken {
 
     /// The token as one line of URL-safe text.
     pub fn text(&self) -> String {
-        format!("{TOKEN_PREFIX}{}", URL_SAFE_NO_PAD.encode(postcard::to_allocvec(self).unwrap_or_default()))
+        format!("{TOKEN_PREFIX}{}", URL_SAFE_NO_PAD.encode(estafette_record::encode(self)))
     }
 
     /// Parses [`JoinToken::text`], ignoring surrounding white space.
@@ -33,7 +34,7 @@ impl JoinToken {
     pub fn parse(text: &str) -> Result<JoinToken, Error> {
         let coded = text.trim().strip_prefix(TOKEN_PREFIX).ok_or(Error::Token)?;
         let bytes = URL_SAFE_NO_PAD.decode(coded).map_err(|_| Error::Token)?;
-        postcard::from_bytes(&bytes).map_err(|_| Error::Token)
+        estafette_record::decode(&bytes).map_err(|_| Error::Token)
     }
 }
 

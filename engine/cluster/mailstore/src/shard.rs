@@ -16,6 +16,7 @@ use estafette_raft::{
     Context, Deadline, Group, GroupClient, GroupRoute, Machine, MachineError, NewBlob, NodeId, Proposal,
     References, RemoteGroup, Retry, Timeouts,
 };
+use estafette_record::AsBytes;
 use estafette_storage::{BlobHash, Family, Read, Transaction};
 use estafette_tickets as tickets;
 use estafette_types::{AccountId, ShardId};
@@ -102,7 +103,7 @@ impl ShardMachine {
             record.take(|recipient| !delivered.contains(&recipient.destination));
             Writer::new(self.shard, tx).record(&record).map_err(|error| fatal(error.into()))?;
         }
-        Ok(pack(&responses).into())
+        Ok(pack(responses).into())
     }
 
     fn queue(
@@ -132,13 +133,14 @@ impl ShardMachine {
     }
 }
 
-fn pack(parts: &[Vec<u8>]) -> Vec<u8> {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_allocvec(parts).unwrap_or_default()
+fn pack(parts: Vec<Vec<u8>>) -> Vec<u8> {
+    estafette_record::encode(&AsBytes(parts))
 }
 
 fn unpack(bytes: &[u8]) -> Result<Vec<Vec<u8>>, MachineError> {
-    postcard::from_bytes(bytes).map_err(|_| MachineError::BadCommand { version: MAILBOXES })
+    estafette_record::decode(bytes)
+        .map(|AsBytes(parts)| parts)
+        .map_err(|_| MachineError::BadCommand { version: MAILBOXES })
 }
 
 fn fatal(error: Error) -> MachineError {
@@ -146,7 +148,9 @@ fn fatal(error: Error) -> MachineError {
         Error::Storage(error) | Error::Mailbox(estafette_mailbox::Error::Storage(error)) => {
             MachineError::Storage(error)
         }
-        Error::Mailbox(estafette_mailbox::Error::Version(version)) => MachineError::BadCommand { version },
+        Error::Mailbox(estafette_mailbox::Error::Undecodable) => {
+            MachineError::BadCommand { version: MAILBOX }
+        }
         Error::Queue(estafette_queue::Error::Storage(error)) => MachineError::Storage(error),
         Error::Queue(estafette_queue::Error::Undecodable { .. }) => {
             MachineError::BadCommand { version: QUEUE }
@@ -218,13 +222,7 @@ impl Machine for ShardMachine {
         Some(References { scope: shard.0, walk: Box::new(walk) })
     }
 
-    fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
-        if queue::read::has_old_entries(rows, self.shard).map_err(|error| fatal(error.into()))? {
-            return Err(MachineError::Inconsistent(
-                "the queue holds mail in the format of an earlier version; \
-                 start that version and let it empty the queue before you upgrade",
-            ));
-        }
+    fn load(&mut self, _: &dyn Read) -> Result<(), MachineError> {
         self.quarantines.forget(self.shard);
         self.watchers.wake_accounts(self.shard);
         self.wakeup.wake(self.shard);
@@ -437,7 +435,7 @@ impl Shards {
                 }
                 whole => whole.take(),
             };
-            let proposal = logged_proposal(of_part.as_ref(), MAILBOXES, &pack(&encoded), blobs.clone());
+            let proposal = logged_proposal(of_part.as_ref(), MAILBOXES, &pack(encoded), blobs.clone());
             let response = self.propose(shard, proposal, Retry::Idempotent, deadline.until_done()).await?;
             let parts = unpack(&response)
                 .map_err(|_| Error::Queue(estafette_queue::Error::Undecodable { what: "a response" }))?;
@@ -571,11 +569,11 @@ mod tests {
 
     /// These bytes exist in Raft logs: never change them.
     #[test]
-    fn commands_of_version_1() {
+    fn commands_keep_their_format() {
         assert_eq!((MAILBOX, QUEUE, MAILBOXES, MESSAGE_LOG, LOGGED), (1, 2, 3, 4, 5));
         let parts = vec![vec![7, 8], Vec::new(), vec![9; 300]];
-        let bytes = [&[3, 2, 7, 8, 0, 0xAC, 2][..], &[9; 300]].concat();
-        assert_eq!(pack(&parts), bytes);
+        let bytes = [&[0x83, 0x42, 7, 8, 0x40, 0x59, 1, 44][..], &[9; 300]].concat();
+        assert_eq!(pack(parts.clone()), bytes);
         assert_eq!(unpack(&bytes).unwrap(), parts);
     }
 

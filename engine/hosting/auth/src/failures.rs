@@ -3,28 +3,23 @@
 //! The counters are commutative: each node batches its own and proposes the sum. A row is the count
 //! of one address and subject in one time window. Rows of expired windows are deleted by the next
 //! command that adds failures.
-//!
-//! Format 1 counted by address alone. Its commands and rows are read as [`Subject::Unspecified`].
 
 use crate::limits::{Pair, Selection, Subject, Tally};
 use crate::pending::Pending;
 use crate::totp::UsedCodes;
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
 use estafette_types::{AccountId, client_network};
 use parking_lot::RwLock;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// The first byte of a command of format 1.
-const ADDRESS_COMMAND: u8 = 1;
 /// The first byte of a [`FailureCommand`]. The value 2 belongs to the anti-spam half of the group.
-const COMMAND_VERSION: u8 = 3;
-const ROW_VERSION: u8 = 1;
+const COMMAND: u8 = 3;
 /// The key prefix of the failure counters.
 const LOGIN_FAILURES: u8 = b'l';
 /// The tags of a subject in a key.
@@ -37,50 +32,35 @@ const COUNTERS_MAX: usize = 1_000_000;
 pub(crate) type Failures = Vec<(Pair, u32)>;
 
 /// Identifies a batch of failed logins, so that its node recognises it in the replica.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct BatchId {
-    pub(crate) node: u64,
+    #[n(0)] pub(crate) node: u64,
     /// The node's clock in ms since 1970. It grows from batch to batch.
-    pub(crate) time_ms: u64,
+    #[n(1)] pub(crate) time_ms: u64,
 }
 
 /// A Raft command that changes the shared counters.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum FailureCommand {
-    /// Adds failed logins. Only older logs have this command.
-    Add {
-        /// The length of a counting window, in milliseconds.
-        window_ms: u64,
-        failures: Failures,
-    },
     /// Deletes counters, which lifts the blocks that rest on them.
-    Reset(Selection),
+    #[n(0)] Reset(#[n(0)] Selection),
     /// Uses the TOTP code of one generator and time step. The response says whether it was unused.
-    UseCode { step: u64, generator: [u8; 16] },
-    /// Adds a node's failed logins, like [`FailureCommand::Add`].
-    AddBatch { id: BatchId, window_ms: u64, failures: Failures },
+    #[n(1)] UseCode { #[n(0)] step: u64, #[cbor(n(1), with = "as_bytes")] generator: [u8; 16] },
+    /// Adds a node's failed logins. `window_ms` is the length of a counting window.
+    #[n(2)] Add { #[n(0)] id: BatchId, #[n(1)] window_ms: u64, #[n(2)] failures: Failures },
 }
 
 impl FailureCommand {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        // Serializing plain values into memory cannot fail. An empty command would be rejected.
-        postcard::to_extend(self, vec![COMMAND_VERSION]).unwrap_or_default()
+        estafette_record::encode_after(&[COMMAND], self)
     }
 
     fn decode(bytes: &[u8]) -> Result<FailureCommand, MachineError> {
-        let decoded = match bytes.split_first() {
-            Some((&COMMAND_VERSION, rest)) => postcard::from_bytes(rest).ok(),
-            Some((&ADDRESS_COMMAND, rest)) => {
-                postcard::from_bytes(rest).ok().map(FailureCommand::of_addresses)
-            }
-            _ => None,
-        };
-        decoded.ok_or(MachineError::BadCommand { version: bytes.first().copied().unwrap_or(0) })
-    }
-
-    fn of_addresses((window_ms, failures): (u64, Vec<(IpAddr, u32)>)) -> FailureCommand {
-        let failures = failures.into_iter().map(|(address, count)| ((address, Subject::Unspecified), count));
-        FailureCommand::Add { window_ms, failures: failures.collect() }
+        estafette_record::decode_after(&[COMMAND], bytes)
+            .ok_or(MachineError::BadCommand { version: bytes.first().copied().unwrap_or(0) })
     }
 }
 
@@ -141,7 +121,6 @@ fn key(window: u64, (address, subject): Pair) -> Vec<u8> {
     };
     let key = Key::new().u8(LOGIN_FAILURES).u64(window).bytes(&six.octets());
     match subject {
-        Subject::Unspecified => key.build(),
         Subject::Account(account) => key.u8(ACCOUNT).u64(account.0).build(),
         Subject::Unknown(hash) => key.u8(UNKNOWN).u64(hash).build(),
     }
@@ -151,15 +130,13 @@ fn parse(key: &[u8], value: &[u8]) -> Option<(u64, Pair, u32)> {
     let (window, rest) = key.get(1..)?.split_first_chunk::<8>()?;
     let (octets, rest) = rest.split_first_chunk::<16>()?;
     let subject = match rest.split_first() {
-        None => Subject::Unspecified,
         Some((&ACCOUNT, id)) => Subject::Account(AccountId(u64::from_be_bytes(id.try_into().ok()?))),
         Some((&UNKNOWN, hash)) => Subject::Unknown(u64::from_be_bytes(hash.try_into().ok()?)),
-        Some(_) => return None,
+        _ => return None,
     };
-    let (version, count) = value.split_first()?;
-    let count = u32::from_be_bytes(count.try_into().ok()?);
+    let count = estafette_record::decode(value).ok()?;
     let address = IpAddr::V6((*octets).into()).to_canonical();
-    (*version == ROW_VERSION).then_some((u64::from_be_bytes(*window), (address, subject), count))
+    Some((u64::from_be_bytes(*window), (address, subject), count))
 }
 
 fn add(windows: &mut Windows, window: u64, failures: Failures, tx: &mut Transaction) {
@@ -176,8 +153,7 @@ fn add(windows: &mut Windows, window: u64, failures: Failures, tx: &mut Transact
         if others + tally.len() >= COUNTERS_MAX && tally.get(pair) == 0 {
             continue;
         }
-        let mut value = vec![ROW_VERSION];
-        value.extend_from_slice(&tally.add(pair, failures).to_be_bytes());
+        let value = estafette_record::encode(&tally.add(pair, failures));
         tx.put(Family::SharedState, key(window, pair), value);
     }
 }
@@ -193,10 +169,7 @@ impl Machine for FailureMachine {
         let command = FailureCommand::decode(command)?;
         let mut replica = self.view.0.write();
         match command {
-            FailureCommand::Add { window_ms, failures } => {
-                add(&mut replica.windows, context.time_ms / window_ms.max(1), failures, tx);
-            }
-            FailureCommand::AddBatch { id, window_ms, failures } => {
+            FailureCommand::Add { id, window_ms, failures } => {
                 add(&mut replica.windows, context.time_ms / window_ms.max(1), failures, tx);
                 replica.last_batches.insert(id.node, id.time_ms);
             }
@@ -244,41 +217,24 @@ mod tests {
     const ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(192, 0, 2, 1));
 
     #[test]
-    fn commands_and_rows_of_format_1_stay_readable() {
-        let failures = vec![((ADDRESS, Subject::Unspecified), 5)];
-        let command = FailureCommand::decode(&[1, 0xe8, 7, 1, 0, 192, 0, 2, 1, 5]).unwrap();
-        assert_eq!(command, FailureCommand::Add { window_ms: 1000, failures });
-        let row = b"l\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0\0\0\0\xff\xff\xc0\0\x02\x01";
-        assert_eq!(parse(row, &[1, 0, 0, 0, 5]), Some((9, (ADDRESS, Subject::Unspecified), 5)));
-    }
-
-    #[test]
     fn commands_and_rows_keep_their_format() {
         let account = AccountId(7);
-        let add = FailureCommand::Add {
-            window_ms: 1000,
-            failures: vec![((ADDRESS, Subject::Account(account)), 5)],
-        };
         let reset = FailureCommand::Reset(Selection { address: None, account: Some(account) });
-        let batch = FailureCommand::AddBatch {
+        let batch = FailureCommand::Add {
             id: BatchId { node: 2, time_ms: 9 },
             window_ms: 1000,
             failures: vec![((ADDRESS, Subject::Account(account)), 5)],
         };
         for (command, bytes) in [
-            (add, &[3, 0, 0xe8, 7, 1, 0, 192, 0, 2, 1, 1, 7, 5][..]),
-            (reset, &[3, 1, 0, 1, 7]),
-            (batch, &[3, 3, 2, 9, 0xe8, 7, 1, 0, 192, 0, 2, 1, 1, 7, 5]),
+(reset, &b"\x03\x82\x00\x82\xf6\x07"[..]),
+(batch, b"\x03\x84\x02\x82\x02\x09\x19\x03\xe8\x81\x82\x82\x82\x00\x44\xc0\x00\x02\x01\x82\x00\x07\x05"),
         ] {
             assert_eq!(command.encode(), bytes);
             assert_eq!(FailureCommand::decode(bytes).unwrap(), command);
             (0..bytes.len()).for_each(|end| assert!(FailureCommand::decode(&bytes[..end]).is_err()));
         }
-        for subject in [Subject::Unspecified, Subject::Account(account), Subject::Unknown(u64::MAX)] {
-            assert_eq!(
-                parse(&key(9, (ADDRESS, subject)), &[1, 0, 0, 0, 5]),
-                Some((9, (ADDRESS, subject), 5))
-            );
+        for subject in [Subject::Account(account), Subject::Unknown(u64::MAX)] {
+            assert_eq!(parse(&key(9, (ADDRESS, subject)), &[5]), Some((9, (ADDRESS, subject), 5)));
         }
     }
 }

@@ -14,8 +14,8 @@
 
 use crate::Settings;
 use estafette_directory::Login;
+use estafette_record::{Decode, Encode};
 use estafette_types::AccountId;
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -24,16 +24,16 @@ const LAST_ADDRESS: IpAddr = IpAddr::V6(Ipv6Addr::from_bits(u128::MAX));
 /// The length of the IPv6 prefix that one customer usually gets at most (RFC 6177).
 pub const SITE_PREFIX_BITS: u32 = 48;
 
-/// The target of a login attempt. The order of the variants is part of the Raft log format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// The target of a login attempt.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[cbor(flat)]
 pub enum Subject {
-    /// Not recorded: the counters of format 1 have only an address.
-    Unspecified,
     /// An account, under any of its login names.
-    Account(AccountId),
+    #[n(0)] Account(#[n(0)] AccountId),
     /// The hash of a login name that does not exist. It is limited like an account, so that a block
     /// does not reveal which names exist.
-    Unknown(u64),
+    #[n(1)] Unknown(#[n(0)] u64),
 }
 
 impl Subject {
@@ -48,7 +48,7 @@ impl Subject {
     pub fn account(self) -> Option<AccountId> {
         match self {
             Subject::Account(account) => Some(account),
-            Subject::Unspecified | Subject::Unknown(_) => None,
+            Subject::Unknown(_) => None,
         }
     }
 }
@@ -57,10 +57,11 @@ impl Subject {
 pub(crate) type Pair = (IpAddr, Subject);
 
 /// Selects counters. An absent field matches all.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Selection {
-    pub(crate) address: Option<IpAddr>,
-    pub(crate) account: Option<AccountId>,
+    #[n(0)] pub(crate) address: Option<IpAddr>,
+    #[n(1)] pub(crate) account: Option<AccountId>,
 }
 
 /// Failure counters, indexed by address and by subject.
@@ -116,8 +117,9 @@ impl Tally {
     }
 
     fn subjects_of(&self, address: IpAddr) -> impl Iterator<Item = Subject> {
-        let pairs =
-            self.counts.range((address, Subject::Unspecified)..=(address, Subject::Unknown(u64::MAX)));
+        let pairs = self
+            .counts
+            .range((address, Subject::Account(AccountId(0)))..=(address, Subject::Unknown(u64::MAX)));
         pairs.map(|((_, subject), _)| *subject)
     }
 
@@ -199,10 +201,8 @@ pub(crate) fn blocks(tallies: &[&Tally], settings: &Settings) -> Vec<Block> {
             failures: *count,
         },
     );
-    let is_in_force = |block: &Block| {
-        block.subject != Some(Subject::Unspecified)
-            && !block.address.is_some_and(|address| settings.exempt_networks.contain(address))
-    };
+    let is_in_force =
+        |block: &Block| !block.address.is_some_and(|address| settings.exempt_networks.contain(address));
     of_addresses.chain(of_subjects).chain(of_pairs).filter(is_in_force).collect()
 }
 

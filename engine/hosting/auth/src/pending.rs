@@ -59,7 +59,7 @@ impl Authenticator {
         pending.batch = BatchId { node: self.peers.id().0, time_ms };
         pending.proposed = std::mem::take(&mut pending.collected);
         let failures = pending.proposed.iter().collect();
-        Some(FailureCommand::AddBatch { id: pending.batch, window_ms: self.window_ms(), failures })
+        Some(FailureCommand::Add { id: pending.batch, window_ms: self.window_ms(), failures })
     }
 
     pub(crate) async fn propose(&self, command: &FailureCommand) -> Result<(), estafette_raft::Error> {

@@ -10,6 +10,7 @@ use crate::Error;
 use crate::format::{self, Entries, Id, PackId, VERSION};
 use crate::repository::{DAMAGED, INDEX, PACKS, Repository};
 use crate::run::{parallel, random, threads};
+use estafette_record::AsBytes;
 use estafette_storage::{Batch, Direction, Family, Key, Read, Settings, Store};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -183,7 +184,7 @@ impl Cache {
         for (id, _) in entries {
             batch.put(CACHE, key(ITEM, id), [self.packs_of(id)?.as_flattened(), pack].concat());
         }
-        batch.put(CACHE, key(ENTRIES, pack), format::encode(VERSION, entries));
+        batch.put(CACHE, key(ENTRIES, pack), format::encode(VERSION, &AsBytes(entries.clone())));
         batch.put(CACHE, key(KNOWN, pack), [u8::from(is_usable)]);
         self.known.insert(*pack, is_usable);
         Ok(self.store.apply_batch(batch)?)
@@ -206,7 +207,11 @@ impl Cache {
     pub(crate) fn entries(&self, pack: &PackId) -> Result<Entries, Error> {
         let lost =
             || Error::file(self.store.dir())(std::io::Error::other("this cache is damaged: delete it"));
-        self.store.read(CACHE, &key(ENTRIES, pack))?.and_then(|row| format::decode(&row)).ok_or_else(lost)
+        self.store
+            .read(CACHE, &key(ENTRIES, pack))?
+            .and_then(|row| format::decode(&row))
+            .map(|AsBytes(entries)| entries)
+            .ok_or_else(lost)
     }
 
     /// Whether a chunk was complete in one of `backups`.

@@ -55,6 +55,12 @@ pub enum Error {
     /// An object was written by a newer version.
     #[error("{0} has a newer format; use the version of Estafette that wrote it")]
     Newer(String),
+    /// An object was written by an older version, whose format is no longer read.
+    #[error(
+        "{0} has an older format; restore it with the version of Estafette that wrote it, \
+         and use an empty location for new backups"
+    )]
+    Older(String),
     /// The job ran, and listed its problems in its result.
     #[error("{0}")]
     Problems(String),

@@ -3,21 +3,22 @@
 //! | object | content, after the version byte |
 //! | --- | --- |
 //! | `packs/ID` | items, each a flag (1 for a node, 0 for a blob) and a field |
-//! | `index/ID` | postcard: the pack's ID, and the ID and length of each of its items |
-//! | `backups/NAME` | postcard: a [`Manifest`] |
-//! | `checks/NAME` | postcard: a [`Check`] |
+//! | `index/ID` | the pack's ID, and the ID and length of each of its items |
+//! | `backups/NAME` | a [`Manifest`] |
+//! | `checks/NAME` | a [`Check`] |
 //!
 //! A *field* is a length (u32 LE) and that many bytes. A node is a tag and then IDs, rows or parts. A
 //! row is three fields: its key, its value, and the ID of its blob or nothing.
 
+use crate::Error;
 use bytes::Bytes;
+use estafette_record::{AsBytes, Decode, Encode, as_bytes};
 use estafette_storage::Family;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::ops::Range;
 
-pub(crate) const VERSION: u8 = 1;
+/// The first byte of every object. An object with another version is refused.
+pub(crate) const VERSION: u8 = 2;
 /// The maximum size of an item.
 pub(crate) const ITEM_MAX_BYTES: u64 = 1 << 30;
 pub(crate) const LIST: u8 = 1;
@@ -34,42 +35,45 @@ pub(crate) type PackId = [u8; 16];
 pub(crate) type Entries = Vec<(Id, u32)>;
 
 /// The root of one backup.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub(crate) struct Manifest {
-    pub(crate) id: String,
-    pub(crate) time_ms: u64,
-    pub(crate) duration_ms: u64,
-    pub(crate) scheduled: bool,
-    pub(crate) accounts: u64,
-    pub(crate) messages: u64,
-    pub(crate) bytes: u64,
-    pub(crate) written_bytes: u64,
+    #[n(0)] pub(crate) id: String,
+    #[n(1)] pub(crate) time_ms: u64,
+    #[n(2)] pub(crate) duration_ms: u64,
+    #[n(3)] pub(crate) scheduled: bool,
+    #[n(4)] pub(crate) accounts: u64,
+    #[n(5)] pub(crate) messages: u64,
+    #[n(6)] pub(crate) bytes: u64,
+    #[n(7)] pub(crate) written_bytes: u64,
     /// The format of the store from which the rows come.
-    pub(crate) store_format: u64,
+    #[n(8)] pub(crate) store_format: u64,
     /// The node that lists the parts. The first part is the directory.
-    pub(crate) parts: Id,
+    #[cbor(n(9), with = "as_bytes")] pub(crate) parts: Id,
 }
 
 /// The outcome of the latest verification of a backup.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub(crate) struct Check {
-    pub(crate) id: String,
-    pub(crate) time_ms: u64,
-    pub(crate) is_intact: bool,
+    #[n(0)] pub(crate) id: String,
+    #[n(1)] pub(crate) time_ms: u64,
+    #[n(2)] pub(crate) is_intact: bool,
 }
 
 /// The rows of one key range.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct Part {
     /// The account's address, or a description.
-    pub(crate) name: String,
+    #[n(0)] pub(crate) name: String,
     /// The name of the column family.
-    pub(crate) family: String,
-    pub(crate) range: Range<Vec<u8>>,
+    #[n(1)] pub(crate) family: String,
+    #[cbor(n(2), with = "as_bytes")] pub(crate) range: Range<Vec<u8>>,
     /// The ID and creation time of the account. Its keys are stored without the start of the range,
     /// so that a migration to another shard changes no chunk.
-    pub(crate) account: Option<(u64, u64)>,
-    pub(crate) root: Id,
+    #[n(3)] pub(crate) account: Option<(u64, u64)>,
+    #[cbor(n(4), with = "as_bytes")] pub(crate) root: Id,
 }
 
 impl Part {
@@ -124,7 +128,7 @@ impl Node<'_> {
                 Some(ids.as_chunks()).filter(|(_, rest)| rest.is_empty()).map(|(ids, _)| Node::List(ids))
             }
             (&ROWS, rows) => Record::read_all(rows).map(Node::Rows),
-            (&PARTS, parts) => postcard::from_bytes(parts).ok().map(Node::Parts),
+            (&PARTS, parts) => estafette_record::decode(parts).ok().map(Node::Parts),
             _ => None,
         }
     }
@@ -170,14 +174,22 @@ fn field<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(field)
 }
 
-/// Encodes a value after a version or a tag.
-pub(crate) fn encode(first: u8, value: &impl Serialize) -> Vec<u8> {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(value, vec![first]).unwrap_or_default()
+/// Refuses an object that another version of the program wrote.
+pub(crate) fn check_version(object: &str, content: &[u8]) -> Result<(), Error> {
+    match content.first() {
+        Some(version) if *version > VERSION => Err(Error::Newer(object.to_owned())),
+        Some(1..VERSION) => Err(Error::Older(object.to_owned())),
+        _ => Ok(()),
+    }
 }
 
-pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes.strip_prefix(&[VERSION])?).ok()
+/// Encodes a value after a version or a tag.
+pub(crate) fn encode(first: u8, value: &impl Encode<()>) -> Vec<u8> {
+    estafette_record::encode_after(&[first], value)
+}
+
+pub(crate) fn decode<T: estafette_record::Record>(bytes: &[u8]) -> Option<T> {
+    estafette_record::decode_after(&[VERSION], bytes)
 }
 
 /// Parses bytes as each kind of object and node, and returns the number of kinds that they fit. This
@@ -190,7 +202,7 @@ pub fn parse_any(bytes: &[u8]) -> usize {
         nodes > 0 || Node::parse(bytes).is_some(),
         decode::<Manifest>(bytes).is_some(),
         decode::<Check>(bytes).is_some(),
-        decode::<(PackId, Entries)>(bytes).is_some(),
+        decode::<AsBytes<(PackId, Entries)>>(bytes).is_some(),
     ];
     fits.into_iter().filter(|fits| *fits).count()
 }
@@ -199,9 +211,17 @@ pub fn parse_any(bytes: &[u8]) -> usize {
 mod tests {
     use super::*;
 
+    #[test]
+    fn other_versions_are_refused_and_are_not_damage() {
+        for (version, words) in [(1, "backups/a has an older format"), (VERSION + 1, "has a newer format")] {
+            let error = check_version("backups/a", &[version]).unwrap_err();
+            assert!(!error.is_damage() && error.to_string().contains(words), "{error}");
+        }
+    }
+
     /// Repositories outlive versions of the program: never change these bytes.
     #[test]
-    fn objects_of_version_one() {
+    fn objects_keep_their_format() {
         let record = Record { key: b"k", value: b"vv", blob: Some([7; 32]) };
         let mut chunk = vec![ROWS];
         record.write(&mut chunk);
@@ -211,15 +231,15 @@ mod tests {
 
         let mut pack = vec![VERSION];
         put_item(&mut pack, false, &[b"ma", b"il"]);
-        assert_eq!(pack, b"\x01\0\x04\0\0\0mail");
+        assert_eq!(pack, b"\x02\0\x04\0\0\0mail");
         put_item(&mut pack, true, &[b"mail"]);
         let found = items(&pack.into()).unwrap();
         assert!(!found[blake3::hash(b"mail").as_bytes()].0 && found[&node_id(b"mail")].0);
 
-        let bytes = [&b"\x01\x01b\x02\x03\x01\x04\x05\x06\x07\x08"[..], &[9; 32]].concat();
+        let bytes = [&b"\x02\x8a\x61b\x02\x03\xf5\x04\x05\x06\x07\x08\x58\x20"[..], &[9; 32]].concat();
         let manifest: Manifest = decode(&bytes).unwrap();
         assert_eq!((manifest.time_ms, manifest.messages, manifest.store_format), (2, 5, 8));
-        let parts = [&b"\x03\x01\x01n\x03row\x01a\x01b\x01\x05\x06"[..], &[9; 32]].concat();
+        let parts = [&b"\x03\x81\x85\x61n\x63row\x82\x41a\x41b\x82\x05\x06\x58\x20"[..], &[9; 32]].concat();
         let Some(Node::Parts(parts)) = Node::parse(&parts) else { panic!("no parts") };
         assert_eq!((parts[0].family(), parts[0].prefix()), (Some(Family::Row), &b"a"[..]));
     }

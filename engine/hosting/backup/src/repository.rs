@@ -12,9 +12,9 @@ use crate::target::{Listed, Target, UNFINISHED};
 use crate::{Error, Settings};
 use estafette_api_types as wire;
 use estafette_egress::Net;
+use estafette_record::{AsBytes, Record};
 use estafette_storage::now_ms;
 use parking_lot::Mutex;
-use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -234,14 +234,12 @@ impl Repository {
 
     fn read(&self, object: &str) -> Result<Vec<u8>, Error> {
         let plain = self.key.open(&self.get(object)?).map_err(|error| Error::corrupt(object, error))?;
-        match plain.first() {
-            Some(version) if *version > VERSION => Err(Error::Newer(object.to_owned())),
-            _ => Ok(plain),
-        }
+        format::check_version(object, &plain)?;
+        Ok(plain)
     }
 
     /// Reads an object that states its own name, so that objects cannot be swapped.
-    fn decode<T: DeserializeOwned>(&self, object: &str, is_it: impl Fn(&T) -> bool) -> Result<T, Error> {
+    fn decode<T: Record>(&self, object: &str, is_it: impl Fn(&T) -> bool) -> Result<T, Error> {
         let value = format::decode(&self.read(object)?).filter(is_it);
         value.ok_or_else(|| Error::corrupt(object, "unexpected content"))
     }
@@ -253,11 +251,12 @@ impl Repository {
     }
 
     pub(crate) fn index(&self, pack: &PackId) -> Result<Entries, Error> {
-        Ok(self.decode(&object(INDEX, pack), |index: &(PackId, Entries)| index.0 == *pack)?.1)
+        let is_it = |AsBytes((id, _)): &AsBytes<(PackId, Entries)>| id == pack;
+        self.decode(&object(INDEX, pack), is_it).map(|AsBytes((_, entries))| entries)
     }
 
     pub(crate) fn write_index(&self, pack: &PackId, entries: &Entries) -> Result<(), Error> {
-        self.write(&object(INDEX, pack), &format::encode(VERSION, &(pack, entries)))
+        self.write(&object(INDEX, pack), &format::encode(VERSION, &AsBytes((*pack, entries.clone()))))
     }
 
     /// Lists the backups, newest first. A check without its manifest shows a lost backup.

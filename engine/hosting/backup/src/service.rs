@@ -3,7 +3,6 @@
 //! Jobs run one at a time, in order, on a blocking thread. Requests that name no repository go to the
 //! *home node*: the reachable node with the lowest ID that has a repository in its settings.
 
-use crate::format::{self, VERSION};
 use crate::prune::{Retention, prune};
 use crate::repository::Environment;
 use crate::run::{Progress, Run, random};
@@ -410,7 +409,7 @@ fn log(job: &Job, result: &Result<(), Error>) {
 impl RequestHandler for Backups {
     fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
         Box::pin(async move {
-            let result = match format::decode(&request) {
+            let result = match postcard::from_bytes(&request).ok() {
                 Some(Request::Call(json)) => match serde_json::from_str(&json) {
                     Ok(call) => self.answer(call).await,
                     Err(_) => return Bytes::new(),
@@ -420,7 +419,7 @@ impl RequestHandler for Backups {
             };
             let response: Response =
                 result.map(Into::into).map_err(|error| (error.code().to_owned(), error.to_string()));
-            format::encode(VERSION, &response).into()
+            postcard::to_allocvec(&response).unwrap_or_default().into()
         })
     }
 }

@@ -4,7 +4,7 @@
 //! deleted during a backup stay readable. The snapshot of another node expires unless it is renewed.
 
 use crate::Error;
-use crate::format::{self, ITEM_MAX_BYTES, Id, Record, VERSION};
+use crate::format::{ITEM_MAX_BYTES, Id, Record};
 use crate::run::random;
 use bytes::Bytes;
 use estafette_mailstore::MailStore;
@@ -46,10 +46,10 @@ pub(crate) enum Request {
 pub(crate) type Response = Result<ByteBuf, (String, String)>;
 
 pub(crate) async fn call(mail: &MailStore, node: NodeId, request: &Request) -> Result<Vec<u8>, Error> {
-    let request = vec![format::encode(VERSION, request).into()];
+    let request = vec![postcard::to_allocvec(request).unwrap_or_default().into()];
     let call = mail.peers().network().call(node, Service::Backup, Channel::Bulk, request);
     let response = tokio::time::timeout(CALL_TIMEOUT, call).await.ok().and_then(Result::ok);
-    match response.and_then(|bytes| format::decode::<Response>(&bytes)) {
+    match response.and_then(|bytes| postcard::from_bytes::<Response>(&bytes).ok()) {
         Some(response) => {
             response.map(ByteBuf::into_vec).map_err(|(code, message)| Error::Remote { code, message })
         }

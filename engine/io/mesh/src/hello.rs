@@ -15,8 +15,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 /// The first byte of the body.
 const LAYOUT: u8 = 1;
 
-/// The protocol versions that this build supports. Version 2 added the service byte to streams.
-pub const VERSIONS: Versions = Versions { lowest: 2, highest: 2 };
+/// The protocol versions that this build supports. They cover the encoding of all messages.
+pub const VERSIONS: Versions = Versions { lowest: 3, highest: 3 };
 
 /// An inclusive range of protocol versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -171,6 +171,12 @@ mod tests {
     }
 
     #[test]
+    fn a_peer_without_numbered_fields_is_refused() {
+        let older = Hello { versions: Versions { lowest: 2, highest: 2 }, ..hello() };
+        assert!(Hello::decode(&older.encode(), VERSIONS).unwrap_err().contains("no common protocol version"));
+    }
+
+    #[test]
     fn the_highest_common_version_is_chosen() {
         let body = hello().encode();
         for (lowest, highest, version) in [(1, 1, 1), (1, 9, 3), (3, 3, 3), (2, 2, 2)] {
@@ -202,7 +208,7 @@ mod tests {
                 body[..5].copy_from_slice(&[1, 0, 0, 0, 9]);
             }
             if let Ok((hello, version)) = Hello::decode(&body, VERSIONS) {
-                prop_assert_eq!(version, 2);
+                prop_assert_eq!(version, 3);
                 let again = hello.encode();
                 prop_assert_eq!(&again[..], &body[..again.len()]);
             }

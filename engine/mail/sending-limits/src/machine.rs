@@ -7,53 +7,52 @@
 use crate::usage::{Counts, DAY_MS, Subject, Usage};
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
+use estafette_record::{Decode, Encode, decode, decode_after, encode, encode_after};
 use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
 use estafette_types::{AccountId, DomainId};
 use parking_lot::{RwLock, RwLockReadGuard};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// The first byte of this machine's commands. A new format needs a new variant of [`Command`].
+/// The first byte of this machine's commands.
 const COMMAND: u8 = 9;
-const ROW_VERSION: u8 = 1;
 /// The first byte of this machine's keys.
 const PREFIX: u8 = b'~';
 
 /// The counts of one node since its previous batch.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Batch {
-    pub(crate) node: u64,
+    #[n(0)] pub(crate) node: u64,
     /// The node's clock in ms since 1970. It also identifies the batch among those of the node.
-    pub(crate) time_ms: u64,
-    pub(crate) counts: BTreeMap<Subject, Counts>,
+    #[n(1)] pub(crate) time_ms: u64,
+    #[n(2)] pub(crate) counts: BTreeMap<Subject, Counts>,
 }
 
-/// The order of the variants and their fields is the log format.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Command {
-    Add(Batch),
+    #[n(0)] Add(#[n(0)] Batch),
     /// Removes the last 24 hours of an account, also from the usage of its domain.
-    Forget {
-        account: AccountId,
-        domain: Option<DomainId>,
-    },
+    #[n(1)] Forget { #[n(0)] account: AccountId, #[n(1)] domain: Option<DomainId> },
 }
 
 impl Command {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        // Serializing plain values into memory cannot fail. An empty command would be rejected.
-        postcard::to_extend(self, vec![COMMAND]).unwrap_or_default()
+        encode_after(&[COMMAND], self)
     }
 }
 
-/// The value of a row. The order of the variants and their fields is the row format.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The value of a row.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 enum Row {
-    Usage(Subject, Usage),
+    #[n(0)] Usage(#[n(0)] Subject, #[n(1)] Usage),
     /// A node, and the time of its last batch.
-    LastBatch(u64, u64),
+    #[n(1)] LastBatch(#[n(0)] u64, #[n(1)] u64),
 }
 
 fn usage_key(subject: Subject) -> Vec<u8> {
@@ -166,10 +165,6 @@ impl UsageMachine {
     }
 }
 
-fn decode<'a, T: Deserialize<'a>>(first: u8, bytes: &'a [u8]) -> Option<T> {
-    postcard::from_bytes(bytes.strip_prefix(&[first])?).ok()
-}
-
 impl Machine for UsageMachine {
     fn apply(
         &mut self,
@@ -178,12 +173,12 @@ impl Machine for UsageMachine {
         _: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        let command = decode(COMMAND, command).ok_or(MachineError::BadCommand { version: COMMAND })?;
+        let command =
+            decode_after(&[COMMAND], command).ok_or(MachineError::BadCommand { version: COMMAND })?;
         let writes = self.view.0.write().apply(command);
         for (key, row) in writes {
-            match row.map(|row| postcard::to_extend(&row, vec![ROW_VERSION])) {
-                Some(Ok(value)) => tx.put(Family::SharedState, key, value),
-                Some(Err(_)) => return Err(MachineError::Inconsistent("a row of usage cannot be encoded")),
+            match row {
+                Some(row) => tx.put(Family::SharedState, key, encode(&row)),
                 None => tx.delete(Family::SharedState, key),
             }
         }
@@ -199,7 +194,7 @@ impl Machine for UsageMachine {
         for row in rows.scan(Family::SharedState, Key::new().u8(PREFIX).range(), Direction::Forward)? {
             let row = row?;
             let bad = || MachineError::BadRow { family: Family::SharedState, key: row.key.to_vec() };
-            state.insert(decode(ROW_VERSION, &row.value).ok_or_else(bad)?);
+            state.insert(decode(&row.value).ok().ok_or_else(bad)?);
         }
         *self.view.0.write() = state;
         Ok(())
@@ -250,15 +245,17 @@ mod tests {
     #[test]
     fn commands_and_rows_keep_their_format() {
         let forget = Command::Forget { account: AccountId(7), domain: Some(DomainId(3)) };
-        for (command, bytes) in
-            [(batch(1, 5, ACCOUNT), &[9, 0, 1, 5, 1, 0, 7, 1, 2, 3, 4, 5][..]), (forget, &[9, 1, 7, 1, 3])]
-        {
+        for (command, bytes) in [
+            (batch(1, 5, ACCOUNT), &[9, 0x82, 0, 0x83, 1, 5, 0xa1, 0x82, 0, 7, 0x85, 1, 2, 3, 4, 5][..]),
+            (forget, &[9, 0x83, 1, 7, 3]),
+        ] {
             assert_eq!(command.encode(), bytes);
-            assert_eq!(decode(COMMAND, bytes), Some(command));
-            (0..bytes.len()).for_each(|end| assert_eq!(decode::<Command>(COMMAND, &bytes[..end]), None));
+            assert_eq!(decode_after(&[COMMAND], bytes), Some(command));
+            (0..bytes.len())
+                .for_each(|end| assert_eq!(decode_after::<Command>(&[COMMAND], &bytes[..end]), None));
         }
-        let usage = decode(ROW_VERSION, &[1, 0, 0, 7, 1, 0, 1, 2, 3, 4, 5, 0]);
-        let last = decode(ROW_VERSION, &[1, 1, 1, 5]);
+        let usage = decode(&[0x83, 0, 0x82, 0, 7, 0x82, 0xa1, 0, 0x85, 1, 2, 3, 4, 5, 0xa0]).ok();
+        let last = decode(&[0x83, 1, 1, 5]).ok();
         let rows = [(b"~a\0\0\0\0\0\0\0\x07".to_vec(), usage), (b"~n\0\0\0\0\0\0\0\x01".to_vec(), last)];
         assert_eq!(State::default().apply(batch(1, 5, ACCOUNT)), rows);
     }

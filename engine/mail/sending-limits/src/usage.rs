@@ -5,8 +5,8 @@
 //! than its name says. These types are stored in rows and in the Raft log.
 
 use estafette_directory::SendingLimit;
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 const SLOT_MS: u64 = 5 * 60 * 1000;
@@ -17,27 +17,30 @@ pub(crate) const DAY_MS: u64 = DAY_SLOTS * SLOT_MS;
 pub(crate) const HISTORY_DAYS: u64 = 100;
 
 /// Whose mail is counted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[cbor(flat)]
 pub enum Subject {
     /// The mail that an account submits.
-    Account(AccountId),
+    #[n(0)] Account(#[n(0)] AccountId),
     /// The mail that all accounts of a domain submit.
-    Domain(DomainId),
+    #[n(1)] Domain(#[n(0)] DomainId),
 }
 
 /// Counts of mail to other servers.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Counts {
     /// Messages with at least one remote recipient.
-    pub messages: u32,
+    #[n(0)] pub messages: u32,
     /// Their remote recipients.
-    pub recipients: u32,
+    #[n(1)] pub recipients: u32,
     /// The recipients that the sending account had not written to before.
-    pub new_recipients: u32,
+    #[n(2)] pub new_recipients: u32,
     /// The recipients that were refused permanently.
-    pub bounces: u32,
+    #[n(3)] pub bounces: u32,
     /// The first-time recipients of messages whose content scored as spam.
-    pub spam_recipients: u32,
+    #[n(4)] pub spam_recipients: u32,
 }
 
 impl Counts {
@@ -92,12 +95,13 @@ impl Activity {
 }
 
 /// The history of one [`Subject`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Usage {
     /// By slot number since 1970.
-    slots: BTreeMap<u64, Counts>,
+    #[n(0)] slots: BTreeMap<u64, Counts>,
     /// The first-time recipients of expired slots, by day since 1970.
-    days: BTreeMap<u64, u32>,
+    #[n(1)] days: BTreeMap<u64, u32>,
 }
 
 impl Usage {

@@ -7,42 +7,46 @@
 use crate::bayes::LEVELS;
 use crate::explain::score_reason;
 use crate::stages::{BULK, BULK_STRICT};
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt::{self, Display, Write as _};
 
 /// The influence of a stage result on the verdict.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, Encode, Decode)]
 #[serde(rename_all = "snake_case", tag = "effect", content = "points")]
+#[cbor(flat)]
 pub enum Effect {
     /// The result is informational.
-    Nothing,
+    #[n(0)] Nothing,
     /// The value is added to the spam score. A negative value indicates ham.
     #[serde(rename = "points")]
-    Score(f64),
+    #[n(1)] Score(#[n(0)] f64),
     /// The message is ham, regardless of its score and of later stages.
-    Allow,
+    #[n(2)] Allow,
     /// The message is spam, regardless of its score and of later stages.
-    Deny,
+    #[n(3)] Deny,
     /// The message contains a virus. No allowlist overrides this.
-    Virus,
+    #[n(4)] Virus,
     /// The stage failed or timed out, and adds no score.
-    Failed,
+    #[n(5)] Failed,
     /// The value is added to the spam score, up to half of the threshold. The classifier gives this
     /// while it has too little training data to decide alone.
-    Provisional(f64),
+    #[n(6)] Provisional(#[n(0)] f64),
 }
 
 /// The result of one stage.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, Encode, Decode)]
 pub struct StageResult {
     /// The name of the stage.
-    pub stage: String,
+    #[n(0)] pub stage: String,
     /// The influence on the verdict.
     #[serde(flatten)]
-    pub effect: Effect,
+    #[n(1)] pub effect: Effect,
     /// What the stage observed, as a clause in lower case.
     #[serde(rename = "says")]
-    pub description: String,
+    #[n(2)] pub description: String,
 }
 
 /// The policy that applies to one recipient and one message, after inheritance.
@@ -112,33 +116,36 @@ impl Default for EffectivePolicy {
 }
 
 /// The classification of a message for one recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 #[serde(rename_all = "snake_case")]
+#[cbor(index_only)]
 pub enum Class {
     /// Legitimate mail.
     #[serde(rename = "good")]
-    Ham,
+    #[n(0)] Ham,
     /// Spam, which is handled as the recipient's policy says.
-    Spam,
+    #[n(1)] Spam,
     /// Malware, which is always quarantined.
-    Virus,
+    #[n(2)] Virus,
 }
 
 /// The classification for one recipient, with its reason.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, Encode, Decode)]
 pub struct Verdict {
     /// The classification.
-    pub class: Class,
+    #[n(0)] pub class: Class,
     /// The total spam score.
     #[serde(rename = "points")]
-    pub score: f64,
+    #[n(1)] pub score: f64,
     /// The score at which a message is spam.
-    pub threshold: f64,
+    #[n(2)] pub threshold: f64,
     /// The stage that decided alone, or `None` if the score decided.
-    pub decided_by: Option<String>,
+    #[n(3)] pub decided_by: Option<String>,
     /// The reason, as a clause in lower case. For spam, it starts with the decisive observation.
     #[serde(rename = "because")]
-    pub reason: String,
+    #[n(4)] pub reason: String,
 }
 
 /// The name of the stage whose score is scaled by [`LEVELS`].

@@ -3,7 +3,7 @@
 //!
 //! Events are appended to segments. A segment is one file and one Raft proposal. Its random name
 //! makes the proposal idempotent, so a segment must not grow after it was taken. A record consists
-//! of a version byte, a length, a CRC-32C, and the events of one write.
+//! of a length, a CRC-32C, and the events of one write.
 //!
 //! The journal never calls fsync and never causes mail to be rejected. If a file cannot be written,
 //! its segment is kept in memory only.
@@ -19,7 +19,6 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-const RECORD_VERSION: u8 = 1;
 /// The initial capacity of a record buffer.
 const RECORD_USUAL_BYTES: usize = 2048;
 /// The size at which a segment is closed, far below the size limit of a proposal.
@@ -178,21 +177,21 @@ fn number_and_name(path: &Path) -> Option<(u64, u64)> {
 }
 
 fn record(events: &[Event]) -> Vec<u8> {
-    // Serializing these types into a vector cannot fail.
-    let events = postcard::to_extend(events, Vec::with_capacity(RECORD_USUAL_BYTES)).unwrap_or_default();
-    let length = u32::try_from(events.len()).unwrap_or(u32::MAX);
-    [&[RECORD_VERSION][..], &length.to_le_bytes(), &crc32c::crc32c(&events).to_le_bytes(), &events].concat()
+    let mut bytes = Vec::with_capacity(RECORD_USUAL_BYTES);
+    estafette_record::encode_into(events, &mut bytes);
+    let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
+    [&length.to_le_bytes()[..], &crc32c::crc32c(&bytes).to_le_bytes(), &bytes].concat()
 }
 
 /// Returns `None` at the end of the input, and for a truncated or corrupt record.
 fn take_record(bytes: &mut &[u8]) -> Option<Vec<Event>> {
-    let (length, rest) = bytes.strip_prefix(&[RECORD_VERSION])?.split_first_chunk()?;
+    let (length, rest) = bytes.split_first_chunk()?;
     let (sum, rest) = rest.split_first_chunk()?;
     let (events, rest) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
     if crc32c::crc32c(events) != u32::from_le_bytes(*sum) {
         return None;
     }
-    let events = postcard::from_bytes(events).ok()?;
+    let events = estafette_record::decode(events).ok()?;
     *bytes = rest;
     Some(events)
 }
@@ -202,7 +201,7 @@ mod tests {
     use super::*;
 
     fn event(bytes: usize) -> Vec<Event> {
-        vec![Event::Traced { id: "id".to_owned(), trace: vec![7; bytes] }]
+        vec![Event::ComplaintWithdrawn(7, "x".repeat(bytes))]
     }
 
     fn all(journal: &Journal) -> Vec<(u64, Vec<Event>)> {

@@ -6,7 +6,7 @@ use super::stats::count_lost;
 use crate::Antispam;
 use crate::state::encode_command;
 use estafette_raft::{Error, Proposal};
-use estafette_spam_checks::state::{Batch, CampaignCopy, CampaignHit, CampaignRef, Event};
+use estafette_spam_checks::state::{Batch, CampaignCopy, CampaignRef, Event};
 use estafette_storage::now_ms;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -85,7 +85,7 @@ impl Antispam {
     fn rematch_campaigns(&self, events: &mut [Event]) {
         let limits = self.limits();
         for event in events {
-            if let Event::Counted(CampaignCopy { of, .. }) | Event::Delivered(CampaignHit { of, .. }) = event
+            if let Event::Counted(CampaignCopy { of, .. }) = event
                 && let CampaignRef::New(checksums) = of
                 && let Some((campaign, _)) =
                     self.state.read().campaigns().find(checksums, &[], now_ms(), &limits)

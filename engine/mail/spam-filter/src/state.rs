@@ -2,14 +2,11 @@
 
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
-use estafette_spam_checks::state::{self, Batch, FilterState, Rows, StateError, Visit};
+use estafette_spam_checks::state::{self, Batch, COMMAND, FilterState, Rows, StateError, Visit};
 use estafette_storage::{BlobHash, Direction, Family, Read, Transaction};
 use parking_lot::RwLock;
 use std::ops::Range;
 use std::sync::Arc;
-
-/// The first byte of this machine's commands. It is part of the log format.
-const COMMAND: u8 = 2;
 
 /// The local replica of the filter's state.
 pub type StateView = Arc<RwLock<FilterState>>;
@@ -88,7 +85,7 @@ impl Rows for StateRows<'_> {
 
 fn machine_error(error: StateError) -> MachineError {
     match error {
-        StateError::Version(version) => MachineError::BadCommand { version },
+        StateError::Batch => MachineError::BadCommand { version: COMMAND },
         StateError::Row(key) => MachineError::BadRow { family: Family::SharedState, key },
     }
 }

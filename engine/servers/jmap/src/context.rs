@@ -15,8 +15,6 @@ use tokio::runtime::Handle;
 
 /// The time after which a request starts no further work.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
-/// The first byte of a stored object.
-const RECORD_VERSION: u8 = 1;
 
 /// The edits of the current method call.
 #[derive(Clone, Copy)]
@@ -175,13 +173,12 @@ impl Context {
     }
 }
 
-/// Encodes the value of a stored object: a version byte, and JSON.
+/// Encodes the value of a stored object as JSON.
 pub(crate) fn encode_record(record: &impl Serialize) -> Vec<u8> {
     // Serializing to memory cannot fail, and the decoder would reject empty output.
-    [vec![RECORD_VERSION], serde_json::to_vec(record).unwrap_or_default()].concat()
+    serde_json::to_vec(record).unwrap_or_default()
 }
 
 pub(crate) fn decode_record<T: DeserializeOwned>(value: &[u8]) -> Result<T, Error> {
-    let record = value.strip_prefix(&[RECORD_VERSION]).and_then(|json| serde_json::from_slice(json).ok());
-    record.ok_or_else(|| estafette_mailbox::Error::Version(value.first().copied().unwrap_or(0))).or_fail()
+    serde_json::from_slice(value).map_err(|_| estafette_mailbox::Error::Undecodable).or_fail()
 }

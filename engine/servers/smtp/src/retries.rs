@@ -4,7 +4,7 @@
 //! them, possibly at another node. The node that deferred it therefore records the attempt, and sends
 //! the record to all nodes. That happens outside Raft, because the usual cause is a lost quorum.
 //!
-//! A record is the row `P ‖ fingerprint` → version and [`Attempt`], in this node's shared-state column
+//! A record is the row `P ‖ fingerprint` → [`Attempt`], in this node's shared-state column
 //! family. It belongs to no Raft group.
 //!
 //! Invariant: a record applies only to a message with the same sender, `Message-ID`, subject, size and
@@ -17,15 +17,14 @@ use estafette_mesh::BoxFuture;
 use estafette_message_log::Message;
 use estafette_node::{RequestHandler, Service};
 use estafette_raft::{Channel, NewBlob, NodeId};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Batch, CHUNK_BYTES, Direction, Family, Read, now_ms, prefix_range};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-const VERSION: u8 = 1;
 /// How long senders retry (RFC 5321 §4.5.4.1).
 const KEEP_MS: u64 = 5 * 24 * 3600 * 1000;
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
@@ -43,7 +42,7 @@ impl Fingerprint {
     /// `None` without a `Message-ID`, because two such messages can be equal and both be meant.
     pub(crate) fn of(message: &Message) -> Option<Fingerprint> {
         let fields = (&message.sender, &message.message_id, &message.subject, message.size);
-        let encoded = postcard::to_allocvec(&fields).ok().filter(|_| !message.message_id.is_empty())?;
+        let encoded = (!message.message_id.is_empty()).then(|| estafette_record::encode(&fields))?;
         let mut key = [PREFIX; 33];
         key.get_mut(1..)?.copy_from_slice(blake3::hash(&encoded).as_bytes());
         Some(Fingerprint(key))
@@ -51,21 +50,22 @@ impl Fingerprint {
 }
 
 /// What earlier attempts to deliver a message have achieved.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub(crate) struct Attempt {
     /// The queue ID of the first attempt. Mailboxes that it reached ignore a delivery with this ID.
-    pub(crate) first: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub(crate) first: [u8; 16],
     /// The recipients whose delivery is complete.
-    pub(crate) done: BTreeSet<String>,
+    #[n(1)] pub(crate) done: BTreeSet<String>,
     /// The recipients for which the sender has had no 250. It may retry them in several transactions.
-    owed: BTreeSet<String>,
-    body: [u8; 32],
-    time_ms: u64,
+    #[n(2)] owed: BTreeSet<String>,
+    #[cbor(n(3), with = "as_bytes")] body: [u8; 32],
+    #[n(4)] time_ms: u64,
 }
 
 impl Attempt {
     fn decode(row: &[u8]) -> Option<Attempt> {
-        postcard::from_bytes(row.strip_prefix(&[VERSION])?).ok()
+        estafette_record::decode(row).ok()
     }
 }
 
@@ -173,8 +173,8 @@ impl Retries {
     fn update(&self, key: Fingerprint, attempt: &Attempt) {
         if attempt.owed.is_empty() {
             self.publish(Bytes::copy_from_slice(&key.0));
-        } else if let Ok(record) = postcard::to_extend(attempt, [&key.0[..], &[VERSION]].concat()) {
-            self.publish(record.into());
+        } else {
+            self.publish(estafette_record::encode_after(&key.0, attempt).into());
         }
     }
 

@@ -1,9 +1,16 @@
-//! The primitive encodings of row values.
+//! The encodings of row values: records, and the primitives of the rows that are packed by hand.
 //!
 //! Numbers are LEB128, so small counters take one byte. Decoding never panics: invalid input gives
 //! `None`, and the caller reports a corrupt row.
 
 use estafette_types::{Uid, UidSet};
+
+pub(crate) use estafette_record::encode;
+
+/// Decodes a row that is a record; `None` if it is corrupt.
+pub(crate) fn decode<T: estafette_record::Record>(bytes: &[u8]) -> Option<T> {
+    estafette_record::decode(bytes).ok()
+}
 
 /// Writes the value of a row.
 #[derive(Debug)]

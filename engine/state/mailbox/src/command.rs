@@ -12,6 +12,7 @@ use crate::key::Kind;
 use crate::log::DataType;
 use crate::objects::Object;
 use crate::rows::{Delivered, MessageRow, MigrationId, SpecialUse};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, NewBlob};
 use estafette_types::MailboxName;
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
@@ -40,14 +41,6 @@ pub const INSTALL_ROWS_MAX: usize = COMMAND_MESSAGES_MAX;
 /// The maximum total size of the keys and values in an [`Action::Install`].
 pub const INSTALL_BYTES_MAX: usize = 1 << 20;
 
-/// Versions 1 and 2 had no thread links. They exist only in stores that are refused.
-const COMMAND_VERSION: u8 = 3;
-/// The encoding in which a request ID precedes the command.
-const REQUEST_ID_COMMAND_VERSION: u8 = 4;
-/// The encoding in which an optional request ID and a retention precede the command.
-const RETENTION_COMMAND_VERSION: u8 = 5;
-const RESPONSE_VERSION: u8 = 1;
-
 /// The metadata of the log entry that carries a command.
 #[derive(Clone, Copy, Debug)]
 pub struct Context {
@@ -58,28 +51,30 @@ pub struct Context {
 }
 
 /// The idempotency key of a delivery: an accepted message and one of its recipients.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
 pub struct DeliveryId {
     /// The ID of the message: random, or derived from the source of an import.
-    pub message: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub message: [u8; 16],
     /// The index of the recipient in the envelope.
-    pub recipient: u32,
+    #[n(1)] pub recipient: u32,
 }
 
 /// A message to add. Its blob is already stored or is attached to the log entry.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct NewMessage {
     /// The initial flags and keywords.
-    pub flags: Flags,
+    #[n(0)] pub flags: Flags,
     /// INTERNALDATE, ms since 1970; the time of the entry when `None`.
-    pub internal_date_ms: Option<i64>,
+    #[n(1)] pub internal_date_ms: Option<i64>,
     /// The size of the message in bytes.
-    pub size: u64,
+    #[n(2)] pub size: u64,
     /// The hash of the blob.
     #[serde(with = "crate::codec::hash")]
-    pub blob: BlobHash,
+    #[n(3)] pub blob: BlobHash,
     /// The links that decide its thread.
-    pub links: ThreadLinks,
+    #[n(4)] pub links: ThreadLinks,
 }
 
 impl NewMessage {
@@ -98,328 +93,315 @@ impl NewMessage {
 }
 
 /// The destination mailbox of a delivery.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Target {
     /// INBOX.
-    Inbox,
+    #[n(0)] Inbox,
     /// The mailbox with this special use. If necessary it is created under its default name, within
     /// the mailbox limit.
-    Use(SpecialUse),
+    #[n(1)] Use(#[n(0)] SpecialUse),
     /// The mailbox with this name. If it neither exists nor is created, the message goes to INBOX.
-    Name {
+    #[n(2)] Name {
         /// The name.
-        name: MailboxName,
+        #[n(0)] name: MailboxName,
         /// Whether to create a missing mailbox, within the mailbox limit.
-        create: bool,
+        #[n(1)] create: bool,
     },
 }
 
 /// A random idempotency key for a command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct RequestId(pub [u8; 16]);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[cbor(transparent)]
+pub struct RequestId(#[cbor(n(0), with = "as_bytes")] pub [u8; 16]);
 
 /// An action in one account, as stored in the Raft log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Command {
     /// The idempotency key. A retry changes nothing and gets the original response. Rejections are
     /// not stored, because they change nothing.
     #[serde(skip)]
-    pub request: Option<RequestId>,
+    #[n(2)] pub request: Option<RequestId>,
     /// The limits of the account's history. Without them, the command records none.
     #[serde(skip)]
-    pub retention: Option<Retention>,
+    #[n(3)] pub retention: Option<Retention>,
     /// The account.
-    pub account: AccountId,
+    #[n(0)] pub account: AccountId,
     /// The operation.
-    pub action: Action,
+    #[n(1)] pub action: Action,
 }
 
 /// An operation on an account. Except for [`Action::Purge`] and [`Action::DeleteAccount`], the
 /// first operation creates the account with its default mailboxes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Action {
     /// Creates the account if it does not exist.
-    Ensure,
+    #[n(0)] Ensure,
     /// Adds a message exactly once. → [`Response::Delivered`] or [`Response::Duplicate`].
-    Deliver {
+    #[n(1)] Deliver {
         /// The idempotency key.
-        id: DeliveryId,
+        #[n(0)] id: DeliveryId,
         /// The destination mailbox.
-        target: Target,
+        #[n(1)] target: Target,
         /// The message.
-        message: NewMessage,
+        #[n(2)] message: NewMessage,
         /// The account's quota in bytes. The command is rejected if it would exceed it.
-        quota: Option<u64>,
+        #[n(3)] quota: Option<u64>,
     },
     /// APPEND: adds messages, all or none. → [`Response::Appended`].
-    Append {
+    #[n(2)] Append {
         /// The destination mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// The messages, which get consecutive UIDs.
-        messages: Vec<NewMessage>,
+        #[n(1)] messages: Vec<NewMessage>,
         /// The account's quota in bytes. The command is rejected if it would exceed it.
-        quota: Option<u64>,
+        #[n(2)] quota: Option<u64>,
     },
     /// Adds those messages that were not imported before, all or none. → [`Response::Imported`].
-    Import {
+    #[n(3)] Import {
         /// The destination mailbox, which is created if necessary.
-        name: MailboxName,
+        #[n(0)] name: MailboxName,
         /// The messages, with idempotency keys that never expire.
-        messages: Vec<(DeliveryId, NewMessage)>,
+        #[n(1)] messages: Vec<(DeliveryId, NewMessage)>,
         /// The account's quota in bytes. The command is rejected if it would exceed it.
-        quota: Option<u64>,
+        #[n(2)] quota: Option<u64>,
     },
     /// COPY (RFC 9051 §6.4.7), atomically. → [`Response::Copied`].
-    Copy {
+    #[n(4)] Copy {
         /// The source mailbox.
-        from: MailboxId,
+        #[n(0)] from: MailboxId,
         /// The destination mailbox, which may be the source.
-        to: MailboxId,
-        /// The messages. UIDs that do not exist are ignored.
-        #[serde(with = "uids")]
-        uids: UidSet,
+        #[n(1)] to: MailboxId,
+        /// The messages.
+        #[n(2)] uids: UidSet,
         /// The account's quota in bytes. The command is rejected if it would exceed it.
-        quota: Option<u64>,
+        #[n(3)] quota: Option<u64>,
+        /// Whether a UID that does not exist causes [`Refusal::Expunged`]. Otherwise it is ignored.
+        #[n(4)] require_all: bool,
     },
     /// MOVE (RFC 6851): copies and expunges atomically. → [`Response::Copied`].
-    Move {
+    #[n(5)] Move {
         /// The source mailbox.
-        from: MailboxId,
+        #[n(0)] from: MailboxId,
         /// The destination mailbox, which may be the source.
-        to: MailboxId,
-        /// The messages. UIDs that do not exist are ignored.
-        #[serde(with = "uids")]
-        uids: UidSet,
+        #[n(1)] to: MailboxId,
+        /// The messages.
+        #[n(2)] uids: UidSet,
+        /// Whether a UID that does not exist causes [`Refusal::Expunged`]. Otherwise it is ignored.
+        #[n(3)] require_all: bool,
     },
     /// STORE. → [`Response::Stored`].
-    Store {
+    #[n(6)] Store {
         /// The mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// The messages. UIDs that do not exist are ignored.
-        #[serde(with = "uids")]
-        uids: UidSet,
+        #[n(1)] uids: UidSet,
         /// Add, remove or replace.
-        change: FlagChange,
+        #[n(2)] change: FlagChange,
         /// The flags.
-        flags: Flags,
+        #[n(3)] flags: Flags,
         /// Skips messages with a higher mod-sequence (RFC 7162 §3.1.3).
-        unchanged_since: Option<ModSeq>,
+        #[n(4)] unchanged_since: Option<ModSeq>,
     },
     /// EXPUNGE, UID EXPUNGE. → [`Response::Expunged`].
-    Expunge {
+    #[n(7)] Expunge {
         /// The mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// The messages. UIDs that do not exist are ignored.
-        #[serde(with = "uids")]
-        uids: UidSet,
+        #[n(1)] uids: UidSet,
         /// Whether to remove only messages with `\Deleted`.
-        only_deleted: bool,
+        #[n(2)] only_deleted: bool,
     },
     /// CREATE; superior names that do not exist are created too. → [`Response::Created`].
-    Create {
+    #[n(8)] Create {
         /// The name.
-        name: MailboxName,
+        #[n(0)] name: MailboxName,
         /// The special-use attribute (RFC 6154 §3).
-        special_use: Option<SpecialUse>,
+        #[n(1)] special_use: Option<SpecialUse>,
     },
     /// DELETE. A name with children stays as a placeholder (`\Noselect`); a placeholder with children
     /// is refused (RFC 9051 §6.3.5). → [`Response::Purged`].
-    Delete {
+    #[n(9)] Delete {
         /// The name.
-        name: MailboxName,
+        #[n(0)] name: MailboxName,
     },
     /// RENAME, including all children. Renaming INBOX moves its messages to a new mailbox and
     /// leaves INBOX and its children in place (RFC 9051 §6.3.6). → [`Response::Done`], or
     /// [`Response::Moving`] for a large INBOX.
-    Rename {
+    #[n(10)] Rename {
         /// The old name.
-        from: MailboxName,
+        #[n(0)] from: MailboxName,
         /// The new name.
-        to: MailboxName,
+        #[n(1)] to: MailboxName,
     },
     /// SUBSCRIBE, UNSUBSCRIBE; the name need not exist. → [`Response::Done`].
-    Subscribe {
+    #[n(11)] Subscribe {
         /// The name.
-        name: MailboxName,
+        #[n(0)] name: MailboxName,
         /// True to subscribe, false to unsubscribe.
-        subscribed: bool,
+        #[n(1)] subscribed: bool,
     },
     /// Sets the special-use attribute of a mailbox (RFC 6154). → [`Response::Done`].
-    SetSpecialUse {
+    #[n(12)] SetSpecialUse {
         /// The name.
-        name: MailboxName,
+        #[n(0)] name: MailboxName,
         /// The new attribute; `None` removes it.
-        special_use: Option<SpecialUse>,
+        #[n(1)] special_use: Option<SpecialUse>,
     },
     /// Permanently deletes the account and its mail. → [`Response::Purged`].
-    DeleteAccount,
+    #[n(13)] DeleteAccount,
     /// Continues removing deleted data. → [`Response::Purged`].
-    Purge,
+    #[n(14)] Purge,
     /// Migration: installs a batch of rows on the target shard. → [`Response::Done`].
-    Install {
+    #[n(15)] Install {
         /// The migration. A newer one continues from the rows that an older one installed.
-        of: MigrationId,
+        #[n(0)] of: MigrationId,
         /// The number of batches installed so far. On a mismatch the batch is stale and is
         /// rejected.
-        after: u64,
+        #[n(1)] after: u64,
         /// At most [`INSTALL_ROWS_MAX`] rows and [`INSTALL_BYTES_MAX`] bytes.
-        rows: Vec<MigratedRow>,
+        #[n(2)] rows: Vec<MigratedRow>,
         /// The source's account row, if this is the final batch. No further batch is accepted after
         /// it.
-        whole: Option<Vec<u8>>,
+        #[cbor(n(3), with = "as_bytes")] whole: Option<Vec<u8>>,
     },
     /// Migration: freezes writes on the source shard for the cutover. → [`Response::Done`].
-    Seal {
+    #[n(16)] Seal {
         /// The migration.
-        of: MigrationId,
+        #[n(0)] of: MigrationId,
     },
     /// Migration: resumes writes on the source after the directory has aborted the migration. →
     /// [`Response::Done`].
-    Unseal {
+    #[n(17)] Unseal {
         /// The migration.
-        of: MigrationId,
+        #[n(0)] of: MigrationId,
     },
     /// Migration: activates the account on the target after the directory has committed the
     /// migration. → [`Response::Done`].
-    Adopt {
+    #[n(18)] Adopt {
         /// The migration.
-        of: MigrationId,
+        #[n(0)] of: MigrationId,
     },
     /// Migration: starts removing the copy that is no longer needed, after the directory has
     /// committed or aborted the migration. → [`Response::Purged`].
-    Clear {
+    #[n(19)] Clear {
         /// The migration.
-        of: MigrationId,
+        #[n(0)] of: MigrationId,
     },
     /// Moves a delivered message that was later classified as spam, unless the user has read,
     /// answered, flagged, moved or deleted it. → [`Response::Copied`], or [`Response::Done`] if it
     /// stays.
-    Withdraw {
+    #[n(20)] Withdraw {
         /// The delivery.
-        id: DeliveryId,
+        #[n(0)] id: DeliveryId,
         /// The destination mailbox.
-        target: Target,
+        #[n(1)] target: Target,
     },
     /// Records an auto-reply, unless it exceeds the limits. → [`Response::Done`].
-    AutoReply {
+    #[n(21)] AutoReply {
         /// The responder, the recipient and the reply.
-        name: AutoReplyKey,
+        #[n(0)] name: AutoReplyKey,
         /// The rate limits.
-        limits: AutoReplyLimits,
-    },
-    /// Like [`Action::Copy`], but rejected with [`Refusal::Expunged`] unless every message exists.
-    CopyAll {
-        /// The source mailbox.
-        from: MailboxId,
-        /// The destination mailbox, which may be the source.
-        to: MailboxId,
-        /// The messages.
-        #[serde(with = "uids")]
-        uids: UidSet,
-        /// The limit on the account's usage in bytes. The command is rejected if it would exceed it.
-        quota: Option<u64>,
-    },
-    /// Like [`Action::Move`], but rejected with [`Refusal::Expunged`] unless every message exists.
-    MoveAll {
-        /// The source mailbox.
-        from: MailboxId,
-        /// The destination mailbox, which may be the source.
-        to: MailboxId,
-        /// The messages.
-        #[serde(with = "uids")]
-        uids: UidSet,
+        #[n(1)] limits: AutoReplyLimits,
     },
     /// Takes `\Recent` (RFC 3501 §2.3.2) for one session. No mod-sequence changes, and no other
     /// session is notified. → [`Response::Claimed`].
-    ClaimRecent {
+    #[n(22)] ClaimRecent {
         /// The mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// The last message that the session knows.
-        through: Uid,
+        #[n(1)] through: Uid,
     },
     /// Adds attempts to the account's sign-in history.
-    RecordSignIns {
+    #[n(23)] RecordSignIns {
         /// The attempts, at most one entry of each kind.
-        entries: Vec<crate::SignIn>,
+        #[n(0)] entries: Vec<crate::SignIn>,
     },
     /// REPLACE (RFC 8508): appends a message and expunges another, atomically. →
     /// [`Response::Replaced`].
-    Replace {
+    #[n(24)] Replace {
         /// The mailbox of the old message.
-        from: MailboxId,
+        #[n(0)] from: MailboxId,
         /// The old message. The command is rejected with [`Refusal::Expunged`] if it is gone.
-        uid: Uid,
+        #[n(1)] uid: Uid,
         /// The destination mailbox, which may be `from`.
-        to: MailboxId,
+        #[n(2)] to: MailboxId,
         /// The new message.
-        message: NewMessage,
+        #[n(3)] message: NewMessage,
         /// The account's quota in bytes. It applies to the usage afterwards, if that is higher.
-        quota: Option<u64>,
+        #[n(4)] quota: Option<u64>,
     },
     /// SETMETADATA (RFC 5464 §4.3): changes all entries or none. → [`Response::Done`].
-    SetAnnotations {
+    #[n(25)] SetAnnotations {
         /// The mailbox; `None` for the account.
-        mailbox: Option<MailboxId>,
+        #[n(0)] mailbox: Option<MailboxId>,
         /// Entry names and their values; `None` removes the entry.
-        entries: Vec<(String, Option<Vec<u8>>)>,
+        #[cbor(n(1), with = "as_bytes")] entries: Vec<(String, Option<Vec<u8>>)>,
     },
     /// Applies edits in order. → [`Response::Edited`].
-    Edit {
+    #[n(26)] Edit {
         /// The command is rejected with [`Refusal::StateMismatch`] unless the type has this state.
-        if_state: Option<(DataType, u64)>,
+        #[n(0)] if_state: Option<(DataType, u64)>,
         /// The edits, with a total weight of at most [`crate::EDITS_MAX`].
-        edits: Vec<Edit>,
+        #[n(1)] edits: Vec<Edit>,
         /// The account's quota in bytes. An edit is rejected if it would exceed it.
-        quota: Option<u64>,
+        #[n(2)] quota: Option<u64>,
     },
     /// Remembers IDs for the Sieve test `duplicate` (RFC 7352). → [`Response::Done`].
-    RecordDuplicates {
+    #[n(27)] RecordDuplicates {
         /// The IDs of one delivered message.
-        ids: Vec<crate::SeenId>,
+        #[n(0)] ids: Vec<crate::SeenId>,
     },
     /// Changes collections and their documents, all or none. → [`Response::Done`].
-    Documents {
+    #[n(28)] Documents {
         /// The edits.
-        edits: Vec<crate::DocumentEdit>,
+        #[n(0)] edits: Vec<crate::DocumentEdit>,
         /// The account's quota in bytes. It applies to the usage afterwards, if that is higher.
-        quota: Option<u64>,
+        #[n(1)] quota: Option<u64>,
     },
     /// Restores or drops a part of the account's history. → [`Response::History`].
-    History(HistoryAction),
+    #[n(29)] History(#[n(0)] HistoryAction),
     /// One step of copying a folder from another server. → [`Response::Mirrored`].
-    Mirror(Box<crate::Mirror>),
+    #[n(30)] Mirror(#[n(0)] Box<crate::Mirror>),
 }
 
 /// Identifies one auto-reply. All fields are hashes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct AutoReplyKey {
     /// The responder. Limits apply to each responder separately.
-    pub by: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub by: [u8; 16],
     /// The recipient's address.
-    pub to: [u8; 16],
+    #[cbor(n(1), with = "as_bytes")] pub to: [u8; 16],
     /// The idempotency key. A retry succeeds until the address gets another reply.
-    pub reply_id: [u8; 16],
+    #[cbor(n(2), with = "as_bytes")] pub reply_id: [u8; 16],
 }
 
 /// Rate limits for the auto-replies to one address.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct AutoReplyLimits {
     /// The maximum number of replies in 24 hours.
-    pub per_day: u32,
+    #[n(0)] pub per_day: u32,
     /// The minimum interval between two replies, in ms.
-    pub interval_ms: u64,
+    #[n(1)] pub interval_ms: u64,
     /// The number of addresses to track, at most [`AUTO_REPLY_ADDRESSES_MAX`]. The least recently
     /// answered one is evicted first.
-    pub remembered: u32,
+    #[n(2)] pub remembered: u32,
 }
 
 /// One row of a migrating account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct MigratedRow {
     /// The key without its shard and account prefix.
-    pub tail: Vec<u8>,
+    #[cbor(n(0), with = "as_bytes")] pub tail: Vec<u8>,
     /// The value; `None` deletes the row.
-    pub value: Option<Vec<u8>>,
+    #[cbor(n(1), with = "as_bytes")] pub value: Option<Vec<u8>>,
 }
 
 impl MigratedRow {
@@ -475,7 +457,6 @@ impl Action {
             Action::ClaimRecent { .. } => true,
             Action::SetAnnotations { .. } => true,
             Action::History(action) => *action == HistoryAction::Expire,
-            Action::CopyAll { .. } | Action::MoveAll { .. } => false,
             Action::Replace { .. } | Action::Edit { .. } | Action::Documents { .. } => false,
             // A retry would fail the UNCHANGEDSINCE test.
             Action::Store { unchanged_since, .. } => unchanged_since.is_none(),
@@ -489,217 +470,203 @@ impl Action {
 }
 
 /// How STORE changes flags.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum FlagChange {
     /// `+FLAGS`
-    Add,
+    #[n(0)] Add,
     /// `-FLAGS`
-    Remove,
+    #[n(1)] Remove,
     /// `FLAGS`
-    Replace,
+    #[n(2)] Replace,
 }
 
 /// The result of a command.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Response {
     /// The command succeeded and has nothing to report.
-    Done,
+    #[n(0)] Done,
     /// The message was added.
-    Delivered(Delivered),
+    #[n(1)] Delivered(#[n(0)] Delivered),
     /// The delivery is a retry. The value describes the original delivery.
-    Duplicate(Delivered),
+    #[n(2)] Duplicate(#[n(0)] Delivered),
     /// The messages were added under these UIDs, in order.
-    Appended {
+    #[n(3)] Appended {
         /// UIDVALIDITY of the mailbox.
-        uid_validity: UidValidity,
+        #[n(0)] uid_validity: UidValidity,
         /// One UID per message.
-        #[serde(with = "uids")]
-        uids: UidSet,
+        #[n(1)] uids: UidSet,
     },
     /// One result per message of an import.
-    Imported(Vec<Imported>),
+    #[n(4)] Imported(#[n(0)] Vec<Imported>),
     /// The messages `from` were copied or moved, in order, to the UIDs `to`.
-    Copied {
+    #[n(5)] Copied {
         /// The UIDVALIDITY of the destination mailbox.
-        uid_validity: UidValidity,
+        #[n(0)] uid_validity: UidValidity,
         /// The UIDs in the source mailbox.
-        #[serde(with = "uids")]
-        from: UidSet,
+        #[n(1)] from: UidSet,
         /// The UIDs in the destination mailbox, in the same order.
-        #[serde(with = "uids")]
-        to: UidSet,
+        #[n(2)] to: UidSet,
         /// HIGHESTMODSEQ of the source after a move.
-        source_modseq: ModSeq,
+        #[n(3)] source_modseq: ModSeq,
     },
     /// The flags were changed.
-    Stored {
+    #[n(6)] Stored {
         /// HIGHESTMODSEQ: the ModSeq of every message in `changed`.
-        modseq: ModSeq,
+        #[n(0)] modseq: ModSeq,
         /// The messages whose flags changed.
-        #[serde(with = "uids")]
-        changed: UidSet,
+        #[n(1)] changed: UidSet,
         /// The messages that failed the UNCHANGEDSINCE test.
-        #[serde(with = "uids")]
-        modified: UidSet,
+        #[n(2)] modified: UidSet,
     },
     /// Messages were expunged.
-    Expunged {
+    #[n(7)] Expunged {
         /// HIGHESTMODSEQ.
-        modseq: ModSeq,
+        #[n(0)] modseq: ModSeq,
         /// The expunged messages.
-        #[serde(with = "uids")]
-        uids: UidSet,
+        #[n(1)] uids: UidSet,
     },
     /// The mailbox was created.
-    Created {
+    #[n(8)] Created {
         /// The ID of the new mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// Its UIDVALIDITY.
-        uid_validity: UidValidity,
+        #[n(1)] uid_validity: UidValidity,
     },
     /// The mailbox or account is deleted. Large ones need further [`Action::Purge`] commands.
-    Purged {
+    #[n(9)] Purged {
         /// Whether data remains to be purged.
-        more: bool,
+        #[n(0)] more: bool,
     },
     /// The command was rejected and changed nothing.
-    Refused(Refusal),
+    #[n(10)] Refused(#[n(0)] Refusal),
     /// INBOX was renamed, and its first batch of messages was moved. The proposer must move the
     /// rest with [`Action::Move`].
-    Moving {
+    #[n(11)] Moving {
         /// INBOX.
-        from: MailboxId,
+        #[n(0)] from: MailboxId,
         /// The new mailbox.
-        to: MailboxId,
+        #[n(1)] to: MailboxId,
         /// The messages that remain to be moved.
-        #[serde(with = "uids")]
-        rest: UidSet,
+        #[n(2)] rest: UidSet,
     },
     /// `\Recent` was claimed.
-    Claimed {
+    #[n(12)] Claimed {
         /// The lowest UID that no session had claimed before.
-        first_recent: Uid,
+        #[n(0)] first_recent: Uid,
     },
     /// The message was replaced.
-    Replaced {
+    #[n(13)] Replaced {
         /// The UIDVALIDITY of the destination mailbox.
-        uid_validity: UidValidity,
+        #[n(0)] uid_validity: UidValidity,
         /// The UID of the new message.
-        uid: Uid,
+        #[n(1)] uid: Uid,
         /// HIGHESTMODSEQ of the old message's mailbox.
-        source_modseq: ModSeq,
+        #[n(2)] source_modseq: ModSeq,
     },
     /// The edits were attempted.
-    Edited(Box<Edited>),
+    #[n(14)] Edited(#[n(0)] Box<Edited>),
     /// A part of the history was restored or dropped.
-    History(HistoryOutcome),
+    #[n(15)] History(#[n(0)] HistoryOutcome),
     /// A step of copying a folder was applied.
-    Mirrored(Box<crate::Mirrored>),
+    #[n(16)] Mirrored(#[n(0)] Box<crate::Mirrored>),
 }
 
 /// The result for one message of an import.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Imported {
     /// The location of the message.
-    pub delivered: Delivered,
+    #[n(0)] pub delivered: Delivered,
     /// Whether the message had been imported before.
-    pub duplicate: bool,
+    #[n(1)] pub duplicate: bool,
 }
 
 /// The reason why a command was rejected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Refusal {
     /// 452 4.2.2, `NO [OVERQUOTA]`.
     #[error("the account is over quota")]
-    OverQuota,
+    #[n(0)] OverQuota,
     /// The account was deleted.
     #[error("the account is deleted")]
-    NoAccount,
+    #[n(1)] NoAccount,
     /// `NO [NONEXISTENT]`, `NO [TRYCREATE]`.
     #[error("the mailbox does not exist")]
-    NoMailbox,
+    #[n(2)] NoMailbox,
     /// `NO [ALREADYEXISTS]`.
     #[error("the mailbox already exists")]
-    Exists,
+    #[n(3)] Exists,
     /// The operation is not allowed on INBOX.
     #[error("INBOX cannot be deleted or given a special use")]
-    Inbox,
+    #[n(4)] Inbox,
     /// `NO [HASCHILDREN]`.
     #[error("the mailbox has children")]
-    HasChildren,
+    #[n(5)] HasChildren,
     /// `NO [USEATTR]`.
     #[error("another mailbox has this special use")]
-    UseTaken,
+    #[n(6)] UseTaken,
     /// `NO [CANNOT]`: the new name is a child of the old one, or is too long.
     #[error("invalid mailbox name")]
-    BadName,
+    #[n(7)] BadName,
     /// `NO [LIMIT]`: [`MAILBOXES_MAX`], [`SUBSCRIPTIONS_MAX`].
     #[error("the account has too many mailboxes or subscriptions")]
-    TooManyMailboxes,
+    #[n(8)] TooManyMailboxes,
     /// `NO [LIMIT]`: [`crate::KEYWORDS_MAX`]. Only STORE fails; other commands drop the excess
     /// keywords.
     #[error("the mailbox has too many keywords")]
-    TooManyKeywords,
+    #[n(9)] TooManyKeywords,
     /// The command exceeds [`COMMAND_MESSAGES_MAX`] messages. The proposer must split it.
     #[error("the command affects too many messages")]
-    TooMuch,
+    #[n(10)] TooMuch,
     /// The UIDs of the mailbox are used up.
     #[error("the mailbox has run out of UIDs")]
-    MailboxFull,
+    #[n(11)] MailboxFull,
     /// The account is in another shard or is migrating. Look it up again and retry.
     #[error("the account is in another shard or is migrating")]
-    Moved,
+    #[n(12)] Moved,
     /// The migration step does not match the account's state in this shard. The migration job must
     /// read the state again.
     #[error("the migration step does not match the account's state")]
-    NotMigrating,
+    #[n(13)] NotMigrating,
     /// A migration batch contains an invalid row. This is a bug in the sender.
     #[error("the migration batch contains an invalid row")]
-    BadRow,
+    #[n(14)] BadRow,
     /// The address has reached its limit of auto-replies.
     #[error("the auto-reply limit for the address is reached")]
-    AutoReplyLimit,
+    #[n(15)] AutoReplyLimit,
     /// `NO [EXPUNGEISSUED]`: a command that needs all of its messages misses one.
     #[error("some of the messages no longer exist")]
-    Expunged,
+    #[n(16)] Expunged,
     /// `notFound`: the email, mailbox or object that an edit addresses does not exist.
     #[error("the object does not exist")]
-    NotFound,
+    #[n(17)] NotFound,
     /// `stateMismatch` (RFC 8620 §5.3).
     #[error("the data has changed since the given state")]
-    StateMismatch,
+    #[n(18)] StateMismatch,
     /// An edit would leave an email in no mailbox.
     #[error("an email must be in at least one mailbox")]
-    NoMailboxes,
+    #[n(19)] NoMailboxes,
     /// `tooManyMailboxes`: [`crate::EMAIL_COPIES_MAX`].
     #[error("the email is in too many mailboxes")]
-    TooManyCopies,
+    #[n(20)] TooManyCopies,
     /// `mailboxHasEmail` (RFC 8621 §2.5).
     #[error("the mailbox is not empty")]
-    HasEmails,
+    #[n(21)] HasEmails,
     /// [`crate::ANNOTATION_MAX_BYTES`], [`crate::OBJECT_MAX_BYTES`].
     #[error("the value is too large")]
-    ValueTooLarge,
+    #[n(22)] ValueTooLarge,
     /// [`crate::ANNOTATIONS_MAX`], [`crate::ANNOTATIONS_MAX_BYTES`].
     #[error("there are too many annotations; remove some")]
-    TooManyAnnotations,
+    #[n(23)] TooManyAnnotations,
     /// [`crate::OBJECTS_MAX`], [`crate::OBJECTS_MAX_BYTES`], [`crate::OBJECT_BLOBS_MAX_BYTES`].
     #[error("the account has too many objects of this kind; remove some")]
-    TooManyObjects,
-}
-
-fn encode<T: Serialize>(version: u8, value: &T) -> Vec<u8> {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(value, vec![version]).unwrap_or_default()
-}
-
-fn decode<'a, T: Deserialize<'a>>(version: u8, bytes: &'a [u8]) -> Result<T, crate::Error> {
-    match bytes.split_first() {
-        Some((first, rest)) if *first == version => {
-            postcard::from_bytes(rest).map_err(|_| crate::Error::Version(version))
-        }
-        other => Err(crate::Error::Version(other.map_or(0, |(first, _)| *first))),
-    }
+    #[n(24)] TooManyObjects,
 }
 
 impl Command {
@@ -710,47 +677,30 @@ impl Command {
 
     /// Encodes the command for the Raft log.
     pub fn encode(&self) -> Vec<u8> {
-        if let Some(retention) = self.retention {
-            return encode(RETENTION_COMMAND_VERSION, &(self.request.map(|id| id.0), retention, self));
-        }
-        let Some(RequestId(id)) = self.request else { return encode(COMMAND_VERSION, self) };
-        let mut bytes = vec![REQUEST_ID_COMMAND_VERSION];
-        bytes.extend_from_slice(&id);
-        postcard::to_extend(self, bytes).unwrap_or_default()
+        estafette_record::encode(self)
     }
 
     /// Decodes a command from the Raft log.
     ///
     /// # Errors
-    /// [`crate::Error::Version`] if it is corrupt or was written by a newer version.
+    /// [`crate::Error::Undecodable`] if it is corrupt or was written by a newer version.
     pub fn decode(bytes: &[u8]) -> Result<Command, crate::Error> {
-        if bytes.first() == Some(&RETENTION_COMMAND_VERSION) {
-            let (request, retention, command): (Option<[u8; 16]>, Retention, Command) =
-                decode(RETENTION_COMMAND_VERSION, bytes)?;
-            return Ok(Command { request: request.map(RequestId), retention: Some(retention), ..command });
-        }
-        let Some((&REQUEST_ID_COMMAND_VERSION, rest)) = bytes.split_first() else {
-            return decode(COMMAND_VERSION, bytes);
-        };
-        let bad = || crate::Error::Version(REQUEST_ID_COMMAND_VERSION);
-        let (id, rest) = rest.split_first_chunk::<16>().ok_or_else(bad)?;
-        let command: Command = postcard::from_bytes(rest).map_err(|_| bad())?;
-        Ok(Command { request: Some(RequestId(*id)), ..command })
+        estafette_record::decode(bytes).map_err(|_| crate::Error::Undecodable)
     }
 }
 
 impl Response {
     /// Encodes the response for the proposer.
     pub fn encode(&self) -> Vec<u8> {
-        encode(RESPONSE_VERSION, self)
+        estafette_record::encode(self)
     }
 
     /// Decodes a response of the state machine.
     ///
     /// # Errors
-    /// [`crate::Error::Version`] if it is corrupt or was written by a newer version.
+    /// [`crate::Error::Undecodable`] if it is corrupt or was written by a newer version.
     pub fn decode(bytes: &[u8]) -> Result<Response, crate::Error> {
-        decode(RESPONSE_VERSION, bytes)
+        estafette_record::decode(bytes).map_err(|_| crate::Error::Undecodable)
     }
 }
 
@@ -758,19 +708,5 @@ impl Delivered {
     /// Returns the UID as a set.
     pub fn uids(&self) -> UidSet {
         UidSet::one(self.uid)
-    }
-}
-
-/// Sets of UIDs as lists of runs.
-mod uids {
-    use super::{Uid, UidSet};
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    pub(super) fn serialize<S: Serializer>(set: &UidSet, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_seq(set.runs())
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<UidSet, D::Error> {
-        Ok(UidSet::from_runs(Vec::<(Uid, Uid)>::deserialize(from)?))
     }
 }

@@ -6,12 +6,13 @@
 //! - Every deletion after [`Collection::floor`] has a tombstone.
 //! - No two documents of a collection have the same [`Document::key`].
 
+pub(crate) use crate::codec::{decode, encode};
 use crate::error::{Error, HexKey};
 use crate::key::{AccountRef, HEAD, Kind, after};
 use crate::read::{self, damaged};
 use crate::view::AccountView;
+use estafette_record::{Decode, Encode, Record, as_bytes};
 use estafette_storage::Read;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
@@ -31,83 +32,86 @@ pub const DOCUMENT_NAME_MAX_BYTES: usize = 255;
 pub const TOMBSTONES_MAX: u64 = 2000;
 /// The size of a row of content, so that one always fits in a batch of a migration.
 pub(crate) const CHUNK_BYTES: usize = 256 * 1024;
-const ROW_VERSION: u8 = 1;
 
 /// The properties and counters of a collection.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Collection {
     /// The time of creation in ms since 1970, which tells it from an earlier one of the same name.
-    pub created_ms: u64,
+    #[n(0)] pub created_ms: u64,
     /// The number of the latest change.
-    pub change: u64,
+    #[n(1)] pub change: u64,
     /// The number of the latest deletion that is forgotten.
-    pub floor: u64,
+    #[n(2)] pub floor: u64,
     /// The number of documents.
-    pub documents: u64,
+    #[n(3)] pub documents: u64,
     /// The total size of their content in bytes.
-    pub bytes: u64,
+    #[n(4)] pub bytes: u64,
     /// The number of remembered deletions.
-    pub tombstones: u64,
+    #[n(5)] pub tombstones: u64,
     /// Whatever the protocol stores about the collection.
-    pub properties: Vec<u8>,
+    #[cbor(n(6), with = "as_bytes")] pub properties: Vec<u8>,
 }
 
 /// A document without its content.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Document {
     /// A hash of the content.
-    pub tag: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub tag: [u8; 16],
     /// A hash of an identifier that is unique in the collection.
-    pub key: [u8; 16],
+    #[cbor(n(1), with = "as_bytes")] pub key: [u8; 16],
     /// Whatever lets the protocol rule the document out of a search without reading it.
-    pub summary: Vec<u8>,
+    #[cbor(n(2), with = "as_bytes")] pub summary: Vec<u8>,
     /// The size of the content in bytes. Ignored in an edit.
-    pub size: u64,
+    #[n(3)] pub size: u64,
     /// The number of its latest change. Ignored in an edit.
-    pub change: u64,
+    #[n(4)] pub change: u64,
     /// The time of that change in ms since 1970. Ignored in an edit.
-    pub modified_ms: u64,
+    #[n(5)] pub modified_ms: u64,
 }
 
 /// One change of [`crate::Action::Documents`]. Each states what its author has read, and is rejected
 /// with [`crate::Refusal::StateMismatch`] if that is out of date. The order is in Raft logs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum DocumentEdit {
     /// Creates a collection, or replaces its properties.
-    PutCollection {
+    #[n(0)] PutCollection {
         /// Its name.
-        collection: String,
+        #[n(0)] collection: String,
         /// The present properties; `None` if it must not exist.
-        expected: Option<Vec<u8>>,
+        #[cbor(n(1), with = "as_bytes")] expected: Option<Vec<u8>>,
         /// The new properties.
-        properties: Vec<u8>,
+        #[cbor(n(2), with = "as_bytes")] properties: Vec<u8>,
     },
     /// Deletes a collection with its documents.
-    DeleteCollection {
+    #[n(1)] DeleteCollection {
         /// Its name.
-        collection: String,
+        #[n(0)] collection: String,
     },
     /// Creates or replaces a document. [`crate::Refusal::Exists`] if another one has its key.
-    Put {
+    #[n(2)] Put {
         /// The collection.
-        collection: String,
+        #[n(0)] collection: String,
         /// The name within the collection.
-        name: String,
+        #[n(1)] name: String,
         /// The present tag; `None` if the name must be unused.
-        expected: Option<[u8; 16]>,
+        #[cbor(n(2), with = "as_bytes")] expected: Option<[u8; 16]>,
         /// The tag, key and summary.
-        document: Document,
+        #[n(3)] document: Document,
         /// The content.
-        content: Vec<u8>,
+        #[cbor(n(4), with = "as_bytes")] content: Vec<u8>,
     },
     /// Deletes a document.
-    Delete {
+    #[n(3)] Delete {
         /// The collection.
-        collection: String,
+        #[n(0)] collection: String,
         /// The name within the collection.
-        name: String,
+        #[n(1)] name: String,
         /// The present tag.
-        expected: [u8; 16],
+        #[cbor(n(2), with = "as_bytes")] expected: [u8; 16],
     },
 }
 
@@ -155,31 +159,18 @@ impl Keys<'_> {
     }
 }
 
-pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(value, vec![ROW_VERSION]).unwrap_or_default()
-}
-
-pub(crate) fn encode_chunk(chunk: &[u8]) -> Vec<u8> {
-    [&[ROW_VERSION], chunk].concat()
-}
-
-pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes.strip_prefix(&[ROW_VERSION])?).ok()
-}
-
 /// Validates a row of [`Kind::Document`], and returns the number of bytes of content in it.
 pub(crate) fn content_bytes(tail: &[u8], value: &[u8]) -> Option<u64> {
     let space = *tail.get(tail.iter().position(|byte| *byte == 0xFF)? + 1)?;
     match space {
-        _ if space == Space::Content as u8 => Some(value.strip_prefix(&[ROW_VERSION])?.len() as u64),
+        _ if space == Space::Content as u8 => Some(value.len() as u64),
         _ if space == Space::Head as u8 => decode::<Document>(value).map(|_| 0),
         _ => decode::<String>(value).map(|_| 0),
     }
 }
 
 /// Reads rows whose keys end in a name from `start` on.
-fn named<R: Read + ?Sized, T: DeserializeOwned>(
+fn named<R: Read + ?Sized, T: Record>(
     rows: &R,
     kind: Kind,
     range: Range<Vec<u8>>,
@@ -242,7 +233,10 @@ impl AccountView {
         let mut content = Vec::new();
         for index in 0..document.size.div_ceil(CHUNK_BYTES as u64) {
             let key = Keys(self.at(), collection).chunk(document.change, index);
-            let append = |row: &[u8]| row.strip_prefix(&[ROW_VERSION]).map(|chunk| content.extend(chunk));
+            let append = |row: &[u8]| {
+                content.extend(row);
+                Some(())
+            };
             let found = read::row(self.rows(), Kind::Document, &key, append)?;
             found.ok_or(Error::Missing { what: Kind::Document.name(), key: HexKey(key) })?;
         }

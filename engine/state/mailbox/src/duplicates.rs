@@ -7,6 +7,7 @@
 use crate::codec::{Reader, Writer};
 use crate::key::{AccountRef, Kind};
 use crate::{Error, read};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Family, Read, Transaction};
 use serde::{Deserialize, Serialize};
 
@@ -16,14 +17,15 @@ const BUCKETS: u8 = 64;
 const BUCKET_IDS_MAX: usize = 256;
 
 /// An ID to remember.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct SeenId {
     /// A hash of the ID and of the list that it belongs to.
-    pub hash: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub hash: [u8; 16],
     /// How long it is remembered, in ms of log time.
-    pub lifetime_ms: u64,
+    #[n(1)] pub lifetime_ms: u64,
     /// Whether that time starts again if the ID is known.
-    pub renews: bool,
+    #[n(2)] pub renews: bool,
 }
 
 /// Hashes with their times of expiry in ms since 1970, in the order of recording.

@@ -5,6 +5,7 @@ use crate::command::{NewMessage, Refusal};
 use crate::log::States;
 use crate::objects::{Object, ObjectKind};
 use crate::{Flags, SpecialUse};
+use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{EmailId, MailboxId, ThreadId};
 use serde::{Deserialize, Serialize};
 
@@ -14,14 +15,15 @@ pub const EDITS_MAX: usize = 1024;
 const SCAN_WEIGHT: usize = 32;
 
 /// A change of a set: `clear` empties it, then `remove` and `add` apply. The default changes nothing.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Patch<T> {
     /// Whether the present members are dropped.
-    pub clear: bool,
+    #[n(0)] pub clear: bool,
     /// The members to add.
-    pub add: T,
+    #[n(1)] pub add: T,
     /// The members to remove.
-    pub remove: T,
+    #[n(2)] pub remove: T,
 }
 
 impl<T: Default> Patch<T> {
@@ -31,81 +33,83 @@ impl<T: Default> Patch<T> {
     }
 }
 
-/// One change. `\Deleted` is ignored in all flags. The order of the variants is in Raft logs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// One change. `\Deleted` is ignored in all flags.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Edit {
     /// Adds an email with one copy in each mailbox. → [`Outcome::Email`].
-    CreateEmail {
+    #[n(0)] CreateEmail {
         /// The message.
-        message: NewMessage,
+        #[n(0)] message: NewMessage,
         /// At least one mailbox.
-        mailboxes: Vec<MailboxId>,
+        #[n(1)] mailboxes: Vec<MailboxId>,
     },
     /// Changes the flags and mailboxes of an email. All of its visible copies then have the same
     /// flags. Additional copies count towards the quota.
-    UpdateEmail {
+    #[n(1)] UpdateEmail {
         /// The email.
-        id: EmailId,
+        #[n(0)] id: EmailId,
         /// The change of the union of its flags.
-        flags: Patch<Flags>,
+        #[n(1)] flags: Patch<Flags>,
         /// The change of its mailboxes. At least one must remain.
-        mailboxes: Patch<Vec<MailboxId>>,
+        #[n(2)] mailboxes: Patch<Vec<MailboxId>>,
     },
     /// Expunges all visible copies of an email.
-    DestroyEmail {
+    #[n(2)] DestroyEmail {
         /// The email.
-        id: EmailId,
+        #[n(0)] id: EmailId,
     },
     /// Creates a mailbox. → [`Outcome::Mailbox`].
-    CreateMailbox {
+    #[n(3)] CreateMailbox {
         /// The parent; `None` for the top level.
-        parent: Option<MailboxId>,
+        #[n(0)] parent: Option<MailboxId>,
         /// The name below the parent, without a separator.
-        name: String,
+        #[n(1)] name: String,
         /// The special-use attribute.
-        special_use: Option<SpecialUse>,
+        #[n(2)] special_use: Option<SpecialUse>,
         /// Whether to subscribe to it.
-        subscribed: bool,
+        #[n(3)] subscribed: bool,
         /// Its place among its siblings.
-        sort_order: u32,
+        #[n(4)] sort_order: u32,
     },
     /// Changes the properties that are given. INBOX cannot be renamed or moved.
-    UpdateMailbox {
+    #[n(4)] UpdateMailbox {
         /// The mailbox.
-        id: MailboxId,
+        #[n(0)] id: MailboxId,
         /// The parent; `Some(None)` for the top level.
-        parent: Option<Option<MailboxId>>,
+        #[cbor(n(1), with = "nested_option")] parent: Option<Option<MailboxId>>,
         /// The name below the parent.
-        name: Option<String>,
+        #[n(2)] name: Option<String>,
         /// The special-use attribute; `Some(None)` removes it.
-        special_use: Option<Option<SpecialUse>>,
+        #[cbor(n(3), with = "nested_option")] special_use: Option<Option<SpecialUse>>,
         /// Whether it is subscribed.
-        subscribed: Option<bool>,
+        #[n(4)] subscribed: Option<bool>,
         /// Its place among its siblings.
-        sort_order: Option<u32>,
+        #[n(5)] sort_order: Option<u32>,
     },
     /// Deletes a mailbox that has no children, and its subscription.
-    DestroyMailbox {
+    #[n(5)] DestroyMailbox {
         /// The mailbox.
-        id: MailboxId,
+        #[n(0)] id: MailboxId,
         /// Whether it may have emails (`onDestroyRemoveEmails`).
-        with_emails: bool,
+        #[n(1)] with_emails: bool,
     },
     /// Creates or replaces an object.
-    PutObject {
+    #[n(6)] PutObject {
         /// Its kind.
-        kind: ObjectKind,
+        #[n(0)] kind: ObjectKind,
         /// Its ID within the kind, which the caller chooses.
-        id: u64,
+        #[n(1)] id: u64,
         /// The object.
-        object: Object,
+        #[n(2)] object: Object,
     },
     /// Removes an object.
-    DestroyObject {
+    #[n(7)] DestroyObject {
         /// Its kind.
-        kind: ObjectKind,
+        #[n(0)] kind: ObjectKind,
         /// Its ID.
-        id: u64,
+        #[n(1)] id: u64,
     },
 }
 
@@ -120,32 +124,35 @@ impl Edit {
 }
 
 /// The result of one edit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Outcome {
     /// The edit succeeded and has nothing to report.
-    Done,
+    #[n(0)] Done,
     /// An email was created.
-    Email {
+    #[n(1)] Email {
         /// Its ID.
-        id: EmailId,
+        #[n(0)] id: EmailId,
         /// Its thread.
-        thread: ThreadId,
+        #[n(1)] thread: ThreadId,
     },
     /// A mailbox was created.
-    Mailbox(MailboxId),
+    #[n(2)] Mailbox(#[n(0)] MailboxId),
     /// The edit was rejected and changed nothing.
-    Refused(Refusal),
+    #[n(3)] Refused(#[n(0)] Refusal),
 }
 
 /// The result of [`crate::Action::Edit`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Edited {
     /// The states before the first edit.
-    pub before: States,
+    #[n(0)] pub before: States,
     /// The states after the last edit.
-    pub after: States,
+    #[n(1)] pub after: States,
     /// One outcome per edit.
-    pub outcomes: Vec<Outcome>,
+    #[n(2)] pub outcomes: Vec<Outcome>,
     /// Whether a deleted mailbox needs [`crate::Action::Purge`].
-    pub must_purge: bool,
+    #[n(3)] pub must_purge: bool,
 }

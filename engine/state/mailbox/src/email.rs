@@ -6,6 +6,7 @@
 
 use super::codec::{Reader, Writer};
 use super::flags::SystemFlags;
+use estafette_record::{Decode, DecodeError, Decoder, Encode};
 use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ThreadId, Uid};
 use serde::{Deserialize, Serialize};
@@ -20,7 +21,8 @@ pub(crate) const LINKS_MAX: usize = 10;
 
 /// The hashes by which an email finds its thread: one for each message ID that it has or cites,
 /// combined with its base subject. The default is none, which gives it a thread of its own.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode)]
+#[cbor(transparent)]
 #[serde(from = "Vec<u64>")]
 pub struct ThreadLinks(Vec<u64>);
 
@@ -28,6 +30,12 @@ impl ThreadLinks {
     /// The distinct links, ascending.
     pub fn iter(&self) -> impl Iterator<Item = u64> + '_ {
         self.0.iter().copied()
+    }
+}
+
+impl<C> Decode<'_, C> for ThreadLinks {
+    fn decode(from: &mut Decoder<'_>, _: &mut C) -> Result<ThreadLinks, DecodeError> {
+        from.decode::<Vec<u64>>().map(ThreadLinks::from)
     }
 }
 

@@ -26,8 +26,8 @@ pub enum Error {
         key: HexKey,
     },
     /// A command or response has an unknown encoding. Fatal.
-    #[error("cannot decode a mailbox command or response of version {0}")]
-    Version(u8),
+    #[error("cannot decode a mailbox command or response: damaged, or written by a newer version")]
+    Undecodable,
 }
 
 /// A key, shown in hexadecimal.

@@ -2,6 +2,7 @@
 //! mailbox.
 
 use super::codec::{Reader, Writer};
+use estafette_record::{Decode, DecodeError, Decoder, Encode, EncodeResult, Encoder, Write};
 use estafette_types::{Keyword, KeywordError};
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +10,8 @@ use serde::{Deserialize, Serialize};
 pub const KEYWORDS_MAX: usize = 128;
 
 /// System flags of a message as bits (RFC 9051 §2.3.2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize, Encode, Decode)]
+#[cbor(transparent)]
 pub struct SystemFlags(u8);
 
 impl SystemFlags {
@@ -63,13 +65,16 @@ impl SystemFlags {
 }
 
 /// System flags and keywords by name.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize, Encode, Decode)]
 pub struct Flags {
     /// System flags.
-    pub system: SystemFlags,
+    #[n(0)] pub system: SystemFlags,
     /// Keywords.
-    pub keywords: Vec<Keyword>,
+    #[n(1)] pub keywords: Vec<Keyword>,
 }
+
+impl estafette_record::as_bytes::Plain for Flags {}
 
 impl Flags {
     /// Adds a system flag or keyword by name, unless it is present.
@@ -108,6 +113,19 @@ impl From<SystemFlags> for Flags {
 /// Keywords of a message, as the bits of their numbers in the mailbox's [`KeywordTable`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 pub struct KeywordSet(u128);
+
+/// CBOR has no integer of 128 bits, so a set is encoded as the list of its numbers.
+impl<C> Encode<C> for KeywordSet {
+    fn encode<W: Write>(&self, to: &mut Encoder<W>, _: &mut C) -> EncodeResult<W> {
+        to.bytes(&self.ids().collect::<Vec<u8>>())?.ok()
+    }
+}
+
+impl<C> Decode<'_, C> for KeywordSet {
+    fn decode(from: &mut Decoder<'_>, _: &mut C) -> Result<KeywordSet, DecodeError> {
+        Ok(from.bytes()?.iter().fold(KeywordSet::default(), |set, id| set.with(KeywordSet::one(*id))))
+    }
+}
 
 impl KeywordSet {
     /// The set with only keyword `id`; empty if `id` is out of range.

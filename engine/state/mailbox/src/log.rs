@@ -14,6 +14,7 @@ use crate::key::{Kind, Parsed};
 use crate::objects::ObjectKind;
 use crate::read::damaged;
 use crate::rows::{DATA_TYPES, LogHead, MessageRow, NameRow};
+use estafette_record::{Decode, Encode};
 use estafette_storage::Row;
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
 use serde::{Deserialize, Serialize};
@@ -25,17 +26,18 @@ pub const CHANGE_RETENTION_MS: u64 = 30 * 24 * 3600 * 1000;
 pub const CHANGES_MAX: u64 = 2_000_000;
 /// The maximum number of changes in a row.
 pub(crate) const ROW_CHANGES_MAX: usize = 256;
-const ROW_VERSION: u8 = 1;
 
 /// What happened to an object (RFC 8620 §5.2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Event {
     /// It became visible. An email can do so again, when it loses `\Deleted`.
-    Created,
+    #[n(0)] Created,
     /// Its properties changed.
-    Updated,
+    #[n(1)] Updated,
     /// It is no longer visible.
-    Destroyed,
+    #[n(2)] Destroyed,
 }
 
 impl Event {
@@ -50,114 +52,116 @@ impl Event {
     }
 }
 
-/// An entry of the change log. The order of the variants is on disk.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An entry of the change log.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Change {
     /// An email entered the account, visible or not.
-    Stored {
+    #[n(0)] Stored {
         /// The email.
-        email: EmailId,
+        #[n(0)] email: EmailId,
         /// Its thread.
-        thread: ThreadId,
+        #[n(1)] thread: ThreadId,
         /// Its links.
-        links: ThreadLinks,
+        #[n(2)] links: ThreadLinks,
     },
     /// The last copy of an email was removed.
-    Dropped {
+    #[n(1)] Dropped {
         /// The email.
-        email: EmailId,
+        #[n(0)] email: EmailId,
         /// Its thread.
-        thread: ThreadId,
+        #[n(1)] thread: ThreadId,
         /// Its links.
-        links: ThreadLinks,
+        #[n(2)] links: ThreadLinks,
     },
     /// A copy was added to a mailbox.
-    Added {
+    #[n(2)] Added {
         /// The mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// The new UID.
-        uid: Uid,
+        #[n(1)] uid: Uid,
         /// The email.
-        email: EmailId,
+        #[n(2)] email: EmailId,
         /// Its thread.
-        thread: ThreadId,
+        #[n(3)] thread: ThreadId,
     },
     /// The flags of a copy changed.
-    Flagged {
+    #[n(3)] Flagged {
         /// The mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// The UID.
-        uid: Uid,
+        #[n(1)] uid: Uid,
         /// The email.
-        email: EmailId,
+        #[n(2)] email: EmailId,
         /// Its thread.
-        thread: ThreadId,
+        #[n(3)] thread: ThreadId,
         /// The previous system flags.
-        old_flags: SystemFlags,
+        #[n(4)] old_flags: SystemFlags,
         /// The previous keywords, by their numbers in the mailbox.
-        old_keywords: KeywordSet,
+        #[n(5)] old_keywords: KeywordSet,
     },
     /// A copy was expunged, moved away, or purged with its mailbox.
-    Removed {
+    #[n(4)] Removed {
         /// The mailbox.
-        mailbox: MailboxId,
+        #[n(0)] mailbox: MailboxId,
         /// The UID.
-        uid: Uid,
+        #[n(1)] uid: Uid,
         /// The row that was removed.
-        old: MessageRow,
+        #[n(2)] old: MessageRow,
     },
     /// A name was added or removed, or its mailbox, special use or subscription changed.
-    Name {
+    #[n(5)] Name {
         /// The name.
-        name: MailboxName,
+        #[n(0)] name: MailboxName,
         /// The previous row; `None` if the name did not exist.
-        old: Option<NameRow>,
+        #[n(1)] old: Option<NameRow>,
         /// Whether it was subscribed.
-        was_subscribed: bool,
+        #[n(2)] was_subscribed: bool,
     },
     /// An annotation was set or removed (RFC 5464).
-    Annotation {
+    #[n(6)] Annotation {
         /// The mailbox; `None` for the account.
-        mailbox: Option<MailboxId>,
+        #[n(0)] mailbox: Option<MailboxId>,
         /// The entry name.
-        name: String,
+        #[n(1)] name: String,
     },
     /// A JMAP email changed.
-    Email {
+    #[n(7)] Email {
         /// The email.
-        id: EmailId,
+        #[n(0)] id: EmailId,
         /// Its thread.
-        thread: ThreadId,
+        #[n(1)] thread: ThreadId,
         /// What happened to it.
-        event: Event,
+        #[n(2)] event: Event,
     },
     /// The visible emails of a thread changed.
-    Thread {
+    #[n(8)] Thread {
         /// The thread.
-        id: ThreadId,
+        #[n(0)] id: ThreadId,
         /// What happened to it.
-        event: Event,
+        #[n(1)] event: Event,
     },
     /// A JMAP mailbox changed in something other than its counts.
-    Mailbox {
+    #[n(9)] Mailbox {
         /// The mailbox.
-        id: MailboxId,
+        #[n(0)] id: MailboxId,
         /// What happened to it.
-        event: Event,
+        #[n(1)] event: Event,
     },
     /// The [`crate::Totals`] of a mailbox changed.
-    Counts {
+    #[n(10)] Counts {
         /// The mailbox.
-        id: MailboxId,
+        #[n(0)] id: MailboxId,
     },
     /// A stored object changed.
-    Object {
+    #[n(11)] Object {
         /// Its kind.
-        kind: ObjectKind,
+        #[n(0)] kind: ObjectKind,
         /// Its ID.
-        id: u64,
+        #[n(1)] id: u64,
         /// What happened to it.
-        event: Event,
+        #[n(2)] event: Event,
     },
 }
 
@@ -188,18 +192,20 @@ impl Change {
 }
 
 /// A type of objects that has a state of its own (RFC 8620 §5.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum DataType {
     /// Mailboxes, with their counts.
-    Mailbox,
+    #[n(0)] Mailbox,
     /// Threads.
-    Thread,
+    #[n(1)] Thread,
     /// Emails.
-    Email,
+    #[n(2)] Email,
     /// `EmailDelivery`, which changes only for new emails (RFC 8621 §1.5).
-    Delivery,
+    #[n(3)] Delivery,
     /// The stored objects of one kind.
-    Object(ObjectKind),
+    #[n(4)] Object(#[n(0)] ObjectKind),
 }
 
 impl DataType {
@@ -223,11 +229,12 @@ impl DataType {
 }
 
 /// The states of an account at one moment.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct States {
     /// The number of the latest change of any kind.
-    pub last: u64,
-    types: [u64; DATA_TYPES],
+    #[n(0)] pub last: u64,
+    #[n(1)] types: [u64; DATA_TYPES],
 }
 
 impl States {
@@ -266,13 +273,11 @@ pub(crate) struct LogRow {
 
 impl LogRow {
     pub(crate) fn encode(time_ms: u64, changes: &[Change]) -> Vec<u8> {
-        // Serializing to memory cannot fail, and the decoder would reject empty output.
-        postcard::to_extend(&(time_ms, changes), vec![ROW_VERSION]).unwrap_or_default()
+        crate::codec::encode(&(time_ms, changes))
     }
 
     pub(crate) fn decode(last: u64, bytes: &[u8]) -> Option<LogRow> {
-        let (time_ms, changes): (u64, Vec<Change>) =
-            postcard::from_bytes(bytes.strip_prefix(&[ROW_VERSION])?).ok()?;
+        let (time_ms, changes): (u64, Vec<Change>) = crate::codec::decode(bytes)?;
         Some(LogRow { after: last.checked_sub(changes.len() as u64)?, last, time_ms, changes })
     }
 

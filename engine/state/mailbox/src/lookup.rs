@@ -1,6 +1,7 @@
 //! The questions that a Sieve script can ask about an account.
 
 use crate::{AccountRef, Error, MailboxName, SpecialUse, duplicates, read};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
 use serde::{Deserialize, Serialize};
 
@@ -8,16 +9,18 @@ use serde::{Deserialize, Serialize};
 const VALUE_MAX_BYTES: usize = 8 * 1024;
 
 /// A question about an account. Its answer is a text, or `None` if nothing is found.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Lookup {
     /// Whether this mailbox exists and can hold messages. The text is empty.
-    Mailbox(MailboxName),
+    #[n(0)] Mailbox(#[n(0)] MailboxName),
     /// The name of the mailbox with this attribute.
-    SpecialUse(SpecialUse),
+    #[n(1)] SpecialUse(#[n(0)] SpecialUse),
     /// The value of an annotation (RFC 5464) of a mailbox, or else of the server, by lowercase name.
-    Annotation(Option<MailboxName>, String),
+    #[n(2)] Annotation(#[n(0)] Option<MailboxName>, #[n(1)] String),
     /// Whether this [`crate::SeenId::hash`] is known. The text is empty.
-    Duplicate([u8; 16]),
+    #[n(3)] Duplicate(#[cbor(n(0), with = "as_bytes")] [u8; 16]),
 }
 
 impl Lookup {

@@ -11,20 +11,20 @@
 //! - If a mailbox has the source's UIDVALIDITY, then after `Close` every UID below the source's
 //!   UIDNEXT names the same message as in the source, or none.
 
+pub(crate) use crate::codec::{decode, encode};
 use crate::command::NewMessage;
 use crate::error::Error;
 use crate::flags::Flags;
 use crate::key::{AccountRef, Kind, MailboxRef, Parsed};
 use crate::read;
 use crate::rows::SpecialUse;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidValidity};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// The longest POP3 unique ID that is kept. RFC 1939 §7 allows 70 bytes, but file names are longer.
 pub const UNIQUE_ID_MAX_BYTES: usize = 255;
-const ROW_VERSION: u8 = 1;
 /// The first byte of the key suffix of a [`FolderRow`], and of an [`OriginRow`].
 const FOLDER: u8 = 1;
 const ORIGIN: u8 = 2;
@@ -33,128 +33,126 @@ const ORIGIN: u8 = 2;
 pub type MirrorKey = [u8; 16];
 
 /// One step of a pass.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Mirror {
     /// The folder. Its key must change with its name and its UIDVALIDITY.
-    pub folder: MirrorKey,
+    #[cbor(n(0), with = "as_bytes")] pub folder: MirrorKey,
     /// The number that `Open` returned. A step of an earlier pass is rejected with
     /// [`crate::Refusal::StateMismatch`]. `List`, `Open` and `Remove` ignore it.
-    pub pass: u32,
+    #[n(1)] pub pass: u32,
     /// The step.
-    pub step: MirrorStep,
+    #[n(2)] pub step: MirrorStep,
 }
 
-/// The operations of a pass. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The operations of a pass.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum MirrorStep {
     /// Returns the folders that were copied from a source.
-    List(MirrorKey),
+    #[n(0)] List(#[cbor(n(0), with = "as_bytes")] MirrorKey),
     /// Begins a pass, and creates the mailbox if necessary.
-    Open(MirrorFolder),
+    #[n(1)] Open(#[n(0)] MirrorFolder),
     /// Applies changed flags to the known messages, and returns the unknown ones as pending.
-    Compare(Vec<(MirrorKey, Flags)>),
+    #[n(2)] Compare(#[cbor(n(0), with = "as_bytes")] Vec<(MirrorKey, Flags)>),
     /// Adds messages, all or none. A message whose UID is taken is returned as pending, and must be
     /// added without a UID after `Close`.
-    Add {
+    #[n(3)] Add {
         /// The messages, in ascending order of their UIDs.
-        messages: Vec<MirrorMessage>,
+        #[n(0)] messages: Vec<MirrorMessage>,
         /// The account's quota in bytes.
-        quota: Option<u64>,
+        #[n(1)] quota: Option<u64>,
     },
     /// Raises UIDNEXT to the source's, and gives new UIDs to the local messages below it. Repeat it
     /// while the response has `more`.
-    Close(Uid),
+    #[n(4)] Close(#[n(0)] Uid),
     /// Expunges the messages that the pass has not named. Repeat it while the response has `more`.
-    Sweep,
+    #[n(5)] Sweep,
     /// Expunges all messages of a folder that the source no longer has, and deletes its mailbox if
     /// that is then empty. Repeat it while the response has `more`.
-    Remove,
+    #[n(6)] Remove,
 }
 
 /// A folder of the source.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct MirrorFolder {
     /// The source that has the folder.
-    pub source: MirrorKey,
+    #[cbor(n(0), with = "as_bytes")] pub source: MirrorKey,
     /// The name of the mailbox.
-    pub name: MailboxName,
+    #[n(1)] pub name: MailboxName,
     /// The folder's UIDVALIDITY. The mailbox takes it if it is empty at the first pass.
-    pub uid_validity: Option<UidValidity>,
+    #[n(2)] pub uid_validity: Option<UidValidity>,
     /// The folder's special use. The mailbox takes it unless one that was ever used has it.
-    pub special_use: Option<SpecialUse>,
+    #[n(3)] pub special_use: Option<SpecialUse>,
     /// Whether the folder is subscribed.
-    pub subscribed: bool,
+    #[n(4)] pub subscribed: bool,
 }
 
 /// A message of the source.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct MirrorMessage {
     /// Its key within the folder.
-    pub key: MirrorKey,
+    #[cbor(n(0), with = "as_bytes")] pub key: MirrorKey,
     /// Its UID in the source.
-    pub uid: Option<Uid>,
+    #[n(1)] pub uid: Option<Uid>,
     /// Its POP3 unique ID in the source. One that is not printable ASCII is ignored.
-    pub unique_id: Option<String>,
+    #[n(2)] pub unique_id: Option<String>,
     /// The message.
-    pub message: NewMessage,
+    #[n(3)] pub message: NewMessage,
 }
 
 /// The response to a step. Fields that do not concern the step are zero or empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Mirrored {
     /// The number of the pass.
-    pub pass: u32,
+    #[n(0)] pub pass: u32,
     /// Whether no message of the folder is known, so that `Compare` would return all.
-    pub is_new: bool,
+    #[n(1)] pub is_new: bool,
     /// Whether the mailbox has the source's UIDVALIDITY.
-    pub keeps_uids: bool,
+    #[n(2)] pub keeps_uids: bool,
     /// The folders of a source.
-    pub folders: Vec<MirrorKey>,
+    #[cbor(n(3), with = "as_bytes")] pub folders: Vec<MirrorKey>,
     /// The positions of the pending messages in the step's list.
-    pub pending: Vec<u32>,
+    #[n(4)] pub pending: Vec<u32>,
     /// The number of messages that were added, flagged, renumbered or expunged.
-    pub changed: u32,
+    #[n(5)] pub changed: u32,
     /// Whether the step must be repeated.
-    pub more: bool,
+    #[n(6)] pub more: bool,
 }
 
 /// The state of a folder. It outlives the folder and its mailbox, so that a UIDVALIDITY is taken once.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub(crate) struct FolderRow {
     /// `None` after the source has lost the folder.
-    pub(crate) source: Option<MirrorKey>,
-    pub(crate) mailbox: MailboxId,
-    pub(crate) pass: u32,
-    pub(crate) subscribed: bool,
+    #[cbor(n(0), with = "as_bytes")] pub(crate) source: Option<MirrorKey>,
+    #[n(1)] pub(crate) mailbox: MailboxId,
+    #[n(2)] pub(crate) pass: u32,
+    #[n(3)] pub(crate) subscribed: bool,
     /// The source's UIDVALIDITY.
-    pub(crate) uid_validity: Option<UidValidity>,
+    #[n(4)] pub(crate) uid_validity: Option<UidValidity>,
     /// The UIDs below this one are the source's, or are in `local`.
-    pub(crate) accounted: Uid,
+    #[n(5)] pub(crate) accounted: Uid,
     /// The runs of UIDs that this server has assigned itself.
-    pub(crate) local: Vec<(Uid, Uid)>,
+    #[n(6)] pub(crate) local: Vec<(Uid, Uid)>,
     /// The message at which the sweep of this pass resumes.
-    pub(crate) swept: MirrorKey,
+    #[cbor(n(7), with = "as_bytes")] pub(crate) swept: MirrorKey,
 }
 
 /// A source message that was added.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub(crate) struct OriginRow {
     /// The email, which leads to the copy even after that has got another UID.
-    pub(crate) email: EmailId,
+    #[n(0)] pub(crate) email: EmailId,
     /// The latest pass that has named the message.
-    pub(crate) pass: u32,
+    #[n(1)] pub(crate) pass: u32,
     /// The flags that it had in the source then.
-    pub(crate) flags: Flags,
-}
-
-pub(crate) fn encode(row: &impl Serialize) -> Vec<u8> {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(row, vec![ROW_VERSION]).unwrap_or_default()
-}
-
-pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    let (row, rest) = postcard::take_from_bytes(bytes.strip_prefix(&[ROW_VERSION])?).ok()?;
-    rest.is_empty().then_some(row)
+    #[n(2)] pub(crate) flags: Flags,
 }
 
 /// The key of a folder; with an empty `folder`, the prefix of all.

@@ -2,6 +2,7 @@
 //! content only their protocol understands. Both are bounded, and neither counts towards the quota.
 
 use super::codec::{Reader, Writer};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::BlobHash;
 use serde::{Deserialize, Serialize};
 
@@ -24,19 +25,21 @@ pub const OBJECTS_MAX_BYTES: usize = 2 << 20;
 pub const OBJECT_BLOBS_MAX_BYTES: u64 = 1 << 30;
 
 /// The kinds of stored objects. Their numbers are on disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
 #[repr(u8)]
+#[cbor(index_only)]
 pub enum ObjectKind {
     /// An identity (RFC 8621 §6).
-    Identity = 1,
+    #[n(0)] Identity = 1,
     /// An email submission (RFC 8621 §7).
-    Submission = 2,
+    #[n(1)] Submission = 2,
     /// The vacation response (RFC 8621 §8).
-    Vacation = 3,
+    #[n(2)] Vacation = 3,
     /// The time at which a snoozed email returns.
-    Snooze = 4,
+    #[n(3)] Snooze = 4,
     /// An uploaded blob (RFC 8620 §6.1).
-    Upload = 5,
+    #[n(4)] Upload = 5,
 }
 
 impl ObjectKind {
@@ -63,25 +66,27 @@ impl ObjectKind {
 }
 
 /// A blob that an object keeps from being garbage-collected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct HeldBlob {
     /// Its hash.
     #[serde(with = "super::codec::hash")]
-    pub hash: BlobHash,
+    #[n(0)] pub hash: BlobHash,
     /// Its size in bytes.
-    pub size: u64,
+    #[n(1)] pub size: u64,
 }
 
 /// A stored object.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Object {
     /// The content, of at most [`OBJECT_MAX_BYTES`].
-    pub value: Vec<u8>,
+    #[cbor(n(0), with = "as_bytes")] pub value: Vec<u8>,
     /// A blob that is already stored or is attached to the log entry.
-    pub blob: Option<HeldBlob>,
+    #[n(1)] pub blob: Option<HeldBlob>,
     /// The time, in ms since 1970, after which the account's next command destroys the object. An
     /// object that has one is also evicted early if its kind needs the room.
-    pub expires_ms: Option<u64>,
+    #[n(2)] pub expires_ms: Option<u64>,
 }
 
 impl Object {

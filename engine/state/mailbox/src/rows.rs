@@ -6,6 +6,7 @@
 
 use super::codec::{Reader, Writer};
 use super::flags::{KeywordSet, SystemFlags};
+use estafette_record::{Decode, Encode};
 use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidValidity};
 use serde::{Deserialize, Serialize};
@@ -57,7 +58,10 @@ impl AccountState {
 }
 
 /// Identifies an account migration. Each one that the directory starts has a higher ID.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
+)]
+#[cbor(transparent)]
 pub struct MigrationId(pub u64);
 
 /// The number of types of objects that have a state.
@@ -193,18 +197,20 @@ impl AccountRow {
 }
 
 /// The special-use attribute of a mailbox (RFC 6154 §2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum SpecialUse {
     /// `\Drafts`
-    Drafts,
+    #[n(0)] Drafts,
     /// `\Sent`
-    Sent,
+    #[n(1)] Sent,
     /// `\Junk`
-    Junk,
+    #[n(2)] Junk,
     /// `\Trash`
-    Trash,
+    #[n(3)] Trash,
     /// `\Archive`
-    Archive,
+    #[n(4)] Archive,
 }
 
 impl SpecialUse {
@@ -234,12 +240,13 @@ impl SpecialUse {
 }
 
 /// The value of a mailbox name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct NameRow {
     /// The mailbox; `None` for a placeholder (`\Noselect`) that only has children.
-    pub mailbox: Option<MailboxId>,
+    #[n(0)] pub mailbox: Option<MailboxId>,
     /// The special-use attribute (RFC 6154).
-    pub special_use: Option<SpecialUse>,
+    #[n(1)] pub special_use: Option<SpecialUse>,
 }
 
 impl NameRow {
@@ -405,29 +412,30 @@ impl MailboxRow {
 }
 
 /// A message in a mailbox.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct MessageRow {
     /// The mod-sequence at which the message was added. It never decreases with the UID.
-    pub arrival: ModSeq,
+    #[n(0)] pub arrival: ModSeq,
     /// The ModSeq of its last change; equal to `arrival` when its flags were never changed.
-    pub modseq: ModSeq,
+    #[n(1)] pub modseq: ModSeq,
     /// System flags.
-    pub flags: SystemFlags,
+    #[n(2)] pub flags: SystemFlags,
     /// Keywords, by their numbers in the mailbox.
-    pub keywords: KeywordSet,
+    #[n(3)] pub keywords: KeywordSet,
     /// INTERNALDATE, ms since 1970.
-    pub internal_date_ms: i64,
+    #[n(4)] pub internal_date_ms: i64,
     /// SAVEDATE (RFC 8514): when it came into this mailbox, ms since 1970.
-    pub save_date_ms: u64,
+    #[n(5)] pub save_date_ms: u64,
     /// RFC822.SIZE in bytes.
-    pub size: u64,
+    #[n(6)] pub size: u64,
     /// The hash of the blob.
     #[serde(with = "super::codec::hash")]
-    pub blob: BlobHash,
+    #[n(7)] pub blob: BlobHash,
     /// EMAILID.
-    pub email: EmailId,
+    #[n(8)] pub email: EmailId,
     /// THREADID.
-    pub thread: ThreadId,
+    #[n(9)] pub thread: ThreadId,
 }
 
 impl MessageRow {
@@ -483,16 +491,17 @@ impl MessageRow {
 }
 
 /// The location of a delivered message. A retry of the delivery returns the same value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Delivered {
     /// The mailbox.
-    pub mailbox: MailboxId,
+    #[n(0)] pub mailbox: MailboxId,
     /// Its UIDVALIDITY.
-    pub uid_validity: UidValidity,
+    #[n(1)] pub uid_validity: UidValidity,
     /// The assigned UID. The message may have been moved or expunged since.
-    pub uid: Uid,
+    #[n(2)] pub uid: Uid,
     /// The assigned EMAILID.
-    pub email: EmailId,
+    #[n(3)] pub email: EmailId,
 }
 
 impl Delivered {

@@ -3,6 +3,7 @@
 //! Successes and failures have separate bounds, so password guessing cannot push out the record of
 //! a successful sign-in.
 
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
@@ -10,68 +11,73 @@ use std::net::IpAddr;
 pub const SIGN_INS_MAX: usize = 50;
 /// An entry takes in equal attempts for this long after its first one.
 const MERGE_WINDOW_MS: u64 = 24 * 3600 * 1000;
-const ROW_VERSION: u8 = 1;
 
-/// The way by which a client signed in. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// The way by which a client signed in.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum SignInProtocol {
     /// The sign-in page.
-    Web,
+    #[n(0)] Web,
     /// The HTTP API, with a password.
-    Http,
+    #[n(1)] Http,
     /// The HTTP API, with a token.
-    Token,
+    #[n(2)] Token,
     /// IMAP.
-    Imap,
+    #[n(3)] Imap,
     /// POP3.
-    Pop3,
+    #[n(4)] Pop3,
     /// SMTP submission.
-    Smtp,
+    #[n(5)] Smtp,
     /// ManageSieve.
-    ManageSieve,
+    #[n(6)] ManageSieve,
     /// JMAP, with a password.
-    Jmap,
+    #[n(7)] Jmap,
     /// CardDAV and CalDAV, with a password.
-    Dav,
+    #[n(8)] Dav,
 }
 
-/// The result of an attempt. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// The result of an attempt.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum SignInResult {
     /// The client was signed in.
-    Success,
+    #[n(0)] Success,
     /// The password was wrong.
-    WrongPassword,
+    #[n(1)] WrongPassword,
     /// The code of the second factor was wrong.
-    WrongCode,
+    #[n(2)] WrongCode,
     /// The password was right, but the account may not sign in.
-    Refused,
+    #[n(3)] Refused,
     /// A limit of failed logins was reached, so nothing was checked.
-    Blocked,
+    #[n(4)] Blocked,
 }
 
 /// The properties by which attempts are merged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
 pub struct SignInAttempt {
     /// The protocol.
-    pub protocol: SignInProtocol,
+    #[n(0)] pub protocol: SignInProtocol,
     /// The client's address.
-    pub client: IpAddr,
+    #[n(1)] pub client: IpAddr,
     /// The result.
-    pub result: SignInResult,
+    #[n(2)] pub result: SignInResult,
 }
 
 /// One or more equal attempts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct SignIn {
     /// What the attempts have in common.
-    pub attempt: SignInAttempt,
+    #[n(0)] pub attempt: SignInAttempt,
     /// The time of the first attempt, in milliseconds since the Unix epoch.
-    pub first_ms: u64,
+    #[n(1)] pub first_ms: u64,
     /// The time of the last attempt, in milliseconds since the Unix epoch.
-    pub last_ms: u64,
+    #[n(2)] pub last_ms: u64,
     /// The number of attempts.
-    pub count: u32,
+    #[n(3)] pub count: u32,
 }
 
 impl SignIn {
@@ -81,7 +87,8 @@ impl SignIn {
 }
 
 /// The history of one account, latest attempt first.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(transparent)]
 pub struct SignInHistory(pub Vec<SignIn>);
 
 impl SignInHistory {
@@ -113,15 +120,14 @@ impl SignInHistory {
         self.0.iter().find(|entry| entry.succeeded()).map(|entry| entry.last_ms)
     }
 
-    /// Encodes the row: a version byte, then postcard.
+    /// Encodes the row.
     pub fn encode(&self) -> Vec<u8> {
-        // Serializing to memory cannot fail, and the decoder would reject empty output.
-        postcard::to_extend(self, vec![ROW_VERSION]).unwrap_or_default()
+        crate::codec::encode(self)
     }
 
     /// Decodes the row; `None` if it is corrupt.
     pub fn decode(bytes: &[u8]) -> Option<SignInHistory> {
-        postcard::from_bytes(bytes.strip_prefix(&[ROW_VERSION])?).ok()
+        crate::codec::decode(bytes)
     }
 }
 
@@ -163,7 +169,7 @@ mod tests {
             read::sign_ins(&tx, at).unwrap()
         };
         let history = run(Action::RecordSignIns { entries: vec![entry(1, SignInResult::Success, 5)] });
-        assert_eq!(history.encode(), [1, 1, 4, 0, 192, 0, 2, 1, 0, 5, 5, 1]);
+        assert_eq!(history.encode(), [0x81, 0x84, 0x83, 4, 0x82, 0, 0x44, 192, 0, 2, 1, 0, 5, 5, 1]);
         assert_eq!(run(Action::DeleteAccount), SignInHistory::default());
     }
 }

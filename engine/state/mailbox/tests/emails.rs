@@ -83,7 +83,7 @@ fn copies_beyond_the_limit_are_new_emails() {
     let mut node = Node::new();
     node.thread_of(&[1]);
     for _ in 0..7 {
-        node.run(Action::Copy { from: INBOX, to: INBOX, uids: set(1, 999), quota: None });
+        node.run(Action::Copy { from: INBOX, to: INBOX, uids: set(1, 999), quota: None, require_all: false });
     }
     assert_eq!(node.view().email(EmailId(1)).unwrap().unwrap().copies.len(), EMAIL_COPIES_MAX);
     let totals = read::mailbox(&node.store, AT.mailbox(INBOX)).unwrap().unwrap().totals;
@@ -92,7 +92,7 @@ fn copies_beyond_the_limit_are_new_emails() {
     let more = Edit::UpdateEmail { id: EmailId(1), flags: Patch::default(), mailboxes };
     assert_eq!(node.edit(more), Outcome::Refused(Refusal::TooManyCopies));
     // A move keeps the ID even at the limit.
-    node.run(Action::Move { from: INBOX, to: DRAFTS, uids: set(1, 1) });
+    node.run(Action::Move { from: INBOX, to: DRAFTS, uids: set(1, 1), require_all: false });
     assert_eq!(node.view().email(EmailId(1)).unwrap().unwrap().mailboxes(), [INBOX, DRAFTS]);
     node.assert_consistent();
 }
@@ -118,7 +118,7 @@ fn quarantined_mail_appears_only_when_it_is_released() {
     {
         assert_eq!(node.edit(edit), Outcome::Refused(Refusal::NotFound));
     }
-    node.run(Action::Move { from: quarantine, to: INBOX, uids: set(1, 1) });
+    node.run(Action::Move { from: quarantine, to: INBOX, uids: set(1, 1), require_all: false });
     assert_eq!(node.view().changes(DataType::Delivery, 0, 9).unwrap().unwrap().created, [1]);
     let counted = node.view().changes(DataType::Mailbox, before.of(DataType::Mailbox), 9).unwrap().unwrap();
     assert_eq!((counted.updated, counted.counts_only), (vec![1], true));
@@ -219,7 +219,13 @@ fn the_emails_of_a_large_mailbox_are_destroyed_as_it_is_purged() {
     for count in [COMMAND_MESSAGES_MAX, 2] {
         node.run(Action::Append { mailbox: DRAFTS, messages: vec![message(); count], quota: None });
     }
-    node.run(Action::Copy { from: DRAFTS, to: INBOX, uids: set(2050, 2050), quota: None });
+    node.run(Action::Copy {
+        from: DRAFTS,
+        to: INBOX,
+        uids: set(2050, 2050),
+        quota: None,
+        require_all: false,
+    });
     let state = node.view().states().of(DataType::Email);
     let destroy = |with_emails| Edit::DestroyMailbox { id: DRAFTS, with_emails };
     assert_eq!(node.edit(destroy(false)), Outcome::Refused(Refusal::HasEmails));

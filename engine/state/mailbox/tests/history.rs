@@ -195,7 +195,7 @@ fn an_erased_message_is_gone_from_every_moment() {
     let mut node = Node::new(1000, 1000);
     node.append(2, 100);
     let first_ms = node.time_ms;
-    node.run(Action::Move { from: INBOX, to: MailboxId(5), uids: all() });
+    node.run(Action::Move { from: INBOX, to: MailboxId(5), uids: all(), require_all: false });
     assert_eq!(node.list(Source::Moment(first_ms))[0].current_location, CurrentLocation::Trashed);
     node.expunge(MailboxId(5));
     node.run(restore(&[1], false, None));

@@ -189,8 +189,8 @@ impl Rng {
             0 | 1 => Action::Deliver { id, target: Target::Inbox, message, quota },
             2 => Action::Append { mailbox, messages: vec![message; 3], quota },
             3 => Action::Import { name: name(self), messages: vec![(id, message)], quota },
-            4 => Action::Copy { from: mailbox, to: other, uids: self.uids(), quota },
-            5 => Action::Move { from: mailbox, to: other, uids: self.uids() },
+            4 => Action::Copy { from: mailbox, to: other, uids: self.uids(), quota, require_all: false },
+            5 => Action::Move { from: mailbox, to: other, uids: self.uids(), require_all: false },
             6 => {
                 let change =
                     [FlagChange::Add, FlagChange::Remove, FlagChange::Replace][usize::from(self.below(3))];

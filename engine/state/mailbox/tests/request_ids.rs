@@ -77,8 +77,8 @@ fn all() -> Vec<Action> {
     let (uids, flags, change) = (set(1, 2), SystemFlags::SEEN.into(), FlagChange::Add);
     vec![
         append(3),
-        Action::Copy { from: INBOX, to: INBOX, uids: uids.clone(), quota: None },
-        Action::Move { from: INBOX, to: DRAFTS, uids: uids.clone() },
+        Action::Copy { from: INBOX, to: INBOX, uids: uids.clone(), quota: None, require_all: false },
+        Action::Move { from: INBOX, to: DRAFTS, uids: uids.clone(), require_all: false },
         Action::Store { mailbox: INBOX, uids: set(3, 4), change, flags, unchanged_since: Some(ModSeq(100)) },
         Action::Expunge { mailbox: INBOX, uids: set(3, 3), only_deleted: true },
         Action::Create { name: name("a/b"), special_use: None },

@@ -190,7 +190,10 @@ fn a_renamed_inbox_stays_and_is_empty() {
     let Response::Moving { from, to, rest } = node.run(rename("large")) else { panic!("all at once") };
     assert_eq!((from, rest.len()), (INBOX, 10));
     node.run(delivery(2));
-    assert!(matches!(node.run(Action::Move { from, to, uids: rest }), Response::Copied { .. }));
+    assert!(matches!(
+        node.run(Action::Move { from, to, uids: rest, require_all: false }),
+        Response::Copied { .. }
+    ));
     let (at, moved) = read::mailbox_by_name(&node.store, AT, &name("large")).unwrap().unwrap();
     assert_eq!((at.mailbox, moved.exists as usize), (to, COMMAND_MESSAGES_MAX + 10));
     let inbox = read::mailbox(&node.store, node.inbox()).unwrap().unwrap();
@@ -447,7 +450,10 @@ fn a_copy_or_move_of_all_messages_changes_nothing_if_one_is_gone() {
     node.run(Action::Expunge { mailbox: INBOX, uids: set(2, 2), only_deleted: false });
     let (from, to) = (INBOX, MailboxId(2));
     let both = |uids: UidSet| {
-        [Action::CopyAll { from, to, uids: uids.clone(), quota: None }, Action::MoveAll { from, to, uids }]
+        [
+            Action::Copy { from, to, uids: uids.clone(), quota: None, require_all: true },
+            Action::Move { from, to, uids, require_all: true },
+        ]
     };
     let before = rows(&node.store);
     for action in [set(1, 3), set(1, 9), set(9, 10)].into_iter().flat_map(both) {

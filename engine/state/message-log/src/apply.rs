@@ -3,8 +3,9 @@
 
 use crate::key::{self, Section};
 use crate::{
-    Body, Counters, Destination, Error, FAMILY, Party, Position, Record, Scope, Status, VERSION, day_of, read,
+    Body, Counters, Destination, Error, FAMILY, Party, Position, Record, Scope, Status, day_of, read,
 };
+use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read, Transaction};
 use estafette_types::{AccountId, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -14,22 +15,24 @@ use std::collections::BTreeSet;
 const FORGOTTEN_MAX: usize = 200;
 
 /// A command of the log's state machine. All are idempotent.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Command {
     /// Stores records that no other command carries.
-    Record(Vec<Record>),
+    #[n(0)] Record(#[n(0)] Vec<Record>),
     /// Deletes the records of all days before this one.
-    ExpireRecords(u32),
+    #[n(1)] ExpireRecords(#[n(0)] u32),
     /// Deletes the counters and storage figures of all days before this one.
-    ExpireCounters(u32),
+    #[n(2)] ExpireCounters(#[n(0)] u32),
     /// Removes a deleted account from some messages, and at last removes its counters.
-    Forget(AccountId),
+    #[n(3)] Forget(#[n(0)] AccountId),
     /// Sets the bytes that accounts and domains store on a day. 0 removes the figure.
-    Storage(u32, Vec<(Party, u64)>),
+    #[n(4)] Storage(#[n(0)] u32, #[n(1)] Vec<(Party, u64)>),
 }
 
 impl Command {
-    /// The bytes in the Raft log, beginning with a version byte.
+    /// The bytes in the Raft log.
     pub fn encode(&self) -> Vec<u8> {
         crate::encode(self)
     }
@@ -92,7 +95,7 @@ impl<'a> Writer<'a> {
         }
         self.tx.put(FAMILY, row, value);
         for entry in key::index_entries(self.shard, record) {
-            self.tx.put(FAMILY, entry, [VERSION]);
+            self.tx.put(FAMILY, entry, []);
         }
         key::parties(record).into_iter().try_for_each(|party| self.mark(party))?;
         if is_counted { self.count(record) } else { Ok(()) }

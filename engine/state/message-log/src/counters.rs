@@ -3,6 +3,7 @@
 
 use crate::key::{self, Section};
 use crate::{Error, FAMILY, Party, read};
+use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read};
 use estafette_types::{AccountId, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -10,22 +11,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// The traffic of an address. A message counts once for each envelope recipient.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Counters {
     /// Messages that were accepted for the address, including spam.
-    pub received: u64,
+    #[n(0)] pub received: u64,
     /// Recipients that were accepted from the address.
-    pub sent: u64,
+    #[n(1)] pub sent: u64,
     /// Received messages that were classified as spam or as a virus.
-    pub spam: u64,
+    #[n(2)] pub spam: u64,
     /// Messages to the address that were rejected permanently.
-    pub rejected: u64,
+    #[n(3)] pub rejected: u64,
     /// Sent messages whose delivery failed permanently.
-    pub bounced: u64,
+    #[n(4)] pub bounced: u64,
     /// The size of the received messages.
-    pub received_bytes: u64,
+    #[n(5)] pub received_bytes: u64,
     /// The size of the sent messages.
-    pub sent_bytes: u64,
+    #[n(6)] pub sent_bytes: u64,
 }
 
 impl Counters {
@@ -42,42 +44,47 @@ impl Counters {
 }
 
 /// What counters are summed by.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Grouping {
     /// One sum for each day.
-    Day,
+    #[n(0)] Day,
     /// One sum for each address.
-    Address,
+    #[n(1)] Address,
     /// One sum for each domain.
-    Domain,
+    #[n(2)] Domain,
 }
 
 /// The name of one sum.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Total {
     /// A day, counted from 1970.
-    Day(u32),
+    #[n(0)] Day(#[n(0)] u32),
     /// An address.
-    Address(String),
+    #[n(1)] Address(#[n(0)] String),
     /// A domain; `None` for accounts without one.
-    Domain(Option<DomainId>),
+    #[n(2)] Domain(#[n(0)] Option<DomainId>),
     /// An account. Storage is summed by account instead of by address.
-    Account(AccountId),
+    #[n(3)] Account(#[n(0)] AccountId),
 }
 
 /// Selects and groups counters.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
 pub struct CountersQuery {
     /// The accounts, or whole domains, to include. A party with neither field includes everything.
-    pub parties: Vec<Party>,
+    #[n(0)] pub parties: Vec<Party>,
     /// The accounts to leave out of these.
-    pub except: BTreeSet<AccountId>,
+    #[n(1)] pub except: BTreeSet<AccountId>,
     /// Only this address, in lower case.
-    pub address: Option<String>,
+    #[n(2)] pub address: Option<String>,
     /// The days.
-    pub days: RangeInclusive<u32>,
+    #[n(3)] pub days: RangeInclusive<u32>,
     /// What to sum by.
-    pub grouping: Grouping,
+    #[n(4)] pub grouping: Grouping,
 }
 
 impl CountersQuery {

@@ -10,6 +10,7 @@
 //! | `4 ‖ day ‖ 1 ‖ domain ‖ account` | the bytes that the account stores |
 
 use crate::{Body, DAY_MS, Party, Position, QueueId, Record};
+use estafette_record::{Decode, Encode};
 use estafette_storage::{Key, prefix_range};
 use estafette_types::{AccountId, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -30,16 +31,18 @@ const HEAD: usize = 5;
 const NOBODY: u64 = u64::MAX;
 
 /// An index of the log, in which messages are ordered by their time of arrival.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Scope {
     /// All messages.
-    All,
+    #[n(0)] All,
     /// The messages from and to a domain.
-    Domain(DomainId),
+    #[n(1)] Domain(#[n(0)] DomainId),
     /// The messages from and to an account.
-    Account(AccountId),
+    #[n(2)] Account(#[n(0)] AccountId),
     /// The messages whose Message-ID has this hash.
-    MessageId(u64),
+    #[n(3)] MessageId(#[n(0)] u64),
 }
 
 impl Scope {

@@ -49,15 +49,11 @@ pub use storage::storage_sample;
 pub use trace::{Delivery, Filter, Trace, Viewer};
 
 use estafette_storage::Family;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 /// One day in milliseconds. Days are counted in UTC from 1970.
 pub const DAY_MS: u64 = 24 * 3600 * 1000;
 /// The column family of all rows.
 pub const FAMILY: Family = Family::MessageLog;
-/// The first byte of every command and stored value.
-const VERSION: u8 = 1;
 
 /// A failure of the message log.
 #[derive(Debug, thiserror::Error)]
@@ -73,16 +69,14 @@ pub enum Error {
     Damaged(Vec<u8>),
 }
 
-fn encode<T: Serialize>(value: &T) -> Vec<u8> {
+fn encode<T: estafette_record::Record>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(512);
-    bytes.push(VERSION);
-    // Encoding plain values into memory cannot fail, and the reader would reject an empty result.
-    postcard::to_extend(value, bytes).unwrap_or_default()
+    estafette_record::encode_into(value, &mut bytes);
+    bytes
 }
 
-fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    let (value, left) = postcard::take_from_bytes(bytes.strip_prefix(&[VERSION])?).ok()?;
-    left.is_empty().then_some(value)
+fn decode<T: estafette_record::Record>(bytes: &[u8]) -> Option<T> {
+    estafette_record::decode(bytes).ok()
 }
 
 /// Returns 64 bits of a hash that is part of the storage format.

@@ -8,6 +8,7 @@ use crate::{
     Command, Counters, CountersQuery, Error, FAMILY, Filter, QueueId, Record, Scope, Settings, Total, Trace,
     Viewer, counters, day_of,
 };
+use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read};
 use estafette_types::{AccountId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -21,12 +22,13 @@ const EXAMINED_MAX: usize = 4000;
 const EXAMINED_MIN: usize = 20;
 
 /// The place of a message in the order of arrival. It serves as the cursor of a search.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
 pub struct Position {
     /// The time of arrival, in ms since 1970.
-    pub time_ms: u64,
+    #[n(0)] pub time_ms: u64,
     /// The message.
-    pub id: QueueId,
+    #[n(1)] pub id: QueueId,
 }
 
 impl Position {
@@ -49,32 +51,34 @@ impl fmt::Display for Position {
 }
 
 /// A search for messages, in the order of their arrival.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
 pub struct Search {
     /// The indexes to walk. They must hold only messages that the viewer may see, because a cursor
     /// can name any message in them.
-    pub scopes: Vec<Scope>,
+    #[n(0)] pub scopes: Vec<Scope>,
     /// Who asks.
-    pub viewer: Viewer,
+    #[n(1)] pub viewer: Viewer,
     /// The conditions.
-    pub filter: Filter,
+    #[n(2)] pub filter: Filter,
     /// Only messages before this position.
-    pub before: Position,
+    #[n(3)] pub before: Position,
     /// If set, only messages after this position, oldest first. Otherwise the newest are first.
-    pub after: Option<Position>,
+    #[n(4)] pub after: Option<Position>,
     /// Only messages from this time on, in ms since 1970.
-    pub since_ms: u64,
+    #[n(5)] pub since_ms: u64,
     /// The number of messages that are wanted.
-    pub limit: usize,
+    #[n(6)] pub limit: usize,
 }
 
 /// The matches of a search.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Hits {
     /// The matches, in order.
-    pub positions: Vec<Position>,
+    #[n(0)] pub positions: Vec<Position>,
     /// The last position that was examined, if there may be more matches beyond it.
-    pub next: Option<Position>,
+    #[n(1)] pub next: Option<Position>,
 }
 
 impl Hits {
@@ -96,31 +100,35 @@ impl Hits {
 }
 
 /// A question to one shard.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Query {
     /// Returns [`Answer::Hits`].
-    Search(Box<Search>),
+    #[n(0)] Search(#[n(0)] Box<Search>),
     /// Returns the [`Answer::Records`] of these messages.
-    Records(Vec<Position>),
+    #[n(1)] Records(#[n(0)] Vec<Position>),
     /// Returns the [`Answer::Records`] of a message whose time of arrival is unknown.
-    Message(QueueId),
+    #[n(2)] Message(#[n(0)] QueueId),
     /// Returns [`Answer::Counters`].
-    Counters(CountersQuery),
+    #[n(3)] Counters(#[n(0)] CountersQuery),
     /// Returns [`Answer::Storage`].
-    Storage(CountersQuery),
+    #[n(4)] Storage(#[n(0)] CountersQuery),
 }
 
 /// The response to a [`Query`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Answer {
     /// The matches of a search.
-    Hits(Hits),
+    #[n(0)] Hits(#[n(0)] Hits),
     /// Records, in no particular order.
-    Records(Vec<Record>),
+    #[n(1)] Records(#[n(0)] Vec<Record>),
     /// Sums of counters.
-    Counters(BTreeMap<Total, Counters>),
+    #[n(2)] Counters(#[n(0)] BTreeMap<Total, Counters>),
     /// Sums of stored bytes.
-    Storage(BTreeMap<Total, u64>),
+    #[n(3)] Storage(#[n(0)] BTreeMap<Total, u64>),
 }
 
 impl Query {

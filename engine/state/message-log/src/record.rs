@@ -1,6 +1,7 @@
 //! The records of the log. The order of all fields and variants is the storage format.
 
 use crate::{Error, QueueId};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId, EnhancedStatus};
 use serde::{Deserialize, Serialize};
 
@@ -8,187 +9,202 @@ use serde::{Deserialize, Serialize};
 const DEFERRALS_MAX: u32 = 8;
 
 /// Something that happened to a message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Record {
     /// The message.
-    pub id: QueueId,
+    #[n(0)] pub id: QueueId,
     /// When the message arrived, in ms since 1970. All records of a message are filed under that
     /// day, give or take one, and expire together.
-    pub arrival_ms: u64,
+    #[n(1)] pub arrival_ms: u64,
     /// What happened.
-    pub body: Body,
+    #[n(2)] pub body: Body,
 }
 
 /// The content of a [`Record`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Body {
     /// The message was accepted or rejected for these recipients.
-    Arrival(Box<Message>, Vec<Recipient>),
+    #[n(0)] Arrival(#[n(0)] Box<Message>, #[n(1)] Vec<Recipient>),
     /// Later events, each for the recipients with that destination.
-    Updates(Vec<(Destination, Event)>),
+    #[n(1)] Updates(#[n(0)] Vec<(Destination, Event)>),
 }
 
 /// What is known about a message apart from its recipients.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Message {
     /// How it came to this server.
-    pub origin: Origin,
+    #[n(0)] pub origin: Origin,
     /// The node that received it, or 0 if it was generated.
-    pub node: u64,
+    #[n(1)] pub node: u64,
     /// The client's IP address, followed by its HELO name in parentheses.
-    pub client: String,
+    #[n(2)] pub client: String,
     /// The envelope sender.
-    pub sender: String,
+    #[n(3)] pub sender: String,
     /// The account that sent it.
-    pub submitter: Option<Submitter>,
+    #[n(4)] pub submitter: Option<Submitter>,
     /// The decoded subject, possibly truncated.
-    pub subject: String,
+    #[n(5)] pub subject: String,
     /// The `Message-ID` header.
-    pub message_id: String,
+    #[n(6)] pub message_id: String,
     /// The size in bytes, or 0 if the content was not received.
-    pub size: u64,
+    #[n(7)] pub size: u64,
     /// The message that this one reports on or replies to.
-    pub cause: Option<QueueId>,
+    #[n(8)] pub cause: Option<QueueId>,
     /// The hash of the stored message if it passed the filter. It makes the record a delivery
     /// receipt for each mailbox that it names.
-    pub blob: Option<[u8; 32]>,
+    #[cbor(n(9), with = "as_bytes")] pub blob: Option<[u8; 32]>,
     /// The results of the filter's stages, in the filter's encoding.
     #[serde(with = "serde_bytes")]
-    pub results: Vec<u8>,
+    #[cbor(n(10), with = "as_bytes")] pub results: Vec<u8>,
 }
 
 /// How a message came to this server.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Origin {
     /// This server wrote it: a DSN, an auto-reply or a report.
     #[default]
-    Generated,
+    #[n(0)] Generated,
     /// Another server sent it.
-    Smtp,
+    #[n(1)] Smtp,
     /// A user submitted it.
-    Submission,
+    #[n(2)] Submission,
     /// An MTA in front of this server delivered it.
-    Lmtp,
+    #[n(3)] Lmtp,
 }
 
 /// The owner of a part of the log. With neither field, only operators see that part.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Party {
     /// The domain whose administrators see it.
-    pub domain: Option<DomainId>,
+    #[n(0)] pub domain: Option<DomainId>,
     /// The account that sees it, and with which it is deleted.
-    pub account: Option<AccountId>,
+    #[n(1)] pub account: Option<AccountId>,
 }
 
 /// The account that sent a message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Submitter {
     /// The account and its domain.
-    pub party: Party,
+    #[n(0)] pub party: Party,
     /// The address under which its mail is counted.
-    pub counter: String,
+    #[n(1)] pub counter: String,
 }
 
 /// An envelope recipient, or a mailbox or remote address to which one was expanded.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Recipient {
     /// The position in the envelope. It is `u32::MAX` for a recipient that was rejected at RCPT.
-    pub position: u32,
+    #[n(0)] pub position: u32,
     /// The envelope address. It is empty if the client was rejected before it named one.
-    pub address: String,
+    #[n(1)] pub address: String,
     /// False for a copy that results from an alias, a group, a forward, Bcc or a Sieve redirect.
-    pub is_direct: bool,
+    #[n(2)] pub is_direct: bool,
     /// Who may see this recipient.
-    pub owner: Party,
+    #[n(3)] pub owner: Party,
     /// Where the message went.
-    pub destination: Destination,
+    #[n(4)] pub destination: Destination,
     /// The hosted address under which the message is counted, if any.
-    pub counter: Option<String>,
+    #[n(5)] pub counter: Option<String>,
     /// Whether the message counts as spam.
-    pub is_spam: bool,
+    #[n(6)] pub is_spam: bool,
     /// The filter's verdict, in the filter's encoding; empty if there is none.
     #[serde(with = "serde_bytes")]
-    pub verdict: Vec<u8>,
+    #[cbor(n(7), with = "as_bytes")] pub verdict: Vec<u8>,
     /// The outcome on arrival.
-    pub event: Event,
+    #[n(8)] pub event: Event,
 }
 
 /// The place to which a copy of a message goes.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Destination {
     /// The message was rejected, discarded or only passed on.
-    None,
+    #[n(0)] None,
     /// The mailboxes of a local account.
-    Mailbox(AccountId),
+    #[n(1)] Mailbox(#[n(0)] AccountId),
     /// An address of another server.
-    Remote(String),
+    #[n(2)] Remote(#[n(0)] String),
 }
 
 /// One step in the history of a recipient.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Event {
     /// The time, in ms since 1970.
-    pub time_ms: u64,
+    #[n(0)] pub time_ms: u64,
     /// The resulting status.
-    pub status: Status,
+    #[n(1)] pub status: Status,
     /// The event in words, such as `delivered to the inbox`.
-    pub description: String,
+    #[n(2)] pub description: String,
     /// The SMTP reply that this server gave or got.
-    pub reply: Option<Reply>,
+    #[n(3)] pub reply: Option<Reply>,
     /// The number of the delivery attempt from 1, or 0 for other events.
-    pub attempt: u32,
+    #[n(4)] pub attempt: u32,
     /// The time of the next attempt, in ms since 1970.
-    pub next_ms: Option<u64>,
+    #[n(5)] pub next_ms: Option<u64>,
     /// The queue ID of the DSN that a [`Status::Notified`] event announces.
-    pub dsn: Option<QueueId>,
+    #[n(6)] pub dsn: Option<QueueId>,
 }
 
 /// An SMTP reply.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Reply {
     /// The remote server, or empty for a reply of this server.
-    pub host: String,
+    #[n(0)] pub host: String,
     /// The reply code.
-    pub code: u16,
+    #[n(1)] pub code: u16,
     /// The enhanced status code (RFC 3463).
-    pub status: Option<EnhancedStatus>,
+    #[n(2)] pub status: Option<EnhancedStatus>,
     /// The text.
-    pub text: String,
+    #[n(3)] pub text: String,
 }
 
 /// The state of a message for one recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Status {
     /// It is in a mailbox.
-    Delivered,
+    #[n(0)] Delivered,
     /// It was delivered or later moved to Junk.
-    Junk,
+    #[n(1)] Junk,
     /// It is in the quarantine.
-    Quarantined,
+    #[n(2)] Quarantined,
     /// It was released from the quarantine.
-    Released,
+    #[n(3)] Released,
     /// A Sieve script or the account's spam policy discarded it.
-    Discarded,
+    #[n(4)] Discarded,
     /// It was only passed on to other addresses.
-    Forwarded,
+    #[n(5)] Forwarded,
     /// It waits in the queue.
-    Queued,
+    #[n(6)] Queued,
     /// It is on hold in the queue.
-    Held,
+    #[n(7)] Held,
     /// This server or the remote one gave a temporary failure.
-    Deferred,
+    #[n(8)] Deferred,
     /// A remote server accepted it.
-    Sent,
+    #[n(9)] Sent,
     /// Its delivery failed permanently.
-    Bounced,
+    #[n(10)] Bounced,
     /// It was removed from the queue without a DSN.
-    Cancelled,
+    #[n(11)] Cancelled,
     /// This server rejected it permanently.
-    Rejected,
+    #[n(12)] Rejected,
     /// This server deferred it by greylisting.
-    Greylisted,
+    #[n(13)] Greylisted,
     /// The sender got a DSN. This leaves the recipient's status unchanged.
-    Notified,
+    #[n(14)] Notified,
 }
 
 impl Event {
@@ -214,7 +230,7 @@ impl Record {
         Record { id, arrival_ms, body: Body::Updates(vec![(Destination::Mailbox(account), event)]) }
     }
 
-    /// The bytes in the Raft log and in the store, beginning with a version byte.
+    /// The bytes in the Raft log and in the store.
     pub fn encode(&self) -> Vec<u8> {
         crate::encode(self)
     }

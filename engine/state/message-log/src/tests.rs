@@ -112,20 +112,17 @@ fn update(to: &str, status: Status, attempt: u32) -> Record {
 
 /// These bytes exist in Raft logs and in stores: never change them.
 #[test]
-fn the_format_of_version_1() {
+fn records_and_commands_keep_their_format() {
     let event = Event::new(3, Status::Sent, "s");
     let mut record =
         Record { id: QueueId([9; 16]), arrival_ms: 2, body: Body::Updates(vec![(remote("r"), event)]) };
-    let start = [&[1][..], &[9; 16], &[2]].concat();
-    assert_eq!(record.encode(), [&start[..], &[1, 1, 2, 1, b'r', 3, 9, 1, b's', 0, 0, 0, 0]].concat());
+    let updates = estafette_fixture::record(&record.body, &record);
     let mut to = recipient(4, "a", ANN, Destination::Mailbox(AccountId(11)), Status::Junk);
     to.event = Event::new(3, Status::Junk, "");
     record.body = Body::Arrival(Box::new(Message { node: 5, size: 6, ..Message::default() }), vec![to]);
-    let (message, to) =
-        ([0, 0, 5, 0, 0, 0, 0, 0, 6, 0, 0, 0], [1, 4, 1, b'a', 1, 1, 1, 1, 11, 1, 11, 1, 1, b'a', 0, 1, 1]);
-    assert_eq!(record.encode(), [&start[..], &message, &to, &[3, 1, 0, 0, 0, 0, 0]].concat());
-    assert_eq!(Command::Forget(AccountId(7)).encode(), [1, 3, 7]);
-    assert!(Command::decode(&[2, 3, 7]).is_err() && Command::decode(&[1, 3, 7, 0]).is_err());
+    estafette_fixture::check("src/formats.hex", [updates, estafette_fixture::record(&record.body, &record)]);
+    assert_eq!(Command::Forget(AccountId(7)).encode(), [0x82, 3, 7]);
+    assert!(Command::decode(&[0x82, 23, 7]).is_err() && Command::decode(&[0x82, 3, 7, 0]).is_err());
     assert_eq!(
         key::records(SHARD, 2, record.id).build(),
         [&[0, 0, 0, 1, 1, 0, 0, 0, 2, 0][..], &[9; 16]].concat()

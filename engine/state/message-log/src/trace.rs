@@ -1,17 +1,20 @@
 //! Joins the records of a message into a trace, reduced to what one viewer may see.
 
 use crate::{Body, Destination, Event, Message, Party, QueueId, Recipient, Record, Status, key};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Who reads the log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Viewer {
     /// An operator, who sees everything.
-    Operator,
+    #[n(0)] Operator,
     /// An account, the domains whose log it may read, and the accounts there that are closed to it.
-    Account(AccountId, Vec<DomainId>, Vec<AccountId>),
+    #[n(1)] Account(#[n(0)] AccountId, #[n(1)] Vec<DomainId>, #[n(2)] Vec<AccountId>),
 }
 
 impl Viewer {
@@ -138,24 +141,25 @@ fn visible(
 }
 
 /// The conditions of a search, all of which must hold. An empty text is no condition.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, Encode, Decode)]
 pub struct Filter {
     /// A client's IP address, or part of an address, the subject or the Message-ID, in lower case.
-    pub text: String,
+    #[n(0)] pub text: String,
     /// Part of the envelope sender, in lower case.
-    pub sender: String,
+    #[n(1)] pub sender: String,
     /// Part of an envelope recipient or forwarding address, in lower case.
-    pub recipient: String,
+    #[n(2)] pub recipient: String,
     /// The whole Message-ID.
-    pub message_id: String,
+    #[n(3)] pub message_id: String,
     /// The current status of some recipient. With `recipient`, it must be that one's.
-    pub status: Option<Status>,
+    #[n(4)] pub status: Option<Status>,
     /// An account that sent or received the message.
-    pub account: Option<AccountId>,
+    #[n(5)] pub account: Option<AccountId>,
     /// A domain that sent or received the message.
-    pub domain: Option<DomainId>,
+    #[n(6)] pub domain: Option<DomainId>,
     /// Whether the account or the domain, or else any user, sent the message rather than received it.
-    pub is_outgoing: Option<bool>,
+    #[n(7)] pub is_outgoing: Option<bool>,
 }
 
 impl Filter {

@@ -68,20 +68,8 @@ impl Work<'_> {
         let time_ms = self.time_ms;
         match command {
             Command::Enqueue { id, entry } => self.enqueue(id, *entry),
-            Command::Attempted { id, attempt, next_ms, replies, results } => {
-                self.attempted(id, (None, false), &replies, results, |entry, _| {
-                    edit::schedule_all(entry, Retry { attempts: attempt, next_ms });
-                })
-            }
-            Command::Reported { id, token, ends, attempt, next_ms, replies, results } => {
-                self.attempted(id, (Some(token), ends), &replies, results, |entry, _| {
-                    edit::schedule_all(entry, Retry { attempts: attempt, next_ms });
-                })
-            }
-            Command::Recorded { id, token, ends, attempt, next_ms, replies, results } => {
-                self.attempted(id, (token, ends), &replies, results, |entry, results| {
-                    edit::schedule(entry, Retry { attempts: attempt, next_ms }, results);
-                })
+            Command::Attempted { id, attempt, next_ms, replies, results, token, ends } => {
+                self.attempted(id, (token, ends), &replies, results, Retry { attempts: attempt, next_ms })
             }
             Command::DsnSent { id, kind, indexes } => {
                 self.change(id, Cause::DsnSent(kind), |entry| edit::dsn_sent(entry, kind, indexes))
@@ -142,7 +130,7 @@ impl Work<'_> {
         (token, ends): (Option<u64>, bool),
         replies: &[LastReply],
         mut results: Vec<AttemptResult>,
-        schedule: impl FnOnce(&mut Entry, &[AttemptResult]),
+        retry: Retry,
     ) -> Result<Response, Error> {
         let mut is_holder = true;
         if let Some(token) = token {
@@ -156,7 +144,7 @@ impl Work<'_> {
         let time_ms = self.time_ms;
         self.change(id, Cause::Attempted, |entry| {
             if is_holder {
-                schedule(entry, &results);
+                edit::schedule(entry, retry, &results);
             }
             edit::results(entry, time_ms, replies, &results)
         })

@@ -1,209 +1,169 @@
 //! The commands and responses of a shard's queue, and their encoding in the Raft log.
 
-use super::{Control, DsnKind, Entry, EntryId, LastReply, State};
+use super::{DsnKind, Entry, EntryId, LastReply, State};
 use crate::Error;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::Domain;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 
-const COMMAND_VERSION: u8 = 1;
-/// The version of an `Enqueue` that is followed by the entry's local actions.
-const LOCAL_ACTIONS_VERSION: u8 = 2;
-/// The version of an `Enqueue` that is followed by the local actions and the [`Control`].
-const CONTROL_VERSION: u8 = 3;
-const RESPONSE_VERSION: u8 = 1;
 /// The size limit of a command with attempt results. Commands up to 16 KiB are accepted even on a
 /// nearly full disk, and a delivery must always be recorded.
 const ATTEMPT_BYTES_MAX: usize = 12 * 1024;
 /// The maximum encoded size of one result.
 const RESULT_BYTES: usize = 11;
 
-/// A command of the queue's state machine. All are idempotent. The order of the variants and their
-/// fields is the log format.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A command of the queue's state machine. All are idempotent.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Command {
     /// Adds an entry, with the time of the log entry. Returns `Added` or `Known`.
-    Enqueue {
+    #[n(0)] Enqueue {
         /// The entry's id.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// The envelope and the blob.
-        entry: Box<Entry>,
+        #[n(1)] entry: Box<Entry>,
     },
-    /// Records the results of a delivery attempt, and the schedule of all recipients.
+    /// Records the results of a delivery attempt, and schedules the recipients that have a result.
+    /// If the lease has passed to another node, only successful deliveries count.
     /// Returns `Changed` or `Gone`.
-    Attempted {
+    #[n(1)] Attempted {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// The number of the attempt, from 1.
-        attempt: u32,
+        #[n(1)] attempt: u32,
         /// The time of the next attempt, in ms since 1970.
-        next_ms: u64,
+        #[n(2)] next_ms: u64,
         /// The distinct replies, which `results` refer to by index.
-        replies: Vec<LastReply>,
+        #[n(3)] replies: Vec<LastReply>,
         /// The results of some or all recipients.
-        results: Vec<AttemptResult>,
+        #[n(4)] results: Vec<AttemptResult>,
+        /// The token of the lease, if the shard needs leases.
+        #[n(5)] token: Option<u64>,
+        /// Whether this ends the lease.
+        #[n(6)] ends: bool,
     },
     /// Records that a DSN was sent. Returns `Changed` or `Gone`.
-    DsnSent {
+    #[n(2)] DsnSent {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// The kind of DSN.
-        kind: DsnKind,
+        #[n(1)] kind: DsnKind,
         /// The indexes of the recipients that it reported on.
-        indexes: Vec<u32>,
+        #[n(2)] indexes: Vec<u32>,
     },
     /// Makes an entry due now. Returns `Changed` or `Gone`.
-    RetryNow {
+    #[n(3)] RetryNow {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
     },
     /// Cancels an entry. Returns `Changed` or `Gone`.
-    Remove {
+    #[n(4)] Remove {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// Whether the sender gets a DSN.
-        bounce: bool,
+        #[n(1)] bounce: bool,
     },
     /// Leases entries to a node, or renews its leases. Returns `Changed`; the rows say which it got.
-    Lease {
+    #[n(5)] Lease {
         /// The node.
-        node: u64,
+        #[n(0)] node: u64,
         /// Identifies the holder. Leases with the same token are renewed.
-        token: u64,
+        #[n(1)] token: u64,
         /// Each entry, with the log index of the expired lease that this one replaces.
-        entries: Vec<(EntryId, Option<u64>)>,
-    },
-    /// `Attempted` by the holder of a lease. If the lease has passed to another node, only successful
-    /// deliveries count. Returns `Changed` or `Gone`.
-    Reported {
-        /// The entry.
-        id: EntryId,
-        /// The token of the lease.
-        token: u64,
-        /// Whether the attempt is complete, which ends the lease.
-        ends: bool,
-        /// As in `Attempted`.
-        attempt: u32,
-        /// As in `Attempted`.
-        next_ms: u64,
-        /// As in `Attempted`.
-        replies: Vec<LastReply>,
-        /// As in `Attempted`.
-        results: Vec<AttemptResult>,
+        #[n(2)] entries: Vec<(EntryId, Option<u64>)>,
     },
     /// Returns leases under which nothing was attempted. Returns `Changed`.
-    Release {
+    #[n(6)] Release {
         /// Each entry, with the token of its lease.
-        entries: Vec<(EntryId, u64)>,
-    },
-    /// Like `Reported`, but schedules only the recipients that have a result. Returns `Changed` or
-    /// `Gone`.
-    Recorded {
-        /// The entry.
-        id: EntryId,
-        /// The token of the lease, if the shard needs leases.
-        token: Option<u64>,
-        /// Whether this ends the lease.
-        ends: bool,
-        /// As in `Attempted`.
-        attempt: u32,
-        /// As in `Attempted`.
-        next_ms: u64,
-        /// As in `Attempted`.
-        replies: Vec<LastReply>,
-        /// As in `Attempted`.
-        results: Vec<AttemptResult>,
+        #[n(0)] entries: Vec<(EntryId, u64)>,
     },
     /// Stores the transcript of an unsuccessful attempt. Returns `Changed` or `Gone`.
-    Transcribe {
+    #[n(7)] Transcribe {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// The recipient domain, whose earlier transcript is replaced.
-        destination: String,
+        #[n(1)] destination: String,
         /// The transcript.
-        text: String,
+        #[n(2)] text: String,
     },
     /// Makes the delay DSN due, unless it was sent. Returns `Changed` or `Gone`.
-    Delayed {
+    #[n(8)] Delayed {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
     },
     /// Holds an entry. An attempt that has begun is not interrupted. Returns `Changed` or `Gone`.
-    Hold {
+    #[n(9)] Hold {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// The reason, for operators.
-        reason: String,
+        #[n(1)] reason: String,
     },
     /// Ends the hold of an entry, and makes it due. Returns `Changed` or `Gone`.
-    Unhold {
+    #[n(10)] Unhold {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
     },
     /// Sets the next hop of remote recipients, and makes them due. Returns `Changed` or `Gone`.
-    Reroute {
+    #[n(11)] Reroute {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// Limits the command to the recipients of this domain.
-        domain: Option<Domain>,
+        #[n(1)] domain: Option<Domain>,
         /// The next hop as `host:port`. `None` restores the normal route.
-        host: Option<String>,
+        #[n(2)] host: Option<String>,
     },
     /// Fails pending recipients on an operator's request. Returns `Changed` or `Gone`.
-    Cancel {
+    #[n(12)] Cancel {
         /// The entry.
-        id: EntryId,
+        #[n(0)] id: EntryId,
         /// Limits the command to the recipients of this domain.
-        domain: Option<Domain>,
+        #[n(1)] domain: Option<Domain>,
         /// Whether the sender gets a DSN.
-        bounce: bool,
+        #[n(2)] bounce: bool,
         /// The reason that the DSN gives. If it is empty, a standard text is used.
-        reason: String,
+        #[n(3)] reason: String,
     },
     /// Applies encoded commands in order. Returns `Counted`. A batch within a batch is ignored.
-    Batch(Vec<Vec<u8>>),
+    #[n(13)] Batch(#[cbor(n(0), with = "as_bytes")] Vec<Vec<u8>>),
 }
 
 /// The result of a delivery attempt for one recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct AttemptResult {
     /// The index of the recipient in the entry.
-    pub index: u32,
+    #[n(0)] pub index: u32,
     /// The new state of the recipient.
-    pub state: State,
+    #[n(1)] pub state: State,
     /// The index of the reply in the command's `replies`.
-    pub reply: u32,
+    #[n(2)] pub reply: u32,
 }
 
 /// The response to a [`Command`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Response {
     /// The entry was added.
-    Added,
+    #[n(0)] Added,
     /// The entry exists or was recently removed.
-    Known,
+    #[n(1)] Known,
     /// The command was applied.
-    Changed,
+    #[n(2)] Changed,
     /// The entry does not exist.
-    Gone,
+    #[n(3)] Gone,
     /// The entry is invalid: it has nothing pending, or its blob was not in the proposal.
-    Refused,
+    #[n(4)] Refused,
     /// The number of commands in a batch that returned `Changed`.
-    Counted(u32),
+    #[n(5)] Counted(#[n(0)] u32),
 }
 
 impl Command {
-    /// The bytes in the log, beginning with a version byte.
+    /// The bytes in the log.
     pub fn encode(&self) -> Vec<u8> {
-        match self {
-            Command::Enqueue { entry, .. } if entry.control != Control::default() => {
-                super::encode_with(CONTROL_VERSION, self, &(&entry.local_actions, &entry.control))
-            }
-            Command::Enqueue { entry, .. } if !entry.local_actions.is_empty() => {
-                super::encode_with(LOCAL_ACTIONS_VERSION, self, &entry.local_actions)
-            }
-            _ => super::encode(COMMAND_VERSION, self),
-        }
+        estafette_record::encode(self)
     }
 
     /// Decodes the output of `encode`.
@@ -211,19 +171,7 @@ impl Command {
     /// # Errors
     /// [`Error::Undecodable`] for damaged bytes or an unknown version.
     pub fn decode(bytes: &[u8]) -> Result<Command, Error> {
-        let bad = Error::Undecodable { what: "a command" };
-        let decoded = match bytes.first() {
-            Some(&CONTROL_VERSION) => super::decode_with(CONTROL_VERSION, bytes),
-            Some(&LOCAL_ACTIONS_VERSION) => super::decode_with(LOCAL_ACTIONS_VERSION, bytes)
-                .map(|(command, local_actions)| (command, (local_actions, Control::default()))),
-            _ => return super::decode(COMMAND_VERSION, bytes).ok_or(bad),
-        };
-        match decoded {
-            Some((Command::Enqueue { id, entry }, (local_actions, control))) => {
-                Ok(Command::Enqueue { id, entry: Box::new(Entry { local_actions, control, ..*entry }) })
-            }
-            _ => Err(bad),
-        }
+        estafette_record::decode(bytes).map_err(|_| Error::Undecodable { what: "a command" })
     }
 
     /// Packs commands, in order, into batches that are accepted even on a nearly full disk.
@@ -234,28 +182,18 @@ impl Command {
                 batches.push(Command::Batch(std::mem::take(&mut batch)));
                 bytes = 0;
             }
-            bytes += encoded.len() + 2;
+            bytes += encoded.len() + 3;
             batch.push(encoded);
         }
         batches.extend((!batch.is_empty()).then_some(Command::Batch(batch)));
         batches
     }
 
-    /// Converts `Attempted` into `Recorded`. Other commands are unchanged.
-    pub fn recorded(self, token: Option<u64>, ends: bool) -> Command {
+    /// Sets the lease fields of `Attempted`. Other commands are unchanged.
+    pub fn under_lease(self, token: Option<u64>, ends: bool) -> Command {
         match self {
-            Command::Attempted { id, attempt, next_ms, replies, results } => {
-                Command::Recorded { id, token, ends, attempt, next_ms, replies, results }
-            }
-            other => other,
-        }
-    }
-
-    /// Converts `Attempted` into `Reported` under the lease `token`. Other commands are unchanged.
-    pub fn by(self, token: u64, ends: bool) -> Command {
-        match self {
-            Command::Attempted { id, attempt, next_ms, replies, results } => {
-                Command::Reported { id, token, ends, attempt, next_ms, replies, results }
+            Command::Attempted { id, attempt, next_ms, replies, results, .. } => {
+                Command::Attempted { id, token, ends, attempt, next_ms, replies, results }
             }
             other => other,
         }
@@ -307,14 +245,15 @@ impl Part {
     }
 
     fn command(self, id: EntryId, attempt: u32, next_ms: u64) -> Command {
-        Command::Attempted { id, attempt, next_ms, replies: self.replies, results: self.results }
+        let Part { replies, results, .. } = self;
+        Command::Attempted { id, attempt, next_ms, replies, results, token: None, ends: false }
     }
 }
 
 impl Response {
-    /// The bytes in the log, beginning with a version byte.
+    /// The bytes in the log.
     pub fn encode(self) -> Vec<u8> {
-        super::encode(RESPONSE_VERSION, &self)
+        estafette_record::encode(&self)
     }
 
     /// Decodes the output of `encode`.
@@ -322,7 +261,7 @@ impl Response {
     /// # Errors
     /// [`Error::Undecodable`] for damaged bytes or an unknown version.
     pub fn decode(bytes: &[u8]) -> Result<Response, Error> {
-        super::decode(RESPONSE_VERSION, bytes).ok_or(Error::Undecodable { what: "a response" })
+        estafette_record::decode(bytes).map_err(|_| Error::Undecodable { what: "a response" })
     }
 }
 
@@ -353,7 +292,7 @@ mod tests {
     #[test]
     fn invalid_encodings_are_rejected() {
         assert!(Command::decode(&[]).is_err() && Command::decode(&[9, 0]).is_err());
-        assert!(Response::decode(&[1]).is_err() && Response::decode(&[1, 99]).is_err());
+        assert!(Response::decode(&[1]).is_err() && Response::decode(&[0x81, 23]).is_err());
         let mut long = Command::RetryNow { id: EntryId([0; 16]) }.encode();
         long.push(0);
         assert!(Command::decode(&long).is_err(), "bytes left over");

@@ -1,58 +1,63 @@
 //! The scheduling state of a queue entry, and what operators have decided about it.
 
 use crate::{DsnKind, Entry};
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The part of an [`Entry`] that version 3 of its encoding added. Maps are by recipient index.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Control {
     /// Whether this server wrote the message: a DSN, an auto-reply or a report.
-    pub generated: bool,
+    #[n(0)] pub generated: bool,
     /// Set while the entry is held. A held entry is neither sent nor expired.
-    pub hold: Option<Hold>,
+    #[n(1)] pub hold: Option<Hold>,
     /// The time that the entry spent in earlier holds, in ms. It does not count as lifetime.
-    pub held_ms: u64,
+    #[n(2)] pub held_ms: u64,
     /// The schedule of pending recipients. One that is absent follows the entry's.
-    pub retries: BTreeMap<u32, Retry>,
+    #[n(3)] pub retries: BTreeMap<u32, Retry>,
     /// The `host:port` to which an operator has rerouted a recipient.
-    pub routes: BTreeMap<u32, String>,
+    #[n(4)] pub routes: BTreeMap<u32, String>,
     /// The recipients that the next DSNs report on. Later results wait for these DSNs, so that a
     /// DSN that is repeated after a crash covers the same recipients and has the same ID.
-    pub reporting: BTreeSet<u32>,
+    #[n(5)] pub reporting: BTreeSet<u32>,
     /// Whether the delay DSN is due.
-    pub delay_dsn_due: bool,
+    #[n(6)] pub delay_dsn_due: bool,
     /// The destinations for which a [`Transcript`] is stored.
-    pub transcripts: BTreeSet<String>,
+    #[n(7)] pub transcripts: BTreeSet<String>,
 }
 
 /// Why and since when an entry is held.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Hold {
     /// The reason, in one line.
-    pub reason: String,
+    #[n(0)] pub reason: String,
     /// The log's time at the start of the hold, in ms since 1970.
-    pub since_ms: u64,
+    #[n(1)] pub since_ms: u64,
 }
 
 /// The retry schedule of one recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Retry {
     /// The number of delivery attempts so far.
-    pub attempts: u32,
+    #[n(0)] pub attempts: u32,
     /// The time of the next attempt in ms since 1970, or 0 for immediately.
-    pub next_ms: u64,
+    #[n(1)] pub next_ms: u64,
 }
 
 /// The record of the last unsuccessful attempt for one destination of an entry.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Transcript {
     /// The recipient domain.
-    pub destination: String,
+    #[n(0)] pub destination: String,
     /// The log's time after the attempt, in ms since 1970.
-    pub time_ms: u64,
+    #[n(1)] pub time_ms: u64,
     /// The look-ups, commands and replies, one in each line.
-    pub text: String,
+    #[n(2)] pub text: String,
 }
 
 impl Entry {

@@ -30,13 +30,6 @@ pub(crate) fn results(
     affected
 }
 
-/// Sets the schedule of all recipients.
-pub(crate) fn schedule_all(entry: &mut Entry, retry: Retry) {
-    entry.attempts = entry.attempts.max(retry.attempts);
-    entry.next_ms = retry.next_ms;
-    entry.control.retries.clear();
-}
-
 /// Sets the schedule of the recipients that have a result.
 pub(crate) fn schedule(entry: &mut Entry, retry: Retry, results: &[AttemptResult]) {
     entry.split_schedule();

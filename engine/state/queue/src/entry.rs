@@ -1,103 +1,101 @@
 //! A queue entry: the envelope of a message and the delivery state of each recipient.
-//!
-//! The encoding begins with a version byte, and all older versions must remain readable.
 
 use super::control::Control;
 use super::local_action::LocalAction;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Address, BodyType, DsnNotify, DsnReturn, EnhancedStatus, ReversePath};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-const VERSION: u8 = 1;
-/// The version of an entry that is followed by its local actions.
-const LOCAL_ACTIONS_VERSION: u8 = 2;
-/// The version of an entry that is followed by its local actions and its [`Control`].
-const CONTROL_VERSION: u8 = 3;
 /// The maximum length of a stored reply text in bytes.
 pub const REPLY_TEXT_MAX: usize = 512;
 
 /// A message in the queue.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Entry {
     /// The ID of the accepted message, by which mailboxes deduplicate deliveries.
-    pub message: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub message: [u8; 16],
     /// The envelope sender.
-    pub reverse_path: ReversePath,
+    #[n(1)] pub reverse_path: ReversePath,
     /// BODY of MAIL.
-    pub body_type: BodyType,
+    #[n(2)] pub body_type: BodyType,
     /// SMTPUTF8 of MAIL.
-    pub smtputf8: bool,
+    #[n(3)] pub smtputf8: bool,
     /// REQUIRETLS of MAIL.
-    pub require_tls: bool,
+    #[n(4)] pub require_tls: bool,
     /// RET of MAIL.
-    pub dsn_return: Option<DsnReturn>,
+    #[n(5)] pub dsn_return: Option<DsnReturn>,
     /// ENVID of MAIL.
-    pub dsn_envelope_id: Option<String>,
+    #[n(6)] pub dsn_envelope_id: Option<String>,
     /// The authenticated account that submitted the message.
-    pub submitter: Option<AccountId>,
+    #[n(7)] pub submitter: Option<AccountId>,
     /// The blob that holds the message.
     #[serde(with = "hash")]
-    pub body: BlobHash,
+    #[n(8)] pub body: BlobHash,
     /// The size of the message in bytes.
-    pub size: u64,
+    #[n(9)] pub size: u64,
     /// The log's time at queueing, in ms since 1970.
-    pub created_ms: u64,
+    #[n(10)] pub created_ms: u64,
     /// The highest number of delivery attempts for any recipient.
-    pub attempts: u32,
+    #[n(11)] pub attempts: u32,
     /// The time of the next attempt in ms since 1970, or 0 for immediately. In `Enqueue`, this is
     /// the arrival time on the accepting node's clock.
-    pub next_ms: u64,
+    #[n(12)] pub next_ms: u64,
     /// Whether the delay DSN was sent.
-    pub delay_dsn_sent: bool,
+    #[n(13)] pub delay_dsn_sent: bool,
     /// The recipients. Commands refer to them by index.
-    pub recipients: Vec<Recipient>,
+    #[n(14)] pub recipients: Vec<Recipient>,
     /// Actions by recipient index, for recipients that need more than plain delivery or relaying.
     #[serde(skip)]
-    pub local_actions: BTreeMap<u32, LocalAction>,
+    #[n(15)] pub local_actions: BTreeMap<u32, LocalAction>,
     /// Holds, routes and the schedule of each recipient.
     #[serde(skip)]
-    pub control: Control,
+    #[n(16)] pub control: Control,
 }
 
 /// A recipient and its delivery state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Recipient {
     /// The address.
-    pub address: Address,
+    #[n(0)] pub address: Address,
     /// The target account, for a local recipient.
-    pub local: Option<AccountId>,
+    #[n(1)] pub local: Option<AccountId>,
     /// NOTIFY of RCPT.
-    pub notify: Option<DsnNotify>,
+    #[n(2)] pub notify: Option<DsnNotify>,
     /// ORCPT of RCPT: type and address.
-    pub original: Option<(String, String)>,
+    #[n(3)] pub original: Option<(String, String)>,
     /// Whether the address results from a local alias, group or forward.
-    pub forwarded: bool,
+    #[n(4)] pub forwarded: bool,
     /// The delivery state.
-    pub state: State,
+    #[n(5)] pub state: State,
     /// The DSN that has yet to be sent for this recipient.
-    pub owed: Option<DsnKind>,
+    #[n(6)] pub owed: Option<DsnKind>,
     /// The reply of the last attempt.
-    pub last: Option<LastReply>,
+    #[n(7)] pub last: Option<LastReply>,
     /// The time of the last attempt, in ms since 1970.
-    pub last_ms: u64,
+    #[n(8)] pub last_ms: u64,
 }
 
 /// The delivery state of a recipient. All states except `Pending` are final.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum State {
     /// Not sent yet.
-    Pending,
+    #[n(0)] Pending,
     /// Delivered to a local mailbox.
-    Delivered,
+    #[n(1)] Delivered,
     /// Accepted by a remote server that does not support DSN.
-    Relayed,
+    #[n(2)] Relayed,
     /// Accepted by a remote server that supports DSN and takes over notification (RFC 3461).
-    Passed,
+    #[n(3)] Passed,
     /// Rejected permanently.
-    Failed,
+    #[n(4)] Failed,
     /// Still undelivered at the end of the queue lifetime.
-    Expired,
+    #[n(5)] Expired,
 }
 
 impl State {
@@ -108,14 +106,16 @@ impl State {
 }
 
 /// The kind of a delivery status notification (RFC 3461 §4.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum DsnKind {
     /// Delivery failed permanently (a bounce).
-    Failure,
+    #[n(0)] Failure,
     /// Delivery is delayed.
-    Delay,
+    #[n(1)] Delay,
     /// The message was delivered or relayed.
-    Success,
+    #[n(2)] Success,
 }
 
 impl DsnKind {
@@ -130,16 +130,17 @@ impl DsnKind {
 }
 
 /// The SMTP reply from the last attempt for a recipient.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
 pub struct LastReply {
     /// The remote server, or empty for a reply that this server generated.
-    pub server: String,
+    #[n(0)] pub server: String,
     /// The reply code.
-    pub code: u16,
+    #[n(1)] pub code: u16,
     /// The enhanced status code.
-    pub status: Option<EnhancedStatus>,
+    #[n(2)] pub status: Option<EnhancedStatus>,
     /// The text, in one line of at most [`REPLY_TEXT_MAX`] bytes.
-    pub text: String,
+    #[n(3)] pub text: String,
 }
 
 impl LastReply {
@@ -208,25 +209,11 @@ impl Entry {
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        if self.control != Control::default() {
-            return super::encode_with(CONTROL_VERSION, self, &(&self.local_actions, &self.control));
-        }
-        if self.local_actions.is_empty() {
-            return super::encode(VERSION, self);
-        }
-        super::encode_with(LOCAL_ACTIONS_VERSION, self, &self.local_actions)
+        estafette_record::encode(self)
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Entry> {
-        if bytes.first() == Some(&CONTROL_VERSION) {
-            let (entry, (local_actions, control)): (Entry, _) = super::decode_with(CONTROL_VERSION, bytes)?;
-            return Some(Entry { local_actions, control, ..entry });
-        }
-        if bytes.first() != Some(&LOCAL_ACTIONS_VERSION) {
-            return super::decode(VERSION, bytes);
-        }
-        let (entry, local_actions): (Entry, _) = super::decode_with(LOCAL_ACTIONS_VERSION, bytes)?;
-        Some(Entry { local_actions, ..entry })
+        estafette_record::decode(bytes).ok()
     }
 }
 

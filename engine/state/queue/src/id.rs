@@ -1,13 +1,17 @@
 //! Identifiers of queue entries.
 
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::ShardId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
 /// The ID of a queue entry within its shard. It is derived from the ID of the accepted message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct EntryId(pub [u8; 16]);
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
+)]
+#[cbor(transparent)]
+pub struct EntryId(#[cbor(n(0), with = "as_bytes")] pub [u8; 16]);
 
 impl EntryId {
     /// Derives a deterministic, collision-resistant ID, such as that of a DSN for this entry.

@@ -1,59 +1,63 @@
 //! Serializable summaries of queue entries, for listings.
 
 use super::{Entry, EntryId, EntryKey, Hold, LastReply, Recipient, State};
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 /// A summary of a queue entry.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct EntryInfo {
     /// The [`EntryKey`] as text.
-    pub id: String,
+    #[n(0)] pub id: String,
     /// The queue ID of the message, as 32 hexadecimal digits.
-    pub queue_id: String,
+    #[n(1)] pub queue_id: String,
     /// Set while the entry is held.
-    pub hold: Option<Hold>,
+    #[n(2)] pub hold: Option<Hold>,
     /// The envelope sender. It is empty for a DSN or an auto-reply.
-    pub sender: String,
+    #[n(3)] pub sender: String,
     /// The account that submitted the message.
-    pub submitter: Option<u64>,
+    #[n(4)] pub submitter: Option<u64>,
     /// The size of the message in bytes.
-    pub size: u64,
+    #[n(5)] pub size: u64,
     /// The time of queueing, in ms since 1970.
-    pub created_ms: u64,
+    #[n(6)] pub created_ms: u64,
     /// The number of delivery attempts.
-    pub attempts: u32,
+    #[n(7)] pub attempts: u32,
     /// The time of the next attempt, in ms since 1970.
-    pub next_ms: u64,
+    #[n(8)] pub next_ms: u64,
     /// The recipients and their states.
-    pub recipients: Vec<RecipientInfo>,
+    #[n(9)] pub recipients: Vec<RecipientInfo>,
 }
 
 /// A summary of one recipient of a queue entry.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct RecipientInfo {
     /// The address.
-    pub address: String,
+    #[n(0)] pub address: String,
     /// The target account, for a local recipient.
-    pub account: Option<u64>,
+    #[n(1)] pub account: Option<u64>,
     /// `waiting`, `delivered`, `relayed`, `failed` or `expired`.
-    pub state: String,
+    #[n(2)] pub state: String,
     /// The SMTP reply of the last attempt.
-    pub last_reply: Option<String>,
+    #[n(3)] pub last_reply: Option<String>,
     /// The time of the last attempt, in ms since 1970.
-    pub last_attempt_ms: Option<u64>,
+    #[n(4)] pub last_attempt_ms: Option<u64>,
     /// The time of the next attempt for a pending recipient, in ms since 1970; 0 means at once.
-    pub next_ms: Option<u64>,
+    #[n(5)] pub next_ms: Option<u64>,
     /// The `host:port` to which an operator has rerouted the recipient.
-    pub route: Option<String>,
+    #[n(6)] pub route: Option<String>,
 }
 
 /// One page of a queue listing.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct EntryPage {
     /// The entries on this page.
-    pub entries: Vec<EntryInfo>,
+    #[n(0)] pub entries: Vec<EntryInfo>,
     /// The cursor for the next page, or `None` at the end.
-    pub next: Option<String>,
+    #[n(1)] pub next: Option<String>,
 }
 
 impl EntryInfo {

@@ -1,8 +1,9 @@
 //! The keys of queue rows: shard, row kind, and a kind-specific suffix. Numbers are big-endian.
 
 use super::{Destination, EntryId, Lane};
+use estafette_record::{decode_prefix, encode};
 use estafette_storage::{Key, prefix_range};
-use estafette_types::ShardId;
+use estafette_types::{Domain, ShardId};
 use std::ops::Range;
 
 /// Kinds of rows. Numbers are on disk: never change or reuse one.
@@ -13,13 +14,11 @@ pub(crate) enum Kind {
     Counters = 1,
     /// `id` → the entry.
     Entry = 2,
-    /// The index of due times before there were lanes. A store that has such rows is refused.
-    OldDue = 3,
     /// `period (u32) ‖ id` → empty: a removed entry, for deduplication.
     Known = 4,
     /// `id` → the lease on the entry.
     Lease = 5,
-    /// `lane (postcard) ‖ time (u64) ‖ id` → empty: the index of due times.
+    /// `lane ‖ time (u64) ‖ id` → empty: the index of due times.
     Due = 6,
     /// `id ‖ destination` → a transcript.
     Transcript = 7,
@@ -30,7 +29,7 @@ impl Kind {
         match self {
             Kind::Counters => "counters",
             Kind::Entry => "entry",
-            Kind::OldDue | Kind::Due => "due time",
+            Kind::Due => "due time",
             Kind::Transcript => "transcript",
             Kind::Known => "deduplication",
             Kind::Lease => "lease",
@@ -59,9 +58,35 @@ pub(crate) fn entry(shard: ShardId, id: EntryId) -> Vec<u8> {
     start(shard, Kind::Entry).bytes(&id.0).build()
 }
 
+/// Begins the key of a lane with its domain, which is empty for local work.
+fn destination_start(shard: ShardId, destination: &Destination) -> Key {
+    let domain = match destination {
+        Destination::Local => "",
+        Destination::Remote { domain, .. } => domain.as_str(),
+    };
+    start(shard, Kind::Due).bytes(&encode(domain))
+}
+
+/// The fields are listed here, because a key must not change when its type gains a field. No
+/// encoding is a prefix of another.
 fn lane_start(shard: ShardId, lane: &Lane) -> Key {
-    // Encoding plain values into memory cannot fail. No encoding is a prefix of another.
-    start(shard, Kind::Due).bytes(&postcard::to_allocvec(lane).unwrap_or_default())
+    let Lane { destination, account, sender, forwarded } = lane;
+    let via = match destination {
+        Destination::Local => &None,
+        Destination::Remote { via, .. } => via,
+    };
+    destination_start(shard, destination).bytes(&encode(&(via, account, sender, forwarded)))
+}
+
+/// Decodes a lane, and returns it with the rest of the key.
+fn split_lane(tail: &[u8]) -> Option<(Lane, &[u8])> {
+    let (domain, tail) = decode_prefix::<&str>(tail).ok()?;
+    let ((via, account, sender, forwarded), tail) = decode_prefix(tail).ok()?;
+    let destination = match domain {
+        "" => Destination::Local,
+        domain => Destination::Remote { domain: Domain::parse(domain).ok()?, via },
+    };
+    Some((Lane { destination, account, sender, forwarded }, tail))
 }
 
 pub(crate) fn due(shard: ShardId, lane: &Lane, time_ms: u64, id: EntryId) -> Vec<u8> {
@@ -75,12 +100,7 @@ pub(crate) fn lane_range(shard: ShardId, lane: &Lane) -> Range<Vec<u8>> {
 
 /// Returns the range of the due rows of all lanes to a destination, rerouted or not.
 pub(crate) fn destination_range(shard: ShardId, destination: &Destination) -> Range<Vec<u8>> {
-    // The encoding of a lane begins with the variant of its destination, and then the domain.
-    let prefix = match destination {
-        Destination::Local => postcard::to_allocvec(&0_u8),
-        Destination::Remote { domain, .. } => postcard::to_allocvec(&(1_u8, domain)),
-    };
-    start(shard, Kind::Due).bytes(&prefix.unwrap_or_default()).range()
+    destination_start(shard, destination).range()
 }
 
 pub(crate) fn transcript(shard: ShardId, id: EntryId, destination: &str) -> Vec<u8> {
@@ -120,7 +140,7 @@ impl Parsed {
             kind if kind == Kind::Entry as u8 => Some(Parsed::Entry(EntryId(tail.try_into().ok()?))),
             kind if kind == Kind::Lease as u8 => Some(Parsed::Lease(EntryId(tail.try_into().ok()?))),
             kind if kind == Kind::Due as u8 => {
-                let (lane, tail) = postcard::take_from_bytes(tail).ok()?;
+                let (lane, tail) = split_lane(tail)?;
                 let (time, id) = tail.split_first_chunk::<8>()?;
                 let id = EntryId(id.try_into().ok()?);
                 Some(Parsed::Due { lane, time_ms: u64::from_be_bytes(*time), id })

@@ -5,36 +5,40 @@
 //! entries nor the other recipients of the same entry (decision 035).
 
 use crate::{Entry, LocalAction, Recipient};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Domain, ReversePath};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Where the mail of a lane goes. The order of the variants and their fields is on disk.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// Where the mail of a lane goes.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Destination {
     /// Work that needs no remote server: local recipients, auto-replies and DSNs.
-    Local,
+    #[n(0)] Local,
     /// A remote domain.
-    Remote {
+    #[n(1)] Remote {
         /// The domain of the recipients.
-        domain: Domain,
+        #[n(0)] domain: Domain,
         /// The `host:port` to which an operator has rerouted them.
-        via: Option<String>,
+        #[n(1)] via: Option<String>,
     },
 }
 
-/// The mail of one owner for one destination. The order of the fields is on disk.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// The mail of one owner for one destination.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
 pub struct Lane {
     /// Where the mail goes.
-    pub destination: Destination,
+    #[n(0)] pub destination: Destination,
     /// The account that submitted the mail.
-    pub account: Option<AccountId>,
+    #[n(1)] pub account: Option<AccountId>,
     /// The domain on whose behalf remote mail is sent: that of the forwarding address, or else that
     /// of the envelope sender. It selects the relay host and the source address pool.
-    pub sender: Option<Domain>,
+    #[n(2)] pub sender: Option<Domain>,
     /// Whether the mail is forwarded.
-    pub forwarded: bool,
+    #[n(3)] pub forwarded: bool,
 }
 
 impl Entry {

@@ -58,28 +58,3 @@ pub use local_action::{AutoReply, FileTarget, LocalAction, Notification, TextKin
 pub use read::{Counters, LeaseRow};
 pub use select::{Filter, Selection, select};
 pub use wakeup::{News, Notice, Subscription, Wakeup};
-
-use serde::{Deserialize, Serialize};
-
-fn encode<T: Serialize>(version: u8, value: &T) -> Vec<u8> {
-    // Encoding plain values into memory cannot fail, and the reader would reject an empty result.
-    postcard::to_extend(value, vec![version]).unwrap_or_default()
-}
-
-/// Encodes `value`, followed by the fields that a later version added.
-fn encode_with<T: Serialize, U: Serialize>(version: u8, value: &T, more: &U) -> Vec<u8> {
-    postcard::to_extend(more, encode(version, value)).unwrap_or_default()
-}
-
-fn decode_with<'a, T: Deserialize<'a>, U: Deserialize<'a>>(version: u8, bytes: &'a [u8]) -> Option<(T, U)> {
-    let (first, rest) = bytes.split_first()?;
-    let (value, rest) = postcard::take_from_bytes(rest).ok()?;
-    let (more, left) = postcard::take_from_bytes(rest).ok()?;
-    (*first == version && left.is_empty()).then_some((value, more))
-}
-
-fn decode<'a, T: Deserialize<'a>>(version: u8, bytes: &'a [u8]) -> Option<T> {
-    let (first, rest) = bytes.split_first()?;
-    let (value, left) = postcard::take_from_bytes(rest).ok()?;
-    (*first == version && left.is_empty()).then_some(value)
-}

@@ -7,6 +7,7 @@
 use crate::key::{self, Kind, Parsed};
 use crate::read::{self, Position};
 use crate::{Destination, Entry, EntryId, EntryInfo, EntryKey, Error, Filter, Lane};
+use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Family, Read};
 use estafette_types::ShardId;
 use serde::{Deserialize, Serialize};
@@ -24,13 +25,15 @@ const LANES_MAX: usize = 2_000;
 const NEVER: u64 = u64::MAX;
 
 /// What a listing is sorted by.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Sort {
     /// The ID. That of a received message begins with its time of arrival.
     #[default]
-    Id,
+    #[n(0)] Id,
     /// The time of the next attempt. Held entries come last. A page costs a seek for each lane.
-    NextAttempt,
+    #[n(1)] NextAttempt,
 }
 
 /// The place of an entry in a listing of all shards: its sort key (0 for [`Sort::Id`]), its ID and
@@ -38,29 +41,31 @@ pub enum Sort {
 pub type Place = (u64, EntryId, ShardId);
 
 /// A request for one page. It is the same for every shard.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Listing {
     /// The conditions.
-    pub filter: Filter,
+    #[n(0)] pub filter: Filter,
     /// The sort key.
-    pub sort: Sort,
+    #[n(1)] pub sort: Sort,
     /// Whether the order is descending.
-    pub descending: bool,
+    #[n(2)] pub descending: bool,
     /// The `next` of the previous page.
-    pub after: Option<Place>,
+    #[n(3)] pub after: Option<Place>,
     /// The maximum number of entries. At least one is listed.
-    pub limit: usize,
+    #[n(4)] pub limit: usize,
     /// The number of recipients at which the page ends early.
-    pub recipients_max: usize,
+    #[n(5)] pub recipients_max: usize,
 }
 
 /// One page of a listing. It may be empty although further pages follow.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Listed {
     /// The entries, in order.
-    pub entries: Vec<(Place, EntryInfo)>,
+    #[n(0)] pub entries: Vec<(Place, EntryInfo)>,
     /// The last place that was examined, or `None` at the end.
-    pub next: Option<Place>,
+    #[n(1)] pub next: Option<Place>,
 }
 
 impl Listing {

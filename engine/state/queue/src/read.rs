@@ -4,27 +4,25 @@ use super::key::{self, Kind, Parsed};
 use super::{Entry, EntryId, Lane, Transcript};
 use crate::Error;
 use estafette_mailbox::HexKey;
+use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Family, Read};
 use estafette_types::ShardId;
 use serde::{Deserialize, Serialize};
 
-const VERSION: u8 = 1;
-/// The version of counters that include held entries.
-const HELD_VERSION: u8 = 2;
-
 /// The totals of a shard's queue.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Counters {
     /// The number of entries.
-    pub entries: u64,
+    #[n(0)] pub entries: u64,
     /// The number of pending recipients.
-    pub recipients: u64,
+    #[n(1)] pub recipients: u64,
     /// The total size of the queued messages in bytes.
-    pub bytes: u64,
+    #[n(2)] pub bytes: u64,
     /// The deduplication period of the most recently removed entry.
-    pub period: u32,
+    #[n(3)] pub period: u32,
     /// The number of held entries.
-    pub held: u64,
+    #[n(4)] pub held: u64,
 }
 
 impl Counters {
@@ -53,17 +51,11 @@ impl Counters {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        match self.held {
-            0 => super::encode(VERSION, &(self.entries, self.recipients, self.bytes, self.period)),
-            _ => super::encode(HELD_VERSION, self),
-        }
+        estafette_record::encode(self)
     }
 
     pub(super) fn decode(row: &[u8]) -> Option<Counters> {
-        let Some((entries, recipients, bytes, period)) = super::decode(VERSION, row) else {
-            return super::decode(HELD_VERSION, row);
-        };
-        Some(Counters { entries, recipients, bytes, period, held: 0 })
+        estafette_record::decode(row).ok()
     }
 }
 
@@ -84,23 +76,24 @@ pub fn entry<R: Read + ?Sized>(rows: &R, shard: ShardId, id: EntryId) -> Result<
 }
 
 /// The lease on an entry. It exists for the duration of a delivery attempt.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct LeaseRow {
     /// The node that holds the lease.
-    pub node: u64,
+    #[n(0)] pub node: u64,
     /// A random number by which the holder recognizes its lease.
-    pub token: u64,
+    #[n(1)] pub token: u64,
     /// The Raft log index at which the lease was granted or last renewed.
-    pub index: u64,
+    #[n(2)] pub index: u64,
 }
 
 impl LeaseRow {
     pub(super) fn encode(&self) -> Vec<u8> {
-        super::encode(VERSION, self)
+        estafette_record::encode(self)
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<LeaseRow> {
-        super::decode(VERSION, bytes)
+        estafette_record::decode(bytes).ok()
     }
 }
 
@@ -175,11 +168,11 @@ pub fn transcripts<R: Read + ?Sized>(
 
 impl Transcript {
     pub(super) fn encode(&self) -> Vec<u8> {
-        super::encode(VERSION, self)
+        estafette_record::encode(self)
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Transcript> {
-        super::decode(VERSION, bytes)
+        estafette_record::decode(bytes).ok()
     }
 }
 
@@ -225,16 +218,6 @@ pub(super) fn due_row(key: &[u8]) -> Result<(Lane, Position), Error> {
         Some(Parsed::Due { lane, time_ms, id }) => Ok((lane, (time_ms, id))),
         _ => Err(damaged(Kind::Due, key)),
     }
-}
-
-/// Returns whether the shard has entries that a version without lanes queued. They are in no lane,
-/// and would never be sent.
-///
-/// # Errors
-/// Fails if the store cannot be read.
-pub fn has_old_entries<R: Read + ?Sized>(rows: &R, shard: ShardId) -> Result<bool, Error> {
-    let mut old = rows.scan(Family::Queue, key::kind_range(shard, Kind::OldDue), Direction::Forward)?;
-    Ok(old.next().transpose()?.is_some())
 }
 
 /// The entries that are due.

@@ -1,34 +1,37 @@
 //! Selects queue entries for operators, page by page and in bounded time.
 
 use crate::{Entry, EntryId, EntryInfo, Error, Listed, Listing};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
 use estafette_types::{AccountId, Address, Domain, ReversePath, ShardId};
 use serde::{Deserialize, Serialize};
 
 /// The conditions that an entry must all meet. The default selects every entry.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Filter {
     /// The queue ID of the message.
-    pub message: Option<[u8; 16]>,
+    #[cbor(n(0), with = "as_bytes")] pub message: Option<[u8; 16]>,
     /// The envelope sender: an address, a domain, or `<>` for the null sender.
-    pub sender: Option<String>,
+    #[n(1)] pub sender: Option<String>,
     /// The account that submitted the message.
-    pub account: Option<AccountId>,
+    #[n(2)] pub account: Option<AccountId>,
     /// The address or the domain of a pending recipient.
-    pub destination: Option<String>,
+    #[n(3)] pub destination: Option<String>,
     /// Whether the entry is held.
-    pub held: Option<bool>,
+    #[n(4)] pub held: Option<bool>,
     /// A part of the sender or of a recipient, in any case.
-    pub search: String,
+    #[n(5)] pub search: String,
 }
 
 /// One page of selected entries. It may be empty although further pages follow.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Selection {
     /// The entries, in ID order.
-    pub entries: Vec<EntryInfo>,
+    #[n(0)] pub entries: Vec<EntryInfo>,
     /// The `after` of the next page, or `None` at the end.
-    pub next: Option<EntryId>,
+    #[n(1)] pub next: Option<EntryId>,
 }
 
 /// An address or a domain to compare with.

@@ -8,44 +8,46 @@ use crate::rows::{self, Cursor, Part};
 use bytes::Bytes;
 use estafette_mailbox::AccountView;
 use estafette_mime::FOLD_TABLES;
+use estafette_record::{Decode, Encode};
 use estafette_storage::{Batch, Family};
 use estafette_types::EmailId;
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Manifest {
     /// Words that were folded with other Unicode tables may differ from those of a search.
-    fold_tables: [(u8, u8, u8); 2],
+    #[n(0)] fold_tables: [(u8, u8, u8); 2],
     /// The creation time of the account, which tells it from another with the same ID.
-    created_ms: u64,
+    #[n(1)] created_ms: u64,
     /// The number of the latest change that the segments reflect.
-    pub(crate) position: u64,
+    #[n(2)] pub(crate) position: u64,
     /// The highest segment number so far.
-    pub(crate) last_number: u64,
-    pub(crate) segments: Vec<Segment>,
+    #[n(3)] pub(crate) last_number: u64,
+    #[n(4)] pub(crate) segments: Vec<Segment>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Segment {
     /// Its part of the row keys. The rows under a number never change.
-    pub(crate) number: u64,
+    #[n(0)] pub(crate) number: u64,
     /// The email IDs that it covers.
-    pub(crate) range: Range<u64>,
+    #[n(1)] pub(crate) range: Range<u64>,
     /// The number of its emails.
-    pub(crate) emails: u16,
+    #[n(2)] pub(crate) emails: u16,
     /// The size of its rows before compression, in bytes.
-    pub(crate) bytes: u32,
+    #[n(3)] pub(crate) bytes: u32,
     /// The memory that building it took, in bytes.
-    pub(crate) memory: u32,
+    #[n(4)] pub(crate) memory: u32,
     /// How many of its emails have left the account.
-    pub(crate) dropped: u16,
+    #[n(5)] pub(crate) dropped: u16,
     /// When the first of those left, in ms since 1970.
-    pub(crate) dropped_ms: u64,
+    #[n(6)] pub(crate) dropped_ms: u64,
     /// One of its emails that could not be read, if there was any.
-    pub(crate) unreadable: Option<EmailId>,
+    #[n(7)] pub(crate) unreadable: Option<EmailId>,
     /// Whether it is to be built again from the messages. It is used until then.
-    pub(crate) is_stale: bool,
+    #[n(8)] pub(crate) is_stale: bool,
 }
 
 impl Manifest {
@@ -61,7 +63,7 @@ impl Manifest {
         let Some(row) = rows::read(view.rows(), &rows::manifest_key(view.at()))? else {
             return Ok(Manifest::empty(view));
         };
-        let manifest: Manifest = postcard::from_bytes(&row).map_err(|_| Damaged)?;
+        let manifest: Manifest = estafette_record::decode(&row).map_err(|_| Damaged)?;
         let account = view.row();
         let bounds = manifest.segments.iter().flat_map(|segment| [segment.range.start, segment.range.end]);
         let is_valid = manifest.fold_tables == FOLD_TABLES
@@ -73,8 +75,7 @@ impl Manifest {
 
     pub(crate) fn write(&self, view: &AccountView, batch: &mut Batch) {
         let key = rows::manifest_key(view.at());
-        // Serializing to memory cannot fail, and the decoder would reject empty output.
-        let payload = postcard::to_allocvec(self).unwrap_or_default();
+        let payload = estafette_record::encode(self);
         batch.put(Family::Search, &key, rows::seal(&key, &payload));
     }
 

@@ -4,65 +4,72 @@ use crate::rows::{self, FAMILY, LAST_NUMBER, SETTINGS, Scope, TICKET, index_keys
 use crate::{
     COMMENTS_MAX, Comment, Error, LISTED_MAX, OPEN_MAX, Settings, Summary, Ticket, Transition, encode,
 };
+use estafette_record::{Decode, Encode};
 use estafette_storage::Transaction;
 use estafette_types::{AccountId, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
 
 /// A change, as stored in the Raft log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Command {
     /// Opens a ticket.
-    Open {
+    #[n(0)] Open {
         /// The account that asks for help.
-        account: AccountId,
+        #[n(0)] account: AccountId,
         /// Its domain.
-        domain: DomainId,
+        #[n(1)] domain: DomainId,
         /// The subject.
-        subject: String,
+        #[n(2)] subject: String,
         /// The name of the category.
-        category: String,
+        #[n(3)] category: String,
         /// The description. With [`Transition::Escalate`], the ticket goes to the provider at once.
-        comment: Comment,
+        #[n(4)] comment: Comment,
     },
     /// Adds a comment.
-    Comment {
+    #[n(1)] Comment {
         /// The ticket.
-        number: u64,
+        #[n(0)] number: u64,
         /// The comment.
-        comment: Comment,
+        #[n(1)] comment: Comment,
     },
     /// Replaces the provider's settings.
-    Configure(Settings),
+    #[n(2)] Configure(#[n(0)] Settings),
     /// Deletes up to [`LISTED_MAX`] tickets of an account.
-    Forget(AccountId),
+    #[n(3)] Forget(#[n(0)] AccountId),
 }
 
 /// The result of a command.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Response {
     /// The command has nothing to report.
-    Done,
+    #[n(0)] Done,
     /// The ticket after the command.
-    Ticket(Ticket),
+    #[n(1)] Ticket(#[n(0)] Ticket),
     /// The command was refused.
-    Refused(Refusal),
+    #[n(2)] Refused(#[n(0)] Refusal),
 }
 
 /// Why a command was refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Refusal {
     /// No ticket has the number.
     #[error("the ticket does not exist")]
-    Unknown,
+    #[n(0)] Unknown,
     /// The account has [`OPEN_MAX`] open tickets.
     #[error("the account has too many open tickets; close one first")]
-    TooManyOpen,
+    #[n(1)] TooManyOpen,
     /// The ticket has [`COMMENTS_MAX`] comments.
     #[error("the ticket has too many comments; open a new one")]
-    TooManyComments,
+    #[n(2)] TooManyComments,
     /// The ticket is closed, and the comment does not reopen it.
     #[error("the ticket is closed; reopen it first")]
-    Closed,
+    #[n(3)] Closed,
 }
 
 /// Applies the command of a log entry with the time `time_ms`.

@@ -17,6 +17,7 @@ mod tests;
 pub use apply::{Command, Refusal, Response, apply};
 pub use rows::{Answer, FAMILY, Page, Position, Query, Scope, shard_range};
 
+use estafette_record::{Decode, Encode, Record, as_bytes};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
 
@@ -39,92 +40,90 @@ pub enum Error {
 }
 
 /// A ticket without its comments. Times are in milliseconds since the Unix epoch.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Summary {
     /// The running number, from 1.
-    pub number: u64,
+    #[n(0)] pub number: u64,
     /// The account that opened the ticket.
-    pub account: AccountId,
+    #[n(1)] pub account: AccountId,
     /// The domain of that account.
-    pub domain: DomainId,
+    #[n(2)] pub domain: DomainId,
     /// The subject.
-    pub subject: String,
+    #[n(3)] pub subject: String,
     /// The name of the category.
-    pub category: String,
+    #[n(4)] pub category: String,
     /// Whether the ticket is open.
-    pub is_open: bool,
+    #[n(5)] pub is_open: bool,
     /// Whether the ticket was passed to the provider.
-    pub is_escalated: bool,
+    #[n(6)] pub is_escalated: bool,
     /// Whether the last comment is by someone other than the account.
-    pub is_answered: bool,
+    #[n(7)] pub is_answered: bool,
     /// When the ticket was opened.
-    pub created_ms: u64,
+    #[n(8)] pub created_ms: u64,
     /// When the last comment was added.
-    pub updated_ms: u64,
+    #[n(9)] pub updated_ms: u64,
     /// The ID of the first comment.
-    pub first_comment: [u8; 16],
+    #[cbor(n(10), with = "as_bytes")] pub first_comment: [u8; 16],
 }
 
 /// A ticket.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Ticket {
     /// Its state.
-    pub summary: Summary,
+    #[n(0)] pub summary: Summary,
     /// Its comments, beginning with the description of the problem.
-    pub comments: Vec<Comment>,
+    #[n(1)] pub comments: Vec<Comment>,
 }
 
 /// A text, a change of state, or both.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Comment {
     /// A random idempotency key.
-    pub id: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub id: [u8; 16],
     /// The author's address or username.
-    pub author: String,
+    #[n(1)] pub author: String,
     /// Whether the author is someone other than the account that opened the ticket.
-    pub is_staff: bool,
+    #[n(2)] pub is_staff: bool,
     /// The time of the log entry, which the state machine fills in.
-    pub time_ms: u64,
+    #[n(3)] pub time_ms: u64,
     /// The change of state.
-    pub transition: Option<Transition>,
+    #[n(4)] pub transition: Option<Transition>,
     /// The text, which may be empty beside a transition.
-    pub text: String,
+    #[n(5)] pub text: String,
 }
 
 /// A change of a ticket's state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Transition {
     /// The ticket is closed.
-    Close,
+    #[n(0)] Close,
     /// The ticket is opened again.
-    Reopen,
+    #[n(1)] Reopen,
     /// The ticket is passed to the provider.
-    Escalate,
+    #[n(2)] Escalate,
 }
 
 /// The provider's settings.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Settings {
     /// The URL of a help desk that replaces the tickets.
-    pub url: Option<String>,
+    #[n(0)] pub url: Option<String>,
     /// The address that is told about escalated tickets.
-    pub address: Option<String>,
+    #[n(1)] pub address: Option<String>,
 }
 
-/// The first byte of rows, commands and responses.
-const VERSION: u8 = 1;
+pub use estafette_record::encode;
 
-/// Encodes a row, a [`Command`] or a [`Response`].
-pub fn encode(value: &impl Serialize) -> Vec<u8> {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(value, vec![VERSION]).unwrap_or_default()
-}
-
-/// Decodes the output of [`encode`].
+/// Decodes a row, a [`Command`] or a [`Response`].
 ///
 /// # Errors
 /// [`Error::Undecodable`].
-pub fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    let rest = bytes.strip_prefix(&[VERSION]);
-    rest.and_then(|rest| postcard::from_bytes(rest).ok()).ok_or(Error::Undecodable)
+pub fn decode<T: Record>(bytes: &[u8]) -> Result<T, Error> {
+    estafette_record::decode(bytes).map_err(|_| Error::Undecodable)
 }

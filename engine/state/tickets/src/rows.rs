@@ -3,9 +3,9 @@
 //! A key is `t`, the shard, a kind and a suffix. Numbers are big-endian.
 
 use crate::{Error, LISTED_MAX, Settings, Summary, Ticket, decode};
+use estafette_record::{Decode, Encode, Record};
 use estafette_storage::{Direction, Family, Read};
 use estafette_types::{AccountId, DomainId, ShardId};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
@@ -20,14 +20,16 @@ const BY_DOMAIN: u8 = 5;
 const ESCALATED: u8 = 6;
 
 /// The tickets of one list.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Scope {
     /// Those that an account opened.
-    Account(AccountId),
+    #[n(0)] Account(#[n(0)] AccountId),
     /// Those of a domain's accounts.
-    Domain(DomainId),
+    #[n(1)] Domain(#[n(0)] DomainId),
     /// Those that were passed to the provider.
-    Provider,
+    #[n(2)] Provider,
 }
 
 impl Scope {
@@ -57,7 +59,7 @@ pub(crate) fn index_keys(shard: ShardId, summary: &Summary) -> impl Iterator<Ite
     scopes.map(move |scope| [scope.prefix(shard), suffix.clone()].concat())
 }
 
-pub(crate) fn row<T: DeserializeOwned>(rows: &dyn Read, key: &[u8]) -> Result<Option<T>, Error> {
+pub(crate) fn row<T: Record>(rows: &dyn Read, key: &[u8]) -> Result<Option<T>, Error> {
     rows.read(FAMILY, key)?.map(|value| decode(&value)).transpose()
 }
 
@@ -75,16 +77,17 @@ pub(crate) fn list(
 pub type Position = (bool, u64);
 
 /// Selects a page of an index.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, Encode, Decode)]
 pub struct Page {
     /// The index.
-    pub scope: Scope,
+    #[n(0)] pub scope: Scope,
     /// Whether the open tickets come first and then the closed ones, each from the newest.
-    pub descending: bool,
+    #[n(1)] pub descending: bool,
     /// The last ticket of the previous page.
-    pub after: Option<Position>,
+    #[n(2)] pub after: Option<Position>,
     /// The maximum number of tickets, up to [`LISTED_MAX`].
-    pub limit: usize,
+    #[n(3)] pub limit: usize,
 }
 
 impl Page {
@@ -107,31 +110,35 @@ fn suffix((is_open, number): Position) -> Vec<u8> {
 }
 
 /// A request for rows.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Query {
     /// At most [`LISTED_MAX`] summaries.
-    List(Scope),
+    #[n(0)] List(#[n(0)] Scope),
     /// One ticket by its number.
-    Ticket(u64),
+    #[n(1)] Ticket(#[n(0)] u64),
     /// The provider's settings.
-    Settings,
+    #[n(2)] Settings,
     /// At most [`LISTED_MAX`] accounts that have tickets, in ascending order from this one.
-    Accounts(AccountId),
+    #[n(3)] Accounts(#[n(0)] AccountId),
     /// A page of summaries, as [`Answer::List`].
-    Page(Page),
+    #[n(4)] Page(#[n(0)] Page),
 }
 
 /// The result of the [`Query`] of the same name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum Answer {
     /// The summaries, in the order of their index.
-    List(Vec<Summary>),
+    #[n(0)] List(#[n(0)] Vec<Summary>),
     /// `None` if no ticket has the number.
-    Ticket(Option<Ticket>),
+    #[n(1)] Ticket(#[n(0)] Option<Ticket>),
     /// The provider's settings.
-    Settings(Settings),
+    #[n(2)] Settings(#[n(0)] Settings),
     /// The accounts.
-    Accounts(Vec<AccountId>),
+    #[n(3)] Accounts(#[n(0)] Vec<AccountId>),
 }
 
 impl Query {

@@ -3,17 +3,20 @@
 //! The texts in a report were written by a stranger. Keywords are in lower case, but may be empty or
 //! unknown. The server also stores reports in this form, so a new field needs a default.
 
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 /// The kind of a report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, ToSchema, Encode, Decode)]
 #[serde(rename_all = "lowercase")]
+#[cbor(index_only)]
 pub enum ReportKind {
     /// A DMARC aggregate report.
-    Dmarc,
+    #[n(0)] Dmarc,
     /// A TLS report.
-    Tls,
+    #[n(1)] Tls,
 }
 
 impl ReportKind {

@@ -16,8 +16,8 @@ use super::rope::Rope;
 use super::search::{Search, SearchKey};
 use super::sequence::{PartialRange, SequenceNumber, SequenceSet};
 use bytes::Bytes;
+use estafette_record::{Decode, Encode};
 use estafette_types::{ModSeq, UidValidity};
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use unicode_normalization::UnicodeNormalization;
 
@@ -51,7 +51,8 @@ impl fmt::Display for Tag {
 
 /// `mailbox = "INBOX" / astring`: UTF-8 without control characters, at most [`MAILBOX_MAX`] bytes,
 /// possibly empty. `INBOX` is normalized to upper case.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
+#[cbor(transparent)]
 pub struct Mailbox(String);
 
 impl Mailbox {
@@ -473,12 +474,14 @@ pub struct Store {
 }
 
 /// The sign before `FLAGS`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum StoreAction {
     /// `FLAGS`: replaces all flags.
-    Replace,
+    #[n(0)] Replace,
     /// `+FLAGS`
-    Add,
+    #[n(1)] Add,
     /// `-FLAGS`
-    Remove,
+    #[n(2)] Remove,
 }

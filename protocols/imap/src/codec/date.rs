@@ -1,7 +1,7 @@
 //! IMAP dates and times (RFC 9051 §9 `date`, `date-time`). No clock or time zone database is used;
 //! a zone is the literal offset.
 
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode};
 use std::fmt;
 
 const MONTHS: [&str; 12] =
@@ -60,12 +60,13 @@ impl fmt::Display for Date {
 }
 
 /// `date-time = DQUOTE date-day-fixed "-" date-month "-" date-year SP time SP zone DQUOTE`
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct DateTime {
     /// Seconds since 1970-01-01 UTC.
-    pub unix_seconds: i64,
+    #[n(0)] pub unix_seconds: i64,
     /// Minutes that local time is ahead of UTC.
-    pub zone_minutes: i16,
+    #[n(1)] pub zone_minutes: i16,
 }
 
 impl DateTime {

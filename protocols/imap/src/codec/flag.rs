@@ -1,6 +1,6 @@
 //! Message flags (RFC 9051 §2.3.2) and special-use mailbox attributes (RFC 6154).
 
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -9,7 +9,8 @@ pub const KEYWORD_MAX: usize = 255;
 
 /// `flag-keyword = "$MDNSent" / "$Forwarded" / … / atom`: 1 to [`KEYWORD_MAX`] bytes. Case is
 /// preserved, but ignored in comparisons.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Encode, Decode)]
+#[cbor(transparent)]
 pub struct Keyword(String);
 
 impl Keyword {
@@ -98,24 +99,26 @@ impl fmt::Display for Flag {
 }
 
 /// `use-attr` (RFC 6154 §6, RFC 8457): a special-use mailbox attribute.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[cbor(index_only)]
 pub enum SpecialUse {
     /// `\All`
-    All,
+    #[n(0)] All,
     /// `\Archive`
-    Archive,
+    #[n(1)] Archive,
     /// `\Drafts`
-    Drafts,
+    #[n(2)] Drafts,
     /// `\Flagged`
-    Flagged,
+    #[n(3)] Flagged,
     /// `\Important` (RFC 8457)
-    Important,
+    #[n(4)] Important,
     /// `\Junk`
-    Junk,
+    #[n(5)] Junk,
     /// `\Sent`
-    Sent,
+    #[n(6)] Sent,
     /// `\Trash`
-    Trash,
+    #[n(7)] Trash,
 }
 
 impl SpecialUse {

@@ -5,8 +5,8 @@
 use super::date::Date;
 use super::flag::Keyword;
 use super::sequence::{PartialRange, SequenceSet};
+use estafette_record::{Decode, Encode};
 use estafette_types::ModSeq;
-use serde::{Deserialize, Serialize};
 
 /// How deep parentheses and left operands of OR may nest. (`OR a OR b OR c …` does not nest.)
 pub const SEARCH_DEPTH_MAX: usize = 64;
@@ -132,14 +132,16 @@ pub enum EnvelopeField {
 }
 
 /// How a date compares.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum When {
     /// Earlier than the day.
-    Before,
+    #[n(0)] Before,
     /// On the day.
-    On,
+    #[n(1)] On,
     /// On the day or later.
-    Since,
+    #[n(2)] Since,
 }
 
 impl When {

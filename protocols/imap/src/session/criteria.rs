@@ -11,20 +11,22 @@ use crate::codec::flag::Keyword;
 use crate::codec::search::When;
 pub use estafette_mime::Folded;
 use estafette_mime::{Envelope, EnvelopeAddress};
+use estafette_record::{Decode, Encode};
 use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
-use serde::{Deserialize, Serialize};
 
 /// A header that lists addresses and has its own search key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum AddressField {
     /// `From`
-    From,
+    #[n(0)] From,
     /// `To`
-    To,
+    #[n(1)] To,
     /// `Cc`
-    Cc,
+    #[n(2)] Cc,
     /// `Bcc`
-    Bcc,
+    #[n(3)] Bcc,
 }
 
 impl AddressField {
@@ -57,62 +59,63 @@ impl AddressField {
 }
 
 /// A condition on a message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Criterion {
     /// Matches every message.
-    Anything,
+    #[n(0)] Anything,
     /// Matches no message.
-    Never,
+    #[n(1)] Never,
     /// All of the criteria match.
-    And(Vec<Criterion>),
+    #[n(2)] And(#[n(0)] Vec<Criterion>),
     /// At least one of the criteria matches.
-    Or(Vec<Criterion>),
+    #[n(3)] Or(#[n(0)] Vec<Criterion>),
     /// The criterion does not match.
-    Not(Box<Criterion>),
+    #[n(4)] Not(#[n(0)] Box<Criterion>),
     /// The UID is in the set.
-    Uids(UidSet),
+    #[n(5)] Uids(#[n(0)] UidSet),
     /// The message has all of these flags.
-    Flags(SystemFlags),
+    #[n(6)] Flags(#[n(0)] SystemFlags),
     /// The message has this keyword, ignoring case.
-    Keyword(Keyword),
+    #[n(7)] Keyword(#[n(0)] Keyword),
     /// A header contains the text. An empty text tests whether the header exists.
-    Header {
+    #[n(8)] Header {
         /// The field's name.
-        name: String,
+        #[n(0)] name: String,
         /// The text to find in the decoded value.
-        #[serde(with = "wire::folded")]
-        text: Folded,
+        #[cbor(n(1), with = "wire::folded")] text: Folded,
     },
     /// The header contains the text, or one of its addresses does when it is written as
     /// `Name <local@domain>` or `"Name" <local@domain>`.
-    Address(AddressField, #[serde(with = "wire::folded")] Folded),
+    #[n(9)] Address(#[n(0)] AddressField, #[cbor(n(1), with = "wire::folded")] Folded),
     /// The decoded body contains the text.
-    Body(#[serde(with = "wire::folded")] Folded),
+    #[n(10)] Body(#[cbor(n(0), with = "wire::folded")] Folded),
     /// The headers or the decoded body contain the text.
-    Text(#[serde(with = "wire::folded")] Folded),
+    #[n(11)] Text(#[cbor(n(0), with = "wire::folded")] Folded),
     /// Compares the day of INTERNALDATE, in its own time zone.
-    Internal(When, #[serde(with = "wire::day")] Date),
+    #[n(12)] Internal(#[n(0)] When, #[cbor(n(1), with = "wire::day")] Date),
     /// Compares the day in the Date header, ignoring time and zone.
-    Sent(When, #[serde(with = "wire::day")] Date),
+    #[n(13)] Sent(#[n(0)] When, #[cbor(n(1), with = "wire::day")] Date),
     /// Compares the day of SAVEDATE, in UTC.
-    Saved(When, #[serde(with = "wire::day")] Date),
+    #[n(14)] Saved(#[n(0)] When, #[cbor(n(1), with = "wire::day")] Date),
     /// The size exceeds this many bytes.
-    LargerThan(u64),
+    #[n(15)] LargerThan(#[n(0)] u64),
     /// The size is below this many bytes.
-    SmallerThan(u64),
+    #[n(16)] SmallerThan(#[n(0)] u64),
     /// INTERNALDATE is at or before a time (OLDER and YOUNGER, RFC 5032).
-    At {
+    #[n(17)] At {
         /// The time in seconds since 1970-01-01 UTC.
-        unix_seconds: i64,
+        #[n(0)] unix_seconds: i64,
         /// Whether to match at or after the time instead.
-        or_later: bool,
+        #[n(1)] or_later: bool,
     },
     /// Its MODSEQ is at least this.
-    ModSeqFrom(ModSeq),
+    #[n(18)] ModSeqFrom(#[n(0)] ModSeq),
     /// Its EMAILID is this.
-    EmailId(EmailId),
+    #[n(19)] EmailId(#[n(0)] EmailId),
     /// Its THREADID is this.
-    ThreadId(ThreadId),
+    #[n(20)] ThreadId(#[n(0)] ThreadId),
 }
 
 /// How much of a message a criterion must read. Each level includes the previous ones.
@@ -361,6 +364,17 @@ mod tests {
 
     fn header(text: &str) -> Criterion {
         Criterion::Header { name: "Subject".to_owned(), text: Folded::new(text) }
+    }
+
+    /// The decoder is recursive, and runs on a thread with a stack of 2 MiB.
+    #[test]
+    fn the_deepest_search_is_decoded_within_half_of_the_stack() {
+        let levels = 0..=crate::codec::search::SEARCH_DEPTH_MAX;
+        let deepest = levels.fold(Criterion::Never, |inner, _| Criterion::And(vec![inner]).negated());
+        let bytes = estafette_record::encode(&deepest);
+        let thread = std::thread::Builder::new().stack_size(1 << 20);
+        let decoded = thread.spawn(move || estafette_record::decode::<Criterion>(&bytes)).unwrap();
+        assert_eq!(decoded.join().unwrap(), Ok(deepest));
     }
 
     #[test]

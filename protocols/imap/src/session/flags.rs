@@ -1,10 +1,11 @@
 //! The flags of a message (RFC 9051 §2.3.2).
 
 use crate::codec::flag::{Flag, Keyword};
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode};
 
 /// A set of system flags.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Encode, Decode)]
+#[cbor(transparent)]
 pub struct SystemFlags(u8);
 
 impl SystemFlags {
@@ -58,12 +59,13 @@ impl SystemFlags {
 }
 
 /// The flags of a message: system flags and keywords.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Default, Encode, Decode)]
 pub struct Flags {
     /// The system flags.
-    pub system: SystemFlags,
+    #[n(0)] pub system: SystemFlags,
     /// The keywords, without duplicates, in the case first used in this mailbox.
-    pub keywords: Vec<Keyword>,
+    #[n(1)] pub keywords: Vec<Keyword>,
 }
 
 impl Flags {

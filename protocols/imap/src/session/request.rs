@@ -21,9 +21,9 @@ use crate::codec::url::MessageUrl;
 use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
+use estafette_record::{Decode, Encode, as_bytes, in_arc};
 use estafette_sasl::scram;
 use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -498,70 +498,73 @@ pub enum Refusal {
 }
 
 /// The reason why a request failed, with its response code (RFC 9051 §7.1, RFC 5530).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Failure {
     /// There is no such mailbox: NONEXISTENT, or TRYCREATE for a target.
-    NonExistent,
+    #[n(0)] NonExistent,
     /// The mailbox already exists: ALREADYEXISTS.
-    AlreadyExists,
+    #[n(1)] AlreadyExists,
     /// The mailbox has children: HASCHILDREN.
-    HasChildren,
+    #[n(2)] HasChildren,
     /// The name or the operation is never possible: CANNOT.
-    Cannot,
+    #[n(3)] Cannot,
     /// The special use is not possible: USEATTR (RFC 6154 §3).
-    UseAttribute,
+    #[n(4)] UseAttribute,
     /// Not allowed to this user: NOPERM.
-    NoPermission,
+    #[n(5)] NoPermission,
     /// The identifier in an ACL command names no user of the domain: CANNOT.
-    UnknownIdentifier,
+    #[n(6)] UnknownIdentifier,
     /// The rights of a mailbox's owner cannot be reduced: CANNOT.
-    OwnerRights,
+    #[n(7)] OwnerRights,
     /// A mailbox of another user has no private metadata: METADATA NOPRIVATE.
-    NoPrivateEntries,
+    #[n(8)] NoPrivateEntries,
     /// The account is full: OVERQUOTA.
-    OverQuota,
+    #[n(9)] OverQuota,
     /// The message is too large: TOOBIG.
-    TooBig,
+    #[n(10)] TooBig,
     /// The message would be empty.
-    EmptyMessage,
+    #[n(11)] EmptyMessage,
     /// A metadata value is too large: METADATA MAXSIZE.
-    ValueTooLarge {
+    #[n(12)] ValueTooLarge {
         /// The largest allowed value.
-        max_bytes: u32,
+        #[n(0)] max_bytes: u32,
     },
     /// There is no room for the metadata entries: METADATA TOOMANY.
-    TooManyEntries,
+    #[n(13)] TooManyEntries,
     /// A limit of the server, as the number of mailboxes or keywords: LIMIT.
-    Limit,
+    #[n(14)] Limit,
     /// Another session has expunged one of the messages: EXPUNGEISSUED.
-    ExpungeIssued,
+    #[n(15)] ExpungeIssued,
     /// The selected mailbox was deleted, or may no longer be read. The session ends.
-    MailboxGone,
+    #[n(16)] MailboxGone,
     /// The account is now served by another node. The session ends, and the client must reconnect.
-    Remote,
+    #[n(17)] Remote,
     /// A temporary failure: UNAVAILABLE.
-    Unavailable,
+    #[n(18)] Unavailable,
     /// An error of the server: SERVERBUG.
-    Internal,
+    #[n(19)] Internal,
 }
 
 /// A mailbox in a list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MailboxInfo {
     /// Its identifier; `None` for a name that is subscribed but does not exist.
-    pub id: Option<MailboxId>,
+    #[n(0)] pub id: Option<MailboxId>,
     /// The full name, with `/` as hierarchy delimiter.
-    pub name: Mailbox,
+    #[n(1)] pub name: Mailbox,
     /// The special-use attributes (RFC 6154).
-    pub special_use: Vec<SpecialUse>,
+    #[n(2)] pub special_use: Vec<SpecialUse>,
     /// The user subscribed to the name.
-    pub subscribed: bool,
+    #[n(3)] pub subscribed: bool,
     /// Whether it is a `\Noselect` placeholder for its children.
-    pub no_select: bool,
+    #[n(4)] pub no_select: bool,
     /// Its counts, when they were asked for and it can be selected.
-    pub counts: Option<Counts>,
+    #[n(5)] pub counts: Option<Counts>,
     /// Present for a mailbox of another user, whose `id` is [`super::SHARED_MAILBOX`].
-    pub share: Option<Share>,
+    #[n(6)] pub share: Option<Share>,
 }
 
 /// The changes to an account since a position in its change log.
@@ -594,149 +597,155 @@ pub struct NameChange {
 }
 
 /// The counts of a mailbox (RFC 9051 §6.3.11).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Counts {
     /// MESSAGES
-    pub messages: u32,
+    #[n(0)] pub messages: u32,
     /// RECENT: messages that no session has claimed.
-    pub recent: u32,
+    #[n(1)] pub recent: u32,
     /// UNSEEN: messages without `\Seen`.
-    pub unseen: u32,
+    #[n(2)] pub unseen: u32,
     /// DELETED: messages with `\Deleted`.
-    pub deleted: u32,
+    #[n(3)] pub deleted: u32,
     /// SIZE in bytes.
-    pub size_bytes: u64,
+    #[n(4)] pub size_bytes: u64,
     /// DELETED-STORAGE in bytes: of those with `\Deleted` (RFC 9208 §4.1.4); 0 when it was not
     /// asked for.
-    pub deleted_bytes: u64,
+    #[n(5)] pub deleted_bytes: u64,
     /// UIDNEXT
-    pub uid_next: Uid,
+    #[n(6)] pub uid_next: Uid,
     /// UIDVALIDITY
-    pub uid_validity: UidValidity,
+    #[n(7)] pub uid_validity: UidValidity,
     /// HIGHESTMODSEQ
-    pub highest_modseq: ModSeq,
+    #[n(8)] pub highest_modseq: ModSeq,
 }
 
 /// A mailbox that has been opened.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct Selected {
     /// Its identifier.
-    pub id: MailboxId,
+    #[n(0)] pub id: MailboxId,
     /// The full mailbox name.
-    pub name: Mailbox,
+    #[n(1)] pub name: Mailbox,
     /// UIDVALIDITY
-    pub uid_validity: UidValidity,
+    #[n(2)] pub uid_validity: UidValidity,
     /// UIDNEXT
-    pub uid_next: Uid,
+    #[n(3)] pub uid_next: Uid,
     /// HIGHESTMODSEQ at the time of the selection.
-    pub highest_modseq: ModSeq,
+    #[n(4)] pub highest_modseq: ModSeq,
     /// The UIDs of its messages. Shared: a session that never sees an expunge keeps no own copy.
-    #[serde(with = "wire::uids")]
-    pub uids: Arc<UidSet>,
+    #[cbor(n(5), with = "in_arc")] pub uids: Arc<UidSet>,
     /// The messages that are `\Recent` in this session (RFC 3501 §2.3.2).
-    pub recent: UidSet,
+    #[n(6)] pub recent: UidSet,
     /// The first message without `\Seen`; for IMAP4rev1 (RFC 3501 §7.1).
-    pub first_unseen: Option<Uid>,
+    #[n(7)] pub first_unseen: Option<Uid>,
     /// The keywords that its messages have.
-    pub keywords: Vec<Keyword>,
+    #[n(8)] pub keywords: Vec<Keyword>,
     /// Whether new keywords can be created: `\*` in PERMANENTFLAGS.
-    pub allows_new_keywords: bool,
+    #[n(9)] pub allows_new_keywords: bool,
     /// Whether the mailbox is read-only even for SELECT.
-    pub read_only: bool,
+    #[n(10)] pub read_only: bool,
     /// Present for a mailbox of another user, whose `id` is [`super::SHARED_MAILBOX`].
-    pub share: Option<Share>,
+    #[n(11)] pub share: Option<Share>,
     /// The special-use attributes (RFC 6154).
-    pub special_use: Vec<SpecialUse>,
+    #[n(12)] pub special_use: Vec<SpecialUse>,
 }
 
 /// The data to fetch. Flags, MODSEQ, dates, size and identifiers are always returned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Encode, Decode)]
 pub struct FetchItems {
     /// The structure, with envelope and header block.
-    pub structure: bool,
+    #[n(0)] pub structure: bool,
     /// The whole message, where it fits the budget.
-    pub body: bool,
+    #[n(1)] pub body: bool,
     /// The preview text (RFC 8970).
-    pub preview: bool,
+    #[n(2)] pub preview: bool,
     /// Only messages changed after this (RFC 7162 §3.1.4).
-    pub changed_since: Option<ModSeq>,
+    #[n(3)] pub changed_since: Option<ModSeq>,
 }
 
 /// An opaque key with which the backend finds the blob of a fetched message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BlobKey(pub [u8; 32]);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
+pub struct BlobKey(#[cbor(n(0), with = "as_bytes")] pub [u8; 32]);
 
 /// A message.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct Message {
     /// UID
-    pub uid: Uid,
+    #[n(0)] pub uid: Uid,
     /// FLAGS
-    pub flags: Flags,
+    #[n(1)] pub flags: Flags,
     /// MODSEQ
-    pub modseq: ModSeq,
+    #[n(2)] pub modseq: ModSeq,
     /// INTERNALDATE
-    pub internal_date: DateTime,
+    #[n(3)] pub internal_date: DateTime,
     /// RFC822.SIZE in bytes.
-    pub size_bytes: u64,
+    #[n(4)] pub size_bytes: u64,
     /// EMAILID (RFC 8474 §5.1).
-    pub email_id: EmailId,
+    #[n(5)] pub email_id: EmailId,
     /// THREADID (RFC 8474 §5.2).
-    pub thread_id: ThreadId,
+    #[n(6)] pub thread_id: ThreadId,
     /// SAVEDATE (RFC 8514), seconds since 1970-01-01 UTC.
-    pub save_date: Option<i64>,
+    #[n(7)] pub save_date: Option<i64>,
     /// The MIME structure, if requested.
-    #[serde(with = "wire::structure")]
-    pub structure: Option<Arc<Structure>>,
+    #[cbor(n(8), with = "wire::structure")] pub structure: Option<Arc<Structure>>,
     /// PREVIEW, if requested and the message has text: at most 200 characters.
-    pub preview: Option<String>,
+    #[n(9)] pub preview: Option<String>,
     /// The key for [`Request::Read`].
-    pub blob_key: BlobKey,
+    #[n(10)] pub blob_key: BlobKey,
     /// The whole message, if it was requested and fits the budget.
-    #[serde(with = "wire::optional_pieces")]
-    pub body: Option<Vec<Bytes>>,
+    #[cbor(n(11), with = "wire::optional_pieces")] pub body: Option<Vec<Bytes>>,
 }
 
 /// The matches of a search whose highest mod-sequence is reported (RFC 7162 §3.1.5).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum ModSeqScope {
     /// No mod-sequence is reported.
-    None,
+    #[n(0)] None,
     /// All matches.
-    All,
+    #[n(1)] All,
     /// Only the first or last match, or both, as for MIN and MAX.
-    Ends {
+    #[n(2)] Ends {
         /// Whether to include the first match.
-        first: bool,
+        #[n(0)] first: bool,
         /// Whether to include the last match.
-        last: bool,
+        #[n(1)] last: bool,
     },
 }
 
 /// The current flags of a message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Changed {
     /// The message.
-    pub uid: Uid,
+    #[n(0)] pub uid: Uid,
     /// All its flags.
-    pub flags: Flags,
+    #[n(1)] pub flags: Flags,
     /// The mod-sequence of the latest change.
-    pub modseq: ModSeq,
+    #[n(2)] pub modseq: ModSeq,
 }
 
 /// The changes to a mailbox since a mod-sequence.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, Encode, Decode)]
 pub struct Changes {
     /// Known messages whose flags changed, by ascending mod-sequence, up to the limit.
-    pub changed: Vec<Changed>,
+    #[n(0)] pub changed: Vec<Changed>,
     /// Known messages that were expunged.
-    pub vanished: UidSet,
+    #[n(1)] pub vanished: UidSet,
     /// New messages. Their UIDs are above all known ones.
-    pub arrived: UidSet,
+    #[n(2)] pub arrived: UidSet,
     /// The mod-sequence up to which this is complete.
-    pub through: ModSeq,
+    #[n(3)] pub through: ModSeq,
     /// Whether further changes follow `through`.
-    pub more: bool,
+    #[n(4)] pub more: bool,
 }
 
 /// The quota and usage of an account (RFC 9208 §5).

@@ -1,8 +1,8 @@
 //! Mailboxes of other users (RFC 2342, RFC 4314): their identifiers, and the flags that rights cover.
 
 use super::flags::{Flags, SystemFlags};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, MailboxId, Rights};
-use serde::{Deserialize, Serialize};
 
 /// The first level of the names of other users' mailboxes.
 pub const OTHER_USERS: &str = "Other Users";
@@ -12,14 +12,15 @@ pub const OTHER_USERS: &str = "Other Users";
 pub const SHARED_MAILBOX: MailboxId = MailboxId(u32::MAX);
 
 /// A mailbox and the user's rights on it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Share {
     /// The account that has the mailbox.
-    pub owner: AccountId,
+    #[n(0)] pub owner: AccountId,
     /// The ID of the mailbox in that account.
-    pub mailbox: MailboxId,
+    #[n(1)] pub mailbox: MailboxId,
     /// The user's rights.
-    pub rights: Rights,
+    #[n(2)] pub rights: Rights,
 }
 
 impl Flags {

@@ -1,10 +1,12 @@
-//! Modules for `#[serde(with)]`, with which a backend can pass requests and responses to another node.
+//! Modules for `#[cbor(with)]`, with which a backend can pass requests and responses to another node.
 
 use bytes::Bytes;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use estafette_record::{Decode, DecodeError, Decoder, Encode, EncodeResult, Encoder, Write, as_bytes};
 
 /// Bytes that are encoded as one string.
-struct Chunk(Bytes);
+#[derive(Encode, Decode)]
+#[cbor(transparent)]
+struct Chunk(#[cbor(n(0), with = "as_bytes")] Bytes);
 
 impl Chunk {
     fn join(pieces: &[Bytes]) -> Chunk {
@@ -13,18 +15,6 @@ impl Chunk {
 
     fn into_pieces(self) -> Vec<Bytes> {
         if self.0.is_empty() { Vec::new() } else { vec![self.0] }
-    }
-}
-
-impl Serialize for Chunk {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_bytes(&self.0)
-    }
-}
-
-impl<'de> Deserialize<'de> for Chunk {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Chunk, D::Error> {
-        <&[u8]>::deserialize(from).map(|bytes| Chunk(Bytes::copy_from_slice(bytes)))
     }
 }
 
@@ -38,19 +28,19 @@ macro_rules! adapter {
             /// Encodes the value.
             ///
             /// # Errors
-            /// Those of the serializer.
-            pub fn serialize<S: Serializer>(value: &$type, to: S) -> Result<S::Ok, S::Error> {
+            /// Those of the writer.
+            pub fn encode<C, W: Write>(value: &$type, to: &mut Encoder<W>, _: &mut C) -> EncodeResult<W> {
                 let encode: fn(&$type) -> $wire = $encode;
-                encode(value).serialize(to)
+                to.encode(encode(value))?.ok()
             }
 
             /// Decodes the value.
             ///
             /// # Errors
             /// Fails if the input is invalid.
-            pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<$type, D::Error> {
+            pub fn decode<C>(from: &mut Decoder<'_>, _: &mut C) -> Result<$type, DecodeError> {
                 let decode: fn($wire) -> Option<$type> = $decode;
-                decode(<$wire>::deserialize(from)?).ok_or_else(|| serde::de::Error::custom("invalid value"))
+                decode(from.decode()?).ok_or_else(|| DecodeError::message("invalid value"))
             }
         }
     };
@@ -75,13 +65,6 @@ adapter! {
     texts: Vec<Vec<Bytes>> as Vec<Chunk>,
     |texts| texts.iter().map(|pieces| Chunk::join(pieces)).collect(),
     |chunks| Some(chunks.into_iter().map(Chunk::into_pieces).collect())
-}
-
-adapter! {
-    /// A shared set of UIDs.
-    uids: std::sync::Arc<estafette_types::UidSet> as estafette_types::UidSet,
-    |uids| (**uids).clone(),
-    |uids| Some(uids.into())
 }
 
 adapter! {

@@ -53,7 +53,7 @@ pub(super) fn run(data: &[u8]) {
         apply(&context, &command, &mut tx, &mut topics).expect("rows contradict each other");
     }
     for _ in 0..COMMANDS_MAX {
-        let Ok((mut command, after)) = postcard::take_from_bytes::<Command>(rest) else { break };
+        let Ok((mut command, after)) = estafette_record::decode_prefix::<Command>(rest) else { break };
         rest = after;
         // Two accounts, so that most commands see the effects of earlier ones.
         command.account.0 &= 1;

@@ -1,6 +1,6 @@
 //! Decodes mailbox rows as read from a damaged store. Each input either fails or survives a round
 //! trip. The row codecs are private, so this target compiles their source files.
-#![allow(dead_code)]
+#![allow(dead_code, unused_imports)]
 
 #[path = "../../../../engine/state/mailbox/src/codec.rs"]
 mod codec;

@@ -6,6 +6,7 @@ use estafette_mailbox::Watchers;
 use estafette_mailstore::ShardMachine;
 use estafette_queue as queue;
 use estafette_raft::{Context, Machine, MachineError};
+use estafette_record::AsBytes;
 use estafette_storage::{BlobHash, Settings, Store};
 use estafette_types::ShardId;
 use std::sync::{Arc, OnceLock};
@@ -27,7 +28,7 @@ pub(super) fn store() -> &'static Store {
 
 pub(super) fn run(data: &[u8]) {
     let (_, mut rng, rest) = head(data);
-    let Ok(commands) = postcard::from_bytes::<Vec<Vec<u8>>>(rest) else { return };
+    let Ok(AsBytes::<Vec<Vec<u8>>>(commands)) = estafette_record::decode(rest) else { return };
     let mut machine =
         ShardMachine::new(SHARD, Arc::new(Watchers::default()), Arc::new(queue::Wakeup::default()));
     let mut tx = store().transaction();

@@ -216,7 +216,12 @@ pub(crate) async fn release_one(
     let inbox = mailbox(api, at, &MailboxName::inbox())?.ok_or(ApiError::UnknownMessage)?;
     let found = read::messages_of(api.mail.store(), quarantine, &[uid])?;
     let header_bytes = header(api, &found.first().ok_or(ApiError::UnknownMessage)?.row).await?;
-    let action = Action::Move { from: quarantine.mailbox, to: inbox.mailbox, uids: UidSet::one(uid) };
+    let action = Action::Move {
+        from: quarantine.mailbox,
+        to: inbox.mailbox,
+        uids: UidSet::one(uid),
+        require_all: false,
+    };
     match api.mail.execute(at, action, Vec::new()).await? {
         (_, Response::Copied { to, .. }) if !to.is_empty() => {
             let id = Message::read(&header_bytes, false).field("x-queue-id");

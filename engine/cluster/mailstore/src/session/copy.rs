@@ -73,11 +73,10 @@ impl AccountSession {
             let (from, to, uids) = (mailbox, target.mailbox, rest.split_off_first(BATCH_MESSAGES));
             let has_moved = options.remove && !copied.source.is_empty();
             // A move cannot be undone, so once it has begun it skips messages that vanish.
-            let action = match (options.remove, options.require_all && !has_moved) {
-                (true, true) => Action::MoveAll { from, to, uids },
-                (true, false) => Action::Move { from, to, uids },
-                (false, true) => Action::CopyAll { from, to, uids, quota },
-                (false, false) => Action::Copy { from, to, uids, quota },
+            let require_all = options.require_all && !has_moved;
+            let action = match options.remove {
+                true => Action::Move { from, to, uids, require_all },
+                false => Action::Copy { from, to, uids, quota, require_all },
             };
             match self.execute(action, Vec::new()).await {
                 Ok(Response::Copied { from, to, source_modseq, .. }) => {

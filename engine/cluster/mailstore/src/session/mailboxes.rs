@@ -119,7 +119,7 @@ impl AccountSession {
             while !rest.is_empty() {
                 super::progress::report(rest.len());
                 let uids = rest.split_off_first(BATCH_MESSAGES);
-                self.execute(Action::Move { from, to, uids }, Vec::new()).await?;
+                self.execute(Action::Move { from, to, uids, require_all: false }, Vec::new()).await?;
             }
         }
         Ok(())

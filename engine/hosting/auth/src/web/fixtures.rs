@@ -1,15 +1,11 @@
-//! Format fixtures: the commands and rows of web sessions as version 1 encodes them. They must stay
-//! readable. Lines may be added to the file, but never changed.
+//! Format fixtures of the commands and rows of web sessions.
 
 use super::machine::{Command, Stage, Tables, WebSession, WebSessionMachine};
+use estafette_fixture as fixture;
 use estafette_mailbox::{SignIn, SignInAttempt, SignInProtocol, SignInResult};
 use estafette_raft::Machine;
 use estafette_storage::{Direction, Read, Settings, Store};
 use estafette_types::AccountId;
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
 
 fn open(number: u8, stage: Stage, replaces: Option<u8>) -> Command {
     let session = WebSession {
@@ -56,22 +52,20 @@ fn commands() -> Vec<Command> {
 fn commands_and_rows_keep_their_format() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-    let (mut tables, mut tx, mut made) = (Tables::default(), store.transaction(), String::new());
+    let (mut tables, mut tx, mut made) = (Tables::default(), store.transaction(), Vec::new());
     for command in commands() {
-        let bytes = command.encode();
-        assert_eq!(postcard::from_bytes::<Command>(&bytes[2..]).unwrap(), command);
+        assert_eq!(command.encode(), estafette_record::encode_after(b"w", &command));
+        made.push(fixture::record(&command, &command));
         assert!(tables.apply(300, command, &mut tx));
-        made += &format!("command {}\n", hex(&bytes));
     }
     let mut machine = WebSessionMachine::default();
     for (family, range) in machine.ranges() {
         for row in tx.scan(family, range, Direction::Forward).unwrap() {
             let row = row.unwrap();
-            made += &format!("{} {}\n", hex(&row.key), hex(&row.value));
+            made.push(fixture::row(&row.key, &row.value));
         }
     }
-    let file = include_str!("fixtures/formats_1.hex");
-    assert!(made == file, "an encoding has changed; this is how it is now:\n{made}");
+    fixture::check("src/web/fixtures/formats.hex", made);
     machine.load(&tx).unwrap();
     let view = machine.view();
     let loaded = view.0.read();

@@ -9,10 +9,10 @@
 use bytes::Bytes;
 use estafette_mailbox::{SignIn, SignInHistory};
 use estafette_raft::{Context, Machine, MachineError};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
 use estafette_types::AccountId;
 use parking_lot::RwLock;
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::ops::Range;
@@ -25,8 +25,6 @@ pub const SESSIONS_PER_ACCOUNT_MAX: usize = 30;
 const EXPIRED_PER_COMMAND_MAX: usize = 100;
 /// The first byte of commands and of keys.
 const PREFIX: u8 = b'w';
-/// The second byte of commands, and the first of rows.
-const VERSION: u8 = 1;
 /// The second byte of keys.
 const SESSION: u8 = b's';
 const HISTORY: u8 = b'h';
@@ -34,48 +32,51 @@ const HISTORY: u8 = b'h';
 /// The BLAKE3 hash of a session's token.
 pub type TokenHash = [u8; 32];
 
-/// How far a sign-in has come. New variants go at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// How far a sign-in has come.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub enum Stage {
     /// The password was right, and the code of the second factor is due.
-    SecondFactor,
+    #[n(0)] SecondFactor,
     /// The password of a shared sign-in was right, and the choice of an account is due.
-    Choice,
+    #[n(1)] Choice,
     /// The session acts as its account.
-    SignedIn,
+    #[n(2)] SignedIn,
 }
 
 /// A web session. Times are in milliseconds since the Unix epoch.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct WebSession {
     /// A number that names the session in public, and outlives its tokens.
-    pub id: u64,
+    #[n(0)] pub id: u64,
     /// The account whose password, or whose shared sign-in, opened the session.
-    pub home: AccountId,
+    #[n(1)] pub home: AccountId,
     /// The account as which the session acts: `home`, or an account that `home` links to.
-    pub account: AccountId,
+    #[n(2)] pub account: AccountId,
     /// Whether the session was opened by the shared sign-in.
-    pub shared: bool,
+    #[n(3)] pub shared: bool,
     /// How far the sign-in has come.
-    pub stage: Stage,
+    #[n(4)] pub stage: Stage,
     /// A digest of the credentials on which the session rests; see [`WebSession::current_stamp`].
-    pub stamp: [u8; 16],
+    #[cbor(n(5), with = "as_bytes")] pub stamp: [u8; 16],
     /// The accounts whose second factor was given in this session.
-    pub verified: Vec<AccountId>,
+    #[n(6)] pub verified: Vec<AccountId>,
     /// Whether the user chose to stay signed in.
-    pub remember: bool,
+    #[n(7)] pub remember: bool,
     /// The client's address when the use was last written.
-    pub client: IpAddr,
+    #[n(8)] pub client: IpAddr,
     /// The start of the browser's `User-Agent` header.
-    pub user_agent: String,
+    #[n(9)] pub user_agent: String,
     /// The time of the sign-in.
-    pub created_ms: u64,
+    #[n(10)] pub created_ms: u64,
     /// The time of the last use that was written.
-    pub used_ms: u64,
+    #[n(11)] pub used_ms: u64,
     /// The session ends this many milliseconds after `used_ms`.
-    pub idle_ms: u64,
+    #[n(12)] pub idle_ms: u64,
     /// The session ends at this time at the latest.
-    pub expires_ms: u64,
+    #[n(13)] pub expires_ms: u64,
 }
 
 impl WebSession {
@@ -85,32 +86,30 @@ impl WebSession {
     }
 }
 
-/// A command. New variants go at the end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A command.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(super) enum Command {
     /// Stores a session. The response is `[1]`, or empty if the session to replace has ended.
-    Open {
-        hash: TokenHash,
-        session: WebSession,
+    #[n(0)] Open {
+        #[cbor(n(0), with = "as_bytes")] hash: TokenHash,
+        #[n(1)] session: WebSession,
         /// The previous token of the same session.
-        replaces: Option<TokenHash>,
+        #[cbor(n(2), with = "as_bytes")] replaces: Option<TokenHash>,
         /// Whether the other sessions that act as the same account end.
-        alone: bool,
+        #[n(3)] alone: bool,
     },
-    Touch {
-        hash: TokenHash,
-        client: IpAddr,
-    },
+    #[n(1)] Touch { #[cbor(n(0), with = "as_bytes")] hash: TokenHash, #[n(1)] client: IpAddr },
     /// Ends sessions by ID, whatever their current token.
-    End(Vec<u64>),
-    RecordSignIns(AccountId, Vec<SignIn>),
-    ForgetSignIns(AccountId),
+    #[n(2)] End(#[n(0)] Vec<u64>),
+    #[n(3)] RecordSignIns(#[n(0)] AccountId, #[n(1)] Vec<SignIn>),
+    #[n(4)] ForgetSignIns(#[n(0)] AccountId),
 }
 
 impl Command {
     pub(super) fn encode(&self) -> Bytes {
-        // Serializing plain values into memory cannot fail. An empty command would be rejected.
-        postcard::to_extend(self, vec![PREFIX, VERSION]).unwrap_or_default().into()
+        estafette_record::encode_after(&[PREFIX], self).into()
     }
 }
 
@@ -147,7 +146,7 @@ impl Tables {
     }
 
     fn put(&mut self, hash: TokenHash, session: WebSession, tx: &mut Transaction) {
-        let row = postcard::to_extend(&session, vec![VERSION]).unwrap_or_default();
+        let row = estafette_record::encode(&session);
         tx.put(Family::SharedState, session_key(&hash), row);
         self.index(hash, session);
     }
@@ -214,10 +213,7 @@ impl Tables {
     fn load_row(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
         match key {
             [PREFIX, SESSION, hash @ ..] => {
-                self.index(
-                    hash.try_into().ok()?,
-                    postcard::from_bytes(value.strip_prefix(&[VERSION])?).ok()?,
-                );
+                self.index(hash.try_into().ok()?, estafette_record::decode(value).ok()?);
             }
             [PREFIX, HISTORY, id @ ..] => {
                 let account = AccountId(u64::from_be_bytes(id.try_into().ok()?));
@@ -259,10 +255,8 @@ impl Machine for WebSessionMachine {
         _: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        let decoded =
-            command.strip_prefix(&[PREFIX, VERSION]).and_then(|rest| postcard::from_bytes(rest).ok());
-        let decoded =
-            decoded.ok_or(MachineError::BadCommand { version: command.get(1).copied().unwrap_or(0) })?;
+        let decoded = estafette_record::decode_after(&[PREFIX], command);
+        let decoded = decoded.ok_or(MachineError::BadCommand { version: PREFIX })?;
         let applied = self.view.0.write().apply(context.time_ms, decoded, tx);
         Ok(if applied { Bytes::from_static(&[1]) } else { Bytes::new() })
     }
@@ -352,12 +346,5 @@ mod tests {
             assert_eq!(tables.sessions.len(), SESSIONS_PER_ACCOUNT_MAX);
             assert!(tables.sessions.contains_key(&[1; 32]) && tables.sessions.contains_key(&[98; 32]));
         });
-    }
-
-    #[test]
-    fn session_commands_keep_their_format() {
-        let rest = [0, 0, 0, 192, 0, 2, 1, 1, b'a', 0, 1, 100, 250, 1, 0, 0];
-        let bytes = [&[b'w', 1, 0][..], &[1; 32], &[1, 7, 7, 0, 2], &[3; 16], &rest].concat();
-        assert_eq!(open(1, Stage::SignedIn, None).encode(), bytes);
     }
 }

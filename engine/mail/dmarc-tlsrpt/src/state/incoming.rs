@@ -7,8 +7,8 @@
 
 use super::{Id, Table, get, id_of, put, scan, tail};
 use estafette_raft::{Context, MachineError};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Family, Read, Transaction};
-use serde::{Deserialize, Serialize};
 
 /// The most reporters of a domain. Further ones share the space of the unauthenticated senders.
 const REPORTERS_MAX: usize = 500;
@@ -16,54 +16,57 @@ const REPORTERS_MAX: usize = 500;
 const ANONYMOUS: &str = "";
 
 /// A report to store.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub(crate) struct NewReport {
     /// The ID of the hosted domain.
-    pub(crate) domain: u64,
+    #[n(0)] pub(crate) domain: u64,
     /// Recognizes a duplicate.
-    pub(crate) id: Id,
+    #[cbor(n(1), with = "as_bytes")] pub(crate) id: Id,
     /// Empty if the sender was not authenticated.
-    pub(crate) reporter: String,
+    #[n(2)] pub(crate) reporter: String,
     /// The budget of the domain, in bytes.
-    pub(crate) budget: u64,
-    pub(crate) entry: Entry,
+    #[n(3)] pub(crate) budget: u64,
+    #[n(4)] pub(crate) entry: Entry,
     /// The report as compressed JSON.
-    #[serde(with = "serde_bytes")]
-    pub(crate) content: Vec<u8>,
+    #[cbor(n(5), with = "as_bytes")] pub(crate) content: Vec<u8>,
 }
 
 /// What lists and eviction need to know of a report.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub(crate) struct Entry {
     /// The bytes that it takes from the budget.
-    pub(crate) cost: u64,
+    #[n(0)] pub(crate) cost: u64,
     /// Its `ReportInfo` as JSON.
-    pub(crate) info: String,
+    #[n(1)] pub(crate) info: String,
 }
 
 /// The response to storing a report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 pub(crate) enum Stored {
-    New,
-    Duplicate,
-    NoSpace,
+    #[n(0)] New,
+    #[n(1)] Duplicate,
+    #[n(2)] NoSpace,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Debug, Default, Encode, Decode)]
 struct Reporters {
     /// No report of the domain is older, so that expiry can skip it.
-    oldest_ms: u64,
+    #[n(0)] oldest_ms: u64,
     /// The names with their bytes, the most senior first.
-    list: Vec<(String, u64)>,
+    #[n(1)] list: Vec<(String, u64)>,
 }
 
 /// The row of a report's content, which also leads to its entry.
-#[derive(Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
 struct Content {
-    #[serde(with = "serde_bytes")]
-    index_key: Vec<u8>,
-    #[serde(with = "serde_bytes")]
-    content: Vec<u8>,
+    #[cbor(n(0), with = "as_bytes")] index_key: Vec<u8>,
+    #[cbor(n(1), with = "as_bytes")] content: Vec<u8>,
 }
 
 /// Returns each domain that has reports, with a time before which none of them arrived.

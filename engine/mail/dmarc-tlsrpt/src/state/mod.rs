@@ -15,15 +15,12 @@ mod tests;
 
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
+use estafette_record::{Decode, Encode, Record, as_bytes, encode};
 use estafette_storage::{BlobHash, Direction, Family, Read, Transaction};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// The first byte of this machine's commands, and of its keys.
 const PREFIX: u8 = b'r';
-/// The format version of commands and values.
-const VERSION: u8 = 1;
 
 /// The second byte of a key. Numbers in keys are big-endian.
 #[derive(Clone, Copy)]
@@ -66,21 +63,23 @@ impl Table {
     }
 }
 
-/// A change of the state. The order of the variants is part of the log format.
-#[derive(Debug, Serialize, Deserialize)]
+/// A change of the state.
+#[rustfmt::skip]
+#[derive(Debug, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Command {
     /// Adds the counts of one node.
-    Count(outgoing::Batch),
+    #[n(0)] Count(#[n(0)] outgoing::Batch),
     /// Closes the periods before a time, in seconds since the Unix epoch, but none in the future.
-    Close { until: u64 },
+    #[n(1)] Close { #[n(0)] until: u64 },
     /// Removes reports that were sent.
-    Sent { begin: u64, subjects: Vec<Id> },
+    #[n(2)] Sent { #[n(0)] begin: u64, #[cbor(n(1), with = "as_bytes")] subjects: Vec<Id> },
     /// Removes a period with all its rows.
-    Drop { begin: u64 },
+    #[n(3)] Drop { #[n(0)] begin: u64 },
     /// Stores a received report. The response is an [`incoming::Stored`].
-    Store(incoming::NewReport),
+    #[n(4)] Store(#[n(0)] incoming::NewReport),
     /// Removes the reports of a hosted domain that arrived before a time.
-    Expire { domain: u64, before_ms: u64 },
+    #[n(5)] Expire { #[n(0)] domain: u64, #[n(1)] before_ms: u64 },
 }
 
 /// A truncated hash, or a random value.
@@ -99,8 +98,7 @@ pub(crate) fn id_of(parts: &[&[u8]]) -> Id {
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
-        // Encoding plain values into memory cannot fail.
-        postcard::to_extend(self, vec![PREFIX, VERSION]).unwrap_or_default().into()
+        estafette_record::encode_after(&[PREFIX], self).into()
     }
 }
 
@@ -123,8 +121,8 @@ impl Machine for StateMachine {
         _: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        let version = command.get(1).copied().unwrap_or_default();
-        let command = command.get(1..).and_then(decode).ok_or(MachineError::BadCommand { version })?;
+        let command =
+            command.get(1..).and_then(decode).ok_or(MachineError::BadCommand { version: PREFIX })?;
         match command {
             Command::Count(batch) => outgoing::count(tx, context, batch)?,
             Command::Close { until } => outgoing::close(tx, context, until)?,
@@ -145,28 +143,24 @@ impl Machine for StateMachine {
     }
 }
 
-fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, vec![VERSION]).unwrap_or_default()
-}
-
-pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes.strip_prefix(&[VERSION])?).ok()
+pub(crate) fn decode<T: Record>(bytes: &[u8]) -> Option<T> {
+    estafette_record::decode(bytes).ok()
 }
 
 fn bad_row(key: &[u8]) -> MachineError {
     MachineError::BadRow { family: Family::SharedState, key: key.to_vec() }
 }
 
-fn get<T: DeserializeOwned>(rows: &dyn Read, key: &[u8]) -> Result<Option<T>, MachineError> {
+fn get<T: Record>(rows: &dyn Read, key: &[u8]) -> Result<Option<T>, MachineError> {
     rows.read(Family::SharedState, key)?.map(|value| decode(&value).ok_or_else(|| bad_row(key))).transpose()
 }
 
-fn put(tx: &mut Transaction, key: &[u8], value: &impl Serialize) {
+fn put(tx: &mut Transaction, key: &[u8], value: &impl Encode<()>) {
     tx.put(Family::SharedState, key, encode(value));
 }
 
 /// Returns the keys and values of the first `limit` rows of a range.
-fn scan<T: DeserializeOwned>(
+fn scan<T: Record>(
     rows: &dyn Read,
     range: Range<Vec<u8>>,
     limit: usize,

@@ -8,8 +8,8 @@ use super::{Id, Table, get, id_of, put, scan, tail};
 use crate::DAY_SECONDS;
 use estafette_api_types::ReportKind;
 use estafette_raft::{Context, MachineError};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Family, Read, Transaction};
-use serde::{Deserialize, Serialize};
 
 /// The limits of one period, for each kind of report. DMARC counts are chosen by strangers, and must
 /// not crowd out TLS counts.
@@ -18,39 +18,43 @@ const PERIOD_MAX: Usage = Usage { reports: 50_000, bytes: 128 * 1024 * 1024 };
 pub(super) const SITE_MAX: Usage = Usage { reports: 50, bytes: 2 * 1024 * 1024 };
 
 /// The counts that a node has collected.
-#[derive(Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Debug, Encode, Decode)]
 pub(crate) struct Batch {
     /// Recognizes a repetition.
-    pub(crate) id: Id,
+    #[cbor(n(0), with = "as_bytes")] pub(crate) id: Id,
     /// The start of the UTC day of the counts, in seconds since the Unix epoch.
-    pub(crate) day: u64,
-    pub(crate) reports: Vec<Counts>,
+    #[n(1)] pub(crate) day: u64,
+    #[n(2)] pub(crate) reports: Vec<Counts>,
 }
 
 /// The counts for one report.
-#[derive(Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Debug, Encode, Decode)]
 pub(crate) struct Counts {
-    pub(crate) subject: Subject,
+    #[n(0)] pub(crate) subject: Subject,
     /// The registrable domain of the subject.
-    pub(crate) site: String,
+    #[n(1)] pub(crate) site: String,
     /// Each row as JSON without its count, and that count.
-    pub(crate) rows: Vec<(String, u64)>,
+    #[n(2)] pub(crate) rows: Vec<(String, u64)>,
 }
 
 /// What a report is about.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct Subject {
-    pub(crate) kind: ReportKind,
+    #[n(0)] pub(crate) kind: ReportKind,
     /// The policy domain, in A-labels.
-    pub(crate) domain: String,
+    #[n(1)] pub(crate) domain: String,
     /// The DMARC record that was seen last, as JSON.
-    pub(crate) policy: String,
+    #[n(2)] pub(crate) policy: String,
 }
 
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, Encode, Decode)]
 pub(super) struct Usage {
-    pub(super) reports: u64,
-    pub(super) bytes: u64,
+    #[n(0)] pub(super) reports: u64,
+    #[n(1)] pub(super) bytes: u64,
 }
 
 impl Usage {
@@ -61,16 +65,17 @@ impl Usage {
 }
 
 /// The time that one report covers.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 pub(crate) struct Period {
     /// The first second, since the Unix epoch.
-    pub(crate) begin: u64,
+    #[n(0)] pub(crate) begin: u64,
     /// The last second, once the period is closed.
-    pub(crate) end: Option<u64>,
+    #[n(1)] pub(crate) end: Option<u64>,
     /// Makes the IDs of its reports unique and unpredictable.
-    pub(crate) nonce: Id,
-    dmarc: Usage,
-    tls: Usage,
+    #[cbor(n(2), with = "as_bytes")] pub(crate) nonce: Id,
+    #[n(3)] dmarc: Usage,
+    #[n(4)] tls: Usage,
 }
 
 /// Returns the periods, the oldest first.

@@ -161,7 +161,7 @@ fn expiry_frees_the_budget_and_leaves_no_row() {
 
 #[test]
 fn commands_keep_their_encoding() {
-    assert_eq!(Command::Close { until: 5 }.encode(), b"r\x01\x01\x05"[..]);
-    assert_eq!(Command::Expire { domain: 2, before_ms: 3 }.encode(), b"r\x01\x05\x02\x03"[..]);
+    assert_eq!(Command::Close { until: 5 }.encode(), b"r\x82\x01\x05"[..]);
+    assert_eq!(Command::Expire { domain: 2, before_ms: 3 }.encode(), b"r\x83\x05\x02\x03"[..]);
     assert_eq!(Table::Index.range(&[&[1, 255]]), b"r\x08\x01\xff".to_vec()..b"r\x08\x02".to_vec());
 }

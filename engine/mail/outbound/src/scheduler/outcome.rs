@@ -72,7 +72,7 @@ impl Scheduler {
         let last = last.filter(|_| token.is_some() && active.tickets == 1 && active.waiting.is_empty());
         active.is_ending = last.is_some();
         let commands =
-            commands.into_iter().enumerate().map(|(at, one)| one.recorded(token, Some(at) == last));
+            commands.into_iter().enumerate().map(|(at, one)| one.under_lease(token, Some(at) == last));
         self.recorder.add(ticket, commands.collect(), now);
     }
 

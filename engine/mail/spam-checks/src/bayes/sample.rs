@@ -7,8 +7,8 @@ use super::grams::{self, Sequences};
 use crate::runs::{WIDTH, alphanumeric, among, numbers, runs, sixteen};
 use estafette_message::{Link, Message, TextPart};
 use estafette_mime::{Field, decode_words, fields};
+use estafette_record::{Decode, Encode, as_bytes};
 use memchr::memchr;
-use serde::{Deserialize, Serialize};
 use std::hint::select_unpredictable;
 use std::ops::Range;
 
@@ -53,13 +53,14 @@ const IGNORED_HEADERS: [&str; 22] = [
 ];
 
 /// The part of a message that is used for training. It is small enough to store and replicate.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Excerpt {
     /// The relevant headers, undecoded.
-    pub header: Vec<u8>,
+    #[cbor(n(0), with = "as_bytes")] pub header: Vec<u8>,
     /// The decoded text parts, each with a flag for HTML. HTML attachments contribute their visible
     /// text.
-    pub texts: Vec<(bool, String)>,
+    #[n(1)] pub texts: Vec<(bool, String)>,
 }
 
 impl Excerpt {

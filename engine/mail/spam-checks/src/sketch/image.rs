@@ -3,8 +3,8 @@
 
 use super::perceptual_hash::perceptual_hash_of;
 use estafette_message::{Attachment, Message};
+use estafette_record::{Decode, Encode};
 use image::{ImageFormat, ImageReader, Limits};
-use serde::{Deserialize, Serialize};
 use std::io::Cursor;
 
 /// The range of encoded sizes of the images that are considered.
@@ -39,7 +39,8 @@ const KEY_BITS: u64 = 12;
 const KEY_SALT: u64 = 16;
 
 /// The 64-bit perceptual hash of an image.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
 pub struct ImageHash(pub u64);
 
 fn reader_of(encoded: &[u8]) -> Option<ImageReader<Cursor<&[u8]>>> {

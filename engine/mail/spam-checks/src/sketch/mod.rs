@@ -21,8 +21,8 @@ pub use image::{ImageHash, main_image};
 
 use crate::runs::chosen;
 use estafette_message::{Attachment, HtmlAttachment, Link, Message};
+use estafette_record::{Decode, Encode, as_bytes};
 use quotes::Lines;
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use token::{Word, mix};
 use words::{Wording, Words};
@@ -61,8 +61,9 @@ const REPLY_PREFIX_MAX_BYTES: usize = 12;
 const REFERENCES_MAX: usize = 4;
 
 /// A BLAKE3 hash, truncated to 160 bits.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Checksum(pub [u8; 20]);
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
+#[cbor(transparent)]
+pub struct Checksum(#[cbor(n(0), with = "as_bytes")] pub [u8; 20]);
 
 impl fmt::Display for Checksum {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -131,30 +132,32 @@ pub fn counted_files<'m, 'a>(
 }
 
 /// The fingerprints of a message or an attachment.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Checksums {
     /// The checksum of the raw body.
-    pub exact: Checksum,
+    #[n(0)] pub exact: Checksum,
     /// The checksum of the normalized words and the attachments. `None` if there is no content.
-    pub content: Option<Checksum>,
+    #[n(1)] pub content: Option<Checksum>,
     /// The sketch for similarity matching.
-    pub sketch: Sketch,
+    #[n(2)] pub sketch: Sketch,
 }
 
 /// A sample of a message's features.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub struct Sketch {
     /// The smallest feature hashes, in ascending order.
-    pub features: Vec<u32>,
+    #[n(0)] pub features: Vec<u32>,
     /// Whether the message has more features than were kept.
-    pub is_sample: bool,
+    #[n(1)] pub is_sample: bool,
     /// The hash of the largest image, if the message has little text.
-    pub picture: Option<ImageHash>,
+    #[n(2)] pub picture: Option<ImageHash>,
     /// The hash of the Message-ID. Copies may share it.
-    pub id: Option<u32>,
+    #[n(3)] pub id: Option<u32>,
     /// The hashes of the referenced message IDs, or of the subject if only its prefix marks a
     /// reply.
-    pub answers: Vec<u32>,
+    #[n(4)] pub answers: Vec<u32>,
 }
 
 impl Checksums {

@@ -2,49 +2,53 @@
 
 use super::rows::{Kind, Rows, Scan, decode, encode, period};
 use super::{DAY_MS, Limits, StateError};
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode, as_bytes};
 use std::collections::HashMap;
 
 /// The most stored challenges. Beyond it none are sent, so a spam flood causes no flood of them.
 const CHALLENGES_MAX: usize = 100_000;
 
 /// The data needed to send a quarantine challenge, and to release its message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Challenge {
     /// The random identifier in the release URL.
-    pub id: [u8; 16],
+    #[cbor(n(0), with = "as_bytes")] pub id: [u8; 16],
     /// The random secret from which CAPTCHAs are derived. It is never disclosed.
-    pub secret: [u8; 32],
+    #[cbor(n(1), with = "as_bytes")] pub secret: [u8; 32],
     /// The envelope sender.
-    pub sender: String,
+    #[n(2)] pub sender: String,
     /// The recipient, as the sender addressed it.
-    pub recipient: String,
+    #[n(3)] pub recipient: String,
     /// The account whose quarantine holds the message.
-    pub account: u64,
+    #[n(4)] pub account: u64,
     /// The subject, possibly truncated.
-    pub subject: String,
+    #[n(5)] pub subject: String,
     /// The `Message-ID` header.
-    pub message_id: String,
+    #[n(6)] pub message_id: String,
     /// The queue ID.
-    pub trace: String,
+    #[n(7)] pub trace: String,
 }
 
 /// The progress of a challenge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 enum State {
     /// The challenge has not been sent yet.
-    Waiting,
+    #[n(0)] Waiting,
     /// The challenge was sent.
-    ChallengeSent,
+    #[n(1)] ChallengeSent,
     /// The message was released. The entry remains to prevent a second challenge that day.
-    Released,
+    #[n(2)] Released,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 struct Kept {
-    time_ms: u64,
-    state: State,
-    challenge: Challenge,
+    #[n(0)] time_ms: u64,
+    #[n(1)] state: State,
+    #[n(2)] challenge: Challenge,
 }
 
 impl Kept {

@@ -2,7 +2,7 @@
 
 use super::rows::{Kind, Rows, Scan, decode, encode, period, period_and_name};
 use super::{DAY_MS, Limits, StateError};
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode, as_bytes};
 use std::collections::HashMap;
 use std::net::IpAddr;
 
@@ -12,8 +12,9 @@ const TRIED_MS: u64 = 2 * DAY_MS;
 const RENEWED_MS: u64 = 10 * 60 * 1000;
 
 /// The hash of a client network, an envelope sender and a recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Triplet(pub [u8; 16]);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[cbor(transparent)]
+pub struct Triplet(#[cbor(n(0), with = "as_bytes")] pub [u8; 16]);
 
 impl Triplet {
     /// Hashes a triplet. The client is identified by `pool`, a domain for which it passed SPF, or

@@ -16,7 +16,7 @@ mod rows;
 mod segments;
 mod training;
 
-pub use campaign::{CampaignCopy, CampaignHit, CampaignRef, Clawback, DomainHash, Trigger};
+pub use campaign::{CampaignCopy, CampaignRef, Clawback, DomainHash, Trigger};
 pub use challenges::{Challenge, ChallengeTable};
 pub use greylist::{GreylistStatus, Triplet};
 pub use reputation::{Complaint, ContactHash, DomainUpdate, Reputation};
@@ -25,90 +25,78 @@ pub use training::{Feedback, Fitted, ImplicitHam, Refit, Scope};
 
 use crate::sketch::Checksum;
 use campaign::CampaignTable;
+use estafette_record::{Decode, Encode, as_bytes};
 use greylist::Greylist;
 use reputation::ReputationTable;
-use rows::Kind;
 use segments::SegmentTable;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use thiserror::Error;
 use training::TrainingTable;
 
-/// The current format version of batches.
-const BATCH_VERSION: u8 = 2;
+/// The first byte of a batch, which selects this machine in the shared-state group.
+pub const COMMAND: u8 = 2;
 /// One day in milliseconds.
 pub const DAY_MS: u64 = 24 * 3600 * 1000;
 
-/// An update of the shared state. The order of the variants is part of the log format.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// An update of the shared state.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Event {
     /// An untrusted triplet was deferred.
-    Tried(Triplet),
+    #[n(0)] Tried(#[n(0)] Triplet),
     /// A triplet passed greylisting.
-    Passed(Triplet),
+    #[n(1)] Passed(#[n(0)] Triplet),
     /// A client sent to a spamtrap.
-    SpamtrapHit(IpAddr),
+    #[n(2)] SpamtrapHit(#[n(0)] IpAddr),
     /// A remote server accepted mail from a local account. This feeds the auto-allowlist.
-    MailSent(ContactHash),
+    #[n(3)] MailSent(#[n(0)] ContactHash),
     /// The reputation of an authenticated domain changed.
-    Domain(DomainUpdate),
-    /// A message was delivered, and counts towards a campaign. Superseded by [`Event::Counted`].
-    Delivered(CampaignHit),
-    /// Clawback processed all copies of a campaign. Superseded by [`Event::ClawbackDone`].
-    Settled(u64),
+    #[n(4)] Domain(#[n(0)] DomainUpdate),
     /// A user reported a message as spam or ham, or withdrew a report.
-    Reported(Box<Feedback>),
+    #[n(5)] Reported(#[n(0)] Box<Feedback>),
     /// The training data of a scope is deleted.
-    Reset(Scope),
-    /// A trace, from before the message log moved to the shards. It is ignored.
-    Traced {
-        /// The queue ID.
-        id: String,
-        /// The encoded trace.
-        #[serde(with = "serde_bytes")]
-        trace: Vec<u8>,
-    },
+    #[n(6)] Reset(#[n(0)] Scope),
     /// A message was quarantined, and its sender qualifies for a challenge.
-    Quarantined(Box<Challenge>),
+    #[n(7)] Quarantined(#[n(0)] Box<Challenge>),
     /// The challenge with this ID was sent.
-    ChallengeSent([u8; 16]),
+    #[n(8)] ChallengeSent(#[cbor(n(0), with = "as_bytes")] [u8; 16]),
     /// The sender released the message of this challenge.
-    Released([u8; 16]),
-    /// Delivery receipts and moves, from before the message log moved to the shards. It is ignored.
-    Moved(Vec<(u64, [u8; 16])>),
+    #[n(9)] Released(#[cbor(n(0), with = "as_bytes")] [u8; 16]),
     /// Clawback processed these copies. Others may have arrived since.
-    ClawbackDone(Clawback),
+    #[n(10)] ClawbackDone(#[n(0)] Clawback),
     /// An account withdrew its spam report against a domain.
-    ComplaintWithdrawn(u64, String),
+    #[n(11)] ComplaintWithdrawn(#[n(0)] u64, #[n(1)] String),
     /// Identifies a journal segment. If it was applied before, the rest of the batch is ignored.
-    Segment {
+    #[n(12)] Segment {
         /// The proposing node.
-        node: u64,
+        #[n(0)] node: u64,
         /// The segment's identifier on that node.
-        name: u64,
+        #[n(1)] name: u64,
     },
     /// A message was delivered, and counts towards a campaign.
-    Counted(CampaignCopy),
+    #[n(13)] Counted(#[n(0)] CampaignCopy),
     /// A user reported a message of an authenticated domain as spam.
-    Complained(Complaint),
+    #[n(14)] Complained(#[n(0)] Complaint),
     /// A user sent a message, answered it, or read and kept it.
-    ImplicitHam(Box<ImplicitHam>),
+    #[n(15)] ImplicitHam(#[n(0)] Box<ImplicitHam>),
 }
 
 /// The settings that affect the state. Each batch carries them, so all nodes apply the same values.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Limits {
     /// The number of recipients at which a campaign is bulk mail.
-    pub bulk_recipients: u32,
+    #[n(0)] pub bulk_recipients: u32,
     /// The window in which recipients are counted.
-    pub bulk_window_ms: u64,
+    #[n(1)] pub bulk_window_ms: u64,
     /// The most campaigns. The oldest are evicted, a whole cohort at a time.
-    pub campaigns_max: u32,
+    #[n(2)] pub campaigns_max: u32,
     /// The time for which a triplet stays trusted after its last message.
-    pub grey_trusted_ms: u64,
+    #[n(3)] pub grey_trusted_ms: u64,
     /// The time for which a quarantine challenge stays valid.
-    pub challenges_ms: u64,
+    #[n(4)] pub challenges_ms: u64,
 }
 
 impl Default for Limits {
@@ -124,20 +112,21 @@ impl Default for Limits {
 }
 
 /// Events that are applied as one log entry.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Batch {
     /// The settings of the proposing node.
-    pub limits: Limits,
+    #[n(0)] pub limits: Limits,
     /// The events, in order of occurrence.
-    pub events: Vec<Event>,
+    #[n(1)] pub events: Vec<Event>,
 }
 
 /// A decoding error in the shared state. It halts the Raft group.
 #[derive(Debug, Error)]
 pub enum StateError {
-    /// A batch is corrupt or has this unknown version.
-    #[error("cannot decode filter events of version {0}; the log is corrupt or from a newer release")]
-    Version(u8),
+    /// A batch is corrupt or comes from a newer release.
+    #[error("cannot decode filter events; the log is corrupt or from a newer release")]
+    Batch,
     /// The row with this key cannot be decoded.
     #[error("cannot decode a row of the filter's state")]
     Row(Vec<u8>),
@@ -146,21 +135,15 @@ pub enum StateError {
 impl Batch {
     /// Serializes the batch for the log.
     pub fn encode(&self) -> Vec<u8> {
-        // Serializing these types cannot fail. An empty result would be rejected by `decode`.
-        postcard::to_extend(self, vec![BATCH_VERSION]).unwrap_or_default()
+        estafette_record::encode_after(&[COMMAND], self)
     }
 
     /// Deserializes a batch from the log.
     ///
     /// # Errors
-    /// [`StateError::Version`] if the batch is corrupt or was written by a newer release.
+    /// [`StateError::Batch`] if the batch is corrupt or was written by a newer release.
     pub fn decode(bytes: &[u8]) -> Result<Batch, StateError> {
-        match bytes.split_first() {
-            Some((&BATCH_VERSION, rest)) => {
-                postcard::from_bytes(rest).map_err(|_| StateError::Version(BATCH_VERSION))
-            }
-            other => Err(StateError::Version(other.map_or(0, |(version, _)| *version))),
-        }
+        estafette_record::decode_after(&[COMMAND], bytes).ok_or(StateError::Batch)
     }
 }
 
@@ -185,9 +168,6 @@ impl FilterState {
             self.swept = time_ms / DAY_MS;
             self.grey.sweep(time_ms, &limits, rows);
             self.reputation.sweep(time_ms, rows);
-            // These rows are from before the message log moved to the shards.
-            rows.delete_range(Kind::Trace.range());
-            rows.delete_range(Kind::Moved.before(u32::MAX));
             self.challenges.sweep(time_ms, &limits, rows);
         }
         self.campaigns.sweep(time_ms, &limits, rows);
@@ -206,13 +186,11 @@ impl FilterState {
                 }
                 Event::MailSent(contact) => self.reputation.wrote(time_ms, contact, rows),
                 Event::Domain(event) => self.reputation.domain(time_ms, event, rows),
-                Event::Delivered(hit) => self.counted(time_ms, hit.into(), &limits),
                 Event::Counted(copy) => self.counted(time_ms, copy, &limits),
                 Event::Complained(complaint) => {
                     self.campaigns.blame(time_ms, &complaint, &limits);
                     self.reputation.complain(time_ms, complaint, rows);
                 }
-                Event::Settled(campaign) => self.campaigns.settled(campaign, |_| true),
                 Event::ClawbackDone(Clawback { campaign, copies }) => {
                     let copies = BTreeSet::from_iter(copies);
                     self.campaigns.settled(campaign, |copy| copies.contains(copy));
@@ -223,7 +201,6 @@ impl FilterState {
                 Event::ComplaintWithdrawn(account, domain) => {
                     self.reputation.withdraw_complaint(account, &domain, rows)
                 }
-                Event::Traced { .. } | Event::Moved(_) => {}
                 Event::Quarantined(challenge) => self.challenges.held(time_ms, *challenge, rows),
                 Event::ChallengeSent(challenge) => self.challenges.told(&challenge, rows),
                 Event::Released(challenge) => self.challenges.released(&challenge, rows),

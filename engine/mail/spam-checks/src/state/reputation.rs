@@ -1,9 +1,9 @@
 //! The auto-allowlist, spamtrap hits, and the reputation of domains and attachments.
 
-use super::rows::{Kind, Rows, Scan, decode, encode, or_default, period, period_and_name};
+use super::rows::{Kind, Rows, Scan, decode, encode, period, period_and_name};
 use super::{DAY_MS, StateError};
 use crate::sketch::Checksum;
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode, as_bytes};
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 
@@ -18,8 +18,9 @@ const MARKS_MIN: usize = 3;
 const REPORTERS_MAX: usize = 16;
 
 /// The hash of a local account and either an address it wrote to or a domain it reported.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct ContactHash(pub [u8; 16]);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[cbor(transparent)]
+pub struct ContactHash(#[cbor(n(0), with = "as_bytes")] pub [u8; 16]);
 
 impl ContactHash {
     fn complaint(account: u64, domain: &str) -> ContactHash {
@@ -35,25 +36,27 @@ impl ContactHash {
 }
 
 /// A change to the reputation of an authenticated domain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DomainUpdate {
     /// The authenticated domain.
-    pub domain: String,
+    #[n(0)] pub domain: String,
     /// The number of messages that were delivered as ham, counted per recipient.
-    pub ham: u32,
-    /// The account that reported a message as spam. Superseded by [`Complaint`].
-    pub complained: Option<u64>,
+    #[n(1)] pub ham: u32,
+    /// The account that reported a message as spam. A [`Complaint`] also names the campaigns.
+    #[n(2)] pub complained: Option<u64>,
 }
 
 /// A spam report on a message of an authenticated domain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Complaint {
     /// The ID of the reporting account.
-    pub account: u64,
+    #[n(0)] pub account: u64,
     /// The authenticated domain.
-    pub domain: String,
+    #[n(1)] pub domain: String,
     /// The current campaigns of the message's attachments, and last that of its text.
-    pub campaigns: Vec<u64>,
+    #[n(2)] pub campaigns: Vec<u64>,
 }
 
 /// A domain is established this long after it delivered so many ham messages. Its recipients have
@@ -100,27 +103,23 @@ impl Reputation {
     }
 }
 
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, Encode, Decode)]
 struct Tally {
-    ham: u32,
-    bad: u32,
-    #[serde(deserialize_with = "or_default")]
-    details: Details,
-}
-
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Details {
+    #[n(0)] ham: u32,
+    #[n(1)] bad: u32,
     /// The time at which the ham count reached [`HAM_MIN`].
-    probation_from_ms: Option<u64>,
+    #[n(2)] probation_from_ms: Option<u64>,
     /// The reported campaigns, each with its first reporter. `None` stands for all expired ones.
-    reported: Vec<(Option<u64>, u64)>,
+    #[n(3)] reported: Vec<(Option<u64>, u64)>,
 }
 
 /// The users who reported messages with an attachment.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, Encode, Decode)]
 struct Marks {
-    as_spam: BTreeSet<u64>,
-    as_ham: BTreeSet<u64>,
+    #[n(0)] as_spam: BTreeSet<u64>,
+    #[n(1)] as_ham: BTreeSet<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -169,7 +168,7 @@ impl ReputationTable {
         entry.1.ham = entry.1.ham.saturating_add(event.ham);
         entry.1.bad = entry.1.bad.saturating_add(u32::from(is_new));
         if entry.1.ham >= HAM_MIN {
-            entry.1.details.probation_from_ms.get_or_insert(time_ms);
+            entry.1.probation_from_ms.get_or_insert(time_ms);
         }
         rows.put(Kind::Domain.key(&[event.domain.as_bytes()]), encode(&*entry));
     }
@@ -177,7 +176,7 @@ impl ReputationTable {
     pub(super) fn complain(&mut self, time_ms: u64, complaint: Complaint, rows: &mut dyn Rows) {
         let Complaint { account, domain, campaigns } = complaint;
         let campaign = campaigns.last().copied();
-        let reported = &mut self.domains.entry(domain.clone()).or_default().1.details.reported;
+        let reported = &mut self.domains.entry(domain.clone()).or_default().1.reported;
         if reported.len() < CAMPAIGNS_MAX && reported.iter().all(|(known, _)| *known != campaign) {
             reported.push((campaign, account));
         }
@@ -185,13 +184,13 @@ impl ReputationTable {
     }
 
     pub(super) fn reputation(&self, domain: &str, now_ms: u64) -> Option<Reputation> {
-        let (_, Tally { ham, bad, details }) = self.domains.get(domain)?;
+        let (_, Tally { ham, bad, probation_from_ms, reported }) = self.domains.get(domain)?;
         let is_over = |from_ms: u64| now_ms.saturating_sub(from_ms) >= PROBATION_MS;
         Some(Reputation {
             ham: *ham,
             complaints: *bad,
-            reported_campaigns: details.reported.len(),
-            is_established: details.probation_from_ms.is_some_and(is_over),
+            reported_campaigns: reported.len(),
+            is_established: probation_from_ms.is_some_and(is_over),
         })
     }
 
@@ -235,7 +234,7 @@ impl ReputationTable {
         rows.delete(Kind::Written.key(&[&period.to_be_bytes(), &complaint.0]));
         if let Some(entry) = self.domains.get_mut(domain) {
             entry.1.bad = entry.1.bad.saturating_sub(1);
-            entry.1.details.reported.retain(|(_, by)| *by != account);
+            entry.1.reported.retain(|(_, by)| *by != account);
             rows.put(Kind::Domain.key(&[domain.as_bytes()]), encode(&*entry));
         }
     }

@@ -1,12 +1,8 @@
-//! The row format of the shared state. A key starts with a kind byte, and a value with a version.
+//! The row format of the shared state. A key starts with a kind byte, and a value is a record.
 
 use super::StateError;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize};
+use estafette_record::{Encode, Record};
 use std::ops::Range;
-
-/// The current format version of values.
-const ROW_VERSION: u8 = 1;
 
 /// The initial capacity of a value buffer.
 const ROW_USUAL_BYTES: usize = 640;
@@ -39,15 +35,13 @@ pub(super) enum Kind {
     Campaign = b'G',
     Count = b'H',
     Training = b'I',
-    Trace = b'J',
+    Segment = b'J',
     Challenge = b'K',
-    /// The rows of `segments` follow the last day of this kind.
-    Moved = b'L',
 }
 
 /// The lowest and the highest kind byte.
 const FIRST: u8 = b'A';
-const LAST: u8 = b'L';
+const LAST: u8 = b'K';
 
 /// Returns the key range of all rows of the filter's state.
 pub fn key_range() -> Range<Vec<u8>> {
@@ -73,26 +67,14 @@ impl Kind {
     }
 }
 
-pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
+pub(super) fn encode(value: &impl Encode<()>) -> Vec<u8> {
     let mut row = Vec::with_capacity(ROW_USUAL_BYTES);
-    row.push(ROW_VERSION);
-    postcard::to_extend(value, row).unwrap_or_default()
+    estafette_record::encode_into(value, &mut row);
+    row
 }
 
-pub(super) fn decode<T: DeserializeOwned>(key: &[u8], value: &[u8]) -> Result<T, StateError> {
-    let bad = || StateError::Row(key.to_vec());
-    let (version, rest) = value.split_first().ok_or_else(bad)?;
-    if *version != ROW_VERSION {
-        return Err(bad());
-    }
-    postcard::from_bytes(rest).map_err(|_| bad())
-}
-
-/// Deserializes the last field of a row, or returns its default for an older row that lacks it.
-pub(super) fn or_default<'a, D: Deserializer<'a>, T: Deserialize<'a> + Default>(
-    deserializer: D,
-) -> Result<T, D::Error> {
-    Ok(T::deserialize(deserializer).unwrap_or_default())
+pub(super) fn decode<T: Record>(key: &[u8], value: &[u8]) -> Result<T, StateError> {
+    estafette_record::decode(value).map_err(|_| StateError::Row(key.to_vec()))
 }
 
 /// Splits a key into the period and the name that follow its kind byte.

@@ -8,10 +8,6 @@ use std::collections::{BTreeMap, VecDeque};
 /// for delayed proposals.
 const NAMES_MAX: usize = 32;
 
-/// The key range in snapshots has no room for another kind of row, so these rows are stored as
-/// `Kind::Moved` under a day that is never reached.
-const NO_DAY: [u8; 4] = u32::MAX.to_be_bytes();
-
 #[derive(Debug, Default)]
 pub(super) struct SegmentTable(BTreeMap<u64, VecDeque<u64>>);
 
@@ -24,13 +20,13 @@ impl SegmentTable {
         }
         names.push_front(name);
         names.truncate(NAMES_MAX);
-        rows.put(Kind::Moved.key(&[&NO_DAY, &node.to_be_bytes()]), encode(names));
+        rows.put(Kind::Segment.key(&[&node.to_be_bytes()]), encode(names));
         true
     }
 
     pub(super) fn load(scan: &Scan<'_>) -> Result<SegmentTable, StateError> {
         let mut table = SegmentTable::default();
-        scan(Kind::Moved.key(&[&NO_DAY])..Kind::Moved.range().end, &mut |key, value| {
+        scan(Kind::Segment.range(), &mut |key, value| {
             let node = key.last_chunk().ok_or_else(|| StateError::Row(key.to_vec()))?;
             table.0.insert(u64::from_be_bytes(*node), decode(key, value)?);
             Ok(())

@@ -70,22 +70,36 @@ const PITCH: &str = "Subject: offer\r\n\r\nOur wonderful garden furniture makes 
 
 fn copy(text: &str, account: u64, number: u8) -> Event {
     let checksums = Checksums::of(&Message::read(text.as_bytes(), true));
-    Event::Delivered(CampaignHit {
+    Event::Counted(CampaignCopy {
         of: CampaignRef::New(Box::new(checksums)),
         accounts: vec![account],
         message: [number; 16],
         is_suspect: true,
-        indirect: Vec::new(),
-        exempt: Vec::new(),
+        source: None,
+        movable: vec![(account, Trigger::Count)],
     })
 }
 
+/// A copy of [`PITCH`]. Only complaints move one that is not suspect.
+fn pitch(account: u8, is_suspect: bool, is_movable: bool) -> Event {
+    let Event::Counted(copy) = copy(PITCH, account.into(), account) else { panic!("not a copy") };
+    let trigger = if is_suspect { Trigger::Count } else { Trigger::Complaints };
+    let movable = Vec::from_iter(is_movable.then_some((account.into(), trigger)));
+    Event::Counted(CampaignCopy { is_suspect, movable, ..copy })
+}
+
 #[test]
-fn a_trace_of_an_older_log_is_its_length_and_its_bytes() {
-    let trace = Event::Traced { id: "a".to_owned(), trace: b"xyz".to_vec() };
-    let batch = Batch { limits: Limits::default(), events: vec![trace] };
-    let bytes = postcard::to_extend(&batch, vec![BATCH_VERSION]).unwrap();
-    assert!(bytes.ends_with(&[1, 9, 1, b'a', 3, b'x', b'y', b'z']), "{bytes:?}");
+fn a_batch_keeps_its_format() {
+    let limits = Limits {
+        bulk_recipients: 1,
+        bulk_window_ms: 2,
+        campaigns_max: 3,
+        grey_trusted_ms: 4,
+        challenges_ms: 5,
+    };
+    let batch = Batch { limits, events: vec![Event::MailSent(ContactHash([7; 16]))] };
+    let bytes = [&[2, 0x82, 0x85, 1, 2, 3, 4, 5, 0x81, 0x82, 3, 0x50][..], &[7; 16]].concat();
+    assert_eq!(batch.encode(), bytes);
     assert_eq!(Batch::decode(&bytes).ok(), Some(batch));
 }
 
@@ -131,7 +145,7 @@ fn copies_are_counted_by_recipient_and_clawed_back_once() {
         assert_eq!(clawbacks.iter().map(|one| one.copies.len()).collect::<Vec<_>>(), [6]);
     }
     let clawbacks = bench.state.campaigns().clawbacks();
-    bench.apply(clawbacks.iter().map(|one| Event::Settled(one.campaign)).collect());
+    bench.apply(clawbacks.into_iter().map(Event::ClawbackDone).collect());
     assert!(
         bench.state.campaigns().clawbacks().is_empty() && bench.again().campaigns().clawbacks().is_empty()
     );
@@ -172,17 +186,6 @@ fn reports_train_and_can_be_reset() {
     }
     bench.apply(vec![Event::Reset(Scope::Account(7)), Event::Reset(Scope::Cluster)]);
     assert_eq!((bench.state.training().learned(), bench.rows.0.len()), ((0, 0), 0));
-}
-
-#[test]
-fn traces_of_an_older_release_are_removed() {
-    let mut bench = Bench::default();
-    for kind in [Kind::Trace, Kind::Moved] {
-        bench.rows.put(kind.key(&[&20_000_u32.to_be_bytes(), b"id"]), vec![1]);
-    }
-    bench
-        .apply(vec![Event::Traced { id: "id".to_owned(), trace: vec![1] }, Event::Moved(vec![(9, [7; 16])])]);
-    assert!(bench.rows.0.is_empty());
 }
 
 #[test]
@@ -354,10 +357,7 @@ fn a_campaign_needs_several_ham_reporters() {
 #[test]
 fn complaints_claw_back_authenticated_copies() {
     let mut bench = Bench::default();
-    let came = |account: u8, is_suspect| match copy(PITCH, account.into(), account) {
-        Event::Delivered(copy) => Event::Delivered(CampaignHit { is_suspect, exempt: vec![3], ..copy }),
-        other => other,
-    };
+    let came = |account: u8, is_suspect| pitch(account, is_suspect, account != 3);
     bench.apply((1..=7).map(|account| came(account, false)).collect());
     let campaign = campaign_of(&bench.state, PITCH).map(|(campaign, _)| campaign);
     bench.apply((1..=2).map(|by| mark_of(by, true, campaign, None)).collect());
@@ -391,12 +391,7 @@ fn copies_in_flight_at_the_threshold_are_moved_too() {
 #[test]
 fn imitations_do_not_claw_back_authenticated_copies() {
     let mut bench = Bench::default();
-    let came = |account: u8| match copy(PITCH, account.into(), account) {
-        Event::Delivered(copy) => {
-            Event::Delivered(CampaignHit { is_suspect: account.is_multiple_of(2), ..copy })
-        }
-        other => other,
-    };
+    let came = |account: u8| pitch(account, account.is_multiple_of(2), true);
     bench.apply((1..=7).map(came).collect());
     assert_eq!(accounts_to_move(&bench), [2, 4, 6]);
 }

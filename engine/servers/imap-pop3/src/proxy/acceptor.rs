@@ -3,7 +3,7 @@
 //! The session is created before the other node gets its response, so an accepted stream always has
 //! a session. This node checks only that it serves the account and is below its connection limit.
 
-use super::{Handshake, HandshakeReply, Protocol, VERSION, encoded, relay};
+use super::{Handshake, HandshakeReply, Protocol, relay};
 use crate::Access;
 use crate::imap::ImapProtocol;
 use crate::pop3::Pop3Protocol;
@@ -13,6 +13,7 @@ use estafette_mesh::{AcceptedStream, BoxFuture, Stream};
 use estafette_node::StreamHandler;
 use estafette_raft::NodeId;
 use estafette_reactor::{Current, Error, Injector, Reloading};
+use estafette_record::{decode, encode};
 use estafette_types::AccountId;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
@@ -36,16 +37,13 @@ impl StreamHandler for ProxyAcceptor {
         head: Bytes,
     ) -> BoxFuture<'static, Result<AcceptedStream, String>> {
         Box::pin(async move {
-            let head = Handshake::decode(&head).ok_or("unsupported session proxy version")?;
+            let head: Handshake = decode(&head).map_err(|_| "unsupported session proxy version")?;
             let access = self.access.get();
             let at = access.mail.accept_proxy(AccountId(head.account)).await?;
-            let answer = encoded(&HandshakeReply {
-                version: VERSION,
-                append_max_bytes: access.imap.max_append_size.bytes(),
-            });
+            let answer = encode(&HandshakeReply { append_max_bytes: access.imap.max_append_size.bytes() });
             let hold = self.start_session(&head, at).await?;
             tracing::debug!(node = %from, client = %head.remote, account = head.account, "proxied session accepted");
-            Ok(AcceptedStream { response: answer, hold })
+            Ok(AcceptedStream { response: answer.into(), hold })
         })
     }
 }

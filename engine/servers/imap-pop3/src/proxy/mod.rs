@@ -17,59 +17,39 @@ use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_node::StreamService;
 use estafette_reactor::{Peer, ProxyEnd, ProxyObserver, ProxyTarget};
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode, decode, encode};
 use std::net::SocketAddr;
 
-/// The version of the handshake encoding.
-const VERSION: u8 = 2;
-
 /// Which protocol a session speaks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Protocol {
     /// The proxy sends the login reply. `jmap_access` says whether it announces JMAPACCESS.
-    Imap { jmap_access: bool },
+    #[n(0)] Imap { #[n(0)] jmap_access: bool },
     /// The backend sends the login reply, after opening the maildrop.
-    Pop3,
+    #[n(1)] Pop3,
 }
 
 /// The handshake that the proxy sends to the backend.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 struct Handshake {
-    version: u8,
-    protocol: Protocol,
+    #[n(0)] protocol: Protocol,
     /// The name of the listener.
-    listener: String,
+    #[n(1)] listener: String,
     /// The authenticated account.
-    account: u64,
+    #[n(2)] account: u64,
     /// The client's address; `local` is the address that it connected to.
-    remote: SocketAddr,
-    local: SocketAddr,
+    #[n(3)] remote: SocketAddr,
+    #[n(4)] local: SocketAddr,
 }
 
 /// The backend's response to the handshake.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 struct HandshakeReply {
-    version: u8,
-    append_max_bytes: u64,
-}
-
-fn encoded(value: &impl Serialize) -> Bytes {
-    postcard::to_allocvec(value).map(Bytes::from).unwrap_or_default()
-}
-
-impl Handshake {
-    fn decode(bytes: &[u8]) -> Option<Handshake> {
-        // Check the version first, because other versions may have another layout.
-        let version = bytes.first().filter(|version| **version == VERSION)?;
-        postcard::from_bytes(bytes).ok().filter(|head: &Handshake| head.version == *version)
-    }
-}
-
-impl HandshakeReply {
-    fn decode(bytes: &[u8]) -> Option<HandshakeReply> {
-        bytes.first().filter(|version| **version == VERSION)?;
-        postcard::from_bytes(bytes).ok()
-    }
+    #[n(0)] append_max_bytes: u64,
 }
 
 /// A node that has accepted a session.
@@ -88,11 +68,10 @@ pub(crate) async fn connect(
     at: AccountRef,
 ) -> Option<Backend> {
     let (account, remote, local) = (at.account.0, peer.remote, peer.local);
-    let head =
-        Handshake { version: VERSION, protocol, listener: listener.to_owned(), account, remote, local };
+    let head = Handshake { protocol, listener: listener.to_owned(), account, remote, local };
     let (response, stream) =
-        mail.open_proxy(StreamService::MailSession, listener, at, &encoded(&head)).await?;
-    let HandshakeReply { append_max_bytes, .. } = HandshakeReply::decode(&response)?;
+        mail.open_proxy(StreamService::MailSession, listener, at, &Bytes::from(encode(&head))).await?;
+    let HandshakeReply { append_max_bytes } = decode(&response).ok()?;
     let observer = Box::new(ResponseTracker::new(protocol, listener));
     Some(Backend {
         append_max_bytes,
@@ -187,22 +166,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn handshakes_round_trip_and_check_their_version() {
+    fn handshakes_round_trip() {
         let head = Handshake {
-            version: VERSION,
             protocol: Protocol::Pop3,
             listener: "pop3s".to_owned(),
             account: u64::MAX,
             remote: "[2001:db8::1]:40000".parse().unwrap(),
             local: "192.0.2.1:995".parse().unwrap(),
         };
-        let bytes = encoded(&head);
-        assert_eq!(Handshake::decode(&bytes), Some(head.clone()));
-        assert_eq!(Handshake::decode(&encoded(&Handshake { version: 1, ..head })), None);
-        (0..bytes.len()).for_each(|end| assert_eq!(Handshake::decode(&bytes[..end]), None));
-        let reply = HandshakeReply { version: VERSION, append_max_bytes: 7 };
-        assert_eq!(HandshakeReply::decode(&encoded(&reply)), Some(reply));
-        assert_eq!(HandshakeReply::decode(&[9]), None);
+        let bytes = encode(&head);
+        assert_eq!(decode::<Handshake>(&bytes).ok(), Some(head));
+        (0..bytes.len()).for_each(|end| assert_eq!(decode::<Handshake>(&bytes[..end]).ok(), None));
+        let reply = HandshakeReply { append_max_bytes: 7 };
+        assert_eq!(decode::<HandshakeReply>(&encode(&reply)).ok(), Some(reply));
+        assert_eq!(decode::<HandshakeReply>(&[9]).ok(), None);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use crate::command::{Refusal, Response};
 use crate::documents::{
     CHUNK_BYTES, COLLECTIONS_MAX, Collection, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES, DOCUMENTS_MAX,
     DOCUMENTS_MAX_BYTES, Document, DocumentEdit, Keys, PROPERTIES_MAX_BYTES, Space, TOMBSTONES_MAX,
-    collections, decode, encode, encode_chunk, tombstone,
+    collections, decode, encode, tombstone,
 };
 use crate::key::Kind;
 use crate::read;
@@ -131,7 +131,7 @@ impl Applier<'_> {
         self.put(keys.of(Space::Head, name.as_bytes()), encode(&document));
         self.put(key, encode(&name));
         for (index, chunk) in (0..).zip(content.chunks(CHUNK_BYTES)) {
-            self.put(keys.chunk(row.change, index), encode_chunk(chunk));
+            self.put(keys.chunk(row.change, index), chunk.to_vec());
         }
         row.documents += 1;
         row.bytes += size;

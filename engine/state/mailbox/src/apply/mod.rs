@@ -221,14 +221,16 @@ impl<'a> Applier<'a> {
             Action::Deliver { id, target, message, quota } => self.deliver(*id, target, message, *quota),
             Action::Append { mailbox, messages, quota } => self.append(*mailbox, messages, *quota),
             Action::Import { name, messages, quota } => self.import(name, messages, *quota),
-            Action::Copy { from, to, uids, quota } => self.copy(*from, *to, uids, *quota),
-            Action::Move { from, to, uids } => self.move_(*from, *to, uids),
-            Action::CopyAll { from, to, uids, quota } => {
-                self.require_all(*from, uids)?;
+            Action::Copy { from, to, uids, quota, require_all } => {
+                if *require_all {
+                    self.require_all(*from, uids)?;
+                }
                 self.copy(*from, *to, uids, *quota)
             }
-            Action::MoveAll { from, to, uids } => {
-                self.require_all(*from, uids)?;
+            Action::Move { from, to, uids, require_all } => {
+                if *require_all {
+                    self.require_all(*from, uids)?;
+                }
                 self.move_(*from, *to, uids)
             }
             Action::ClaimRecent { mailbox, through } => self.claim_recent(*mailbox, *through),
@@ -406,8 +408,14 @@ mod tests {
             let (flags, uids, change) = (SystemFlags::SEEN.into(), uids.clone(), FlagChange::Add);
             [
                 Action::Store { mailbox: INBOX, uids: uids.clone(), change, flags, unchanged_since: None },
-                Action::Copy { from: INBOX, to: MailboxId(2), uids: uids.clone(), quota: None },
-                Action::Move { from: INBOX, to: MailboxId(2), uids: uids.clone() },
+                Action::Copy {
+                    from: INBOX,
+                    to: MailboxId(2),
+                    uids: uids.clone(),
+                    quota: None,
+                    require_all: false,
+                },
+                Action::Move { from: INBOX, to: MailboxId(2), uids: uids.clone(), require_all: false },
                 expunge(uids),
             ]
         };

@@ -16,15 +16,16 @@ mod view;
 
 pub use view::{CurrentLocation, History, HistoryPage, PastMailbox, PastMessage, Source};
 
+pub(crate) use crate::codec::{decode, encode};
 use crate::email::{EmailRow, ThreadLinks};
 use crate::error::Error;
 use crate::flags::{Flags, KeywordSet, SystemFlags};
 use crate::key::{AccountRef, Kind, Parsed, after};
 use crate::read::{self, damaged};
 use crate::rows::MessageRow;
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Read, Row};
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
@@ -34,47 +35,50 @@ pub const HISTORY_ITEMS_MAX: usize = 512;
 const NAMES_MAX: u64 = 2 * crate::MAILBOXES_MAX as u64;
 /// How often an email can be deleted and restored before its first versions no longer lead to it.
 const RESTORES_MAX: usize = 64;
-const ROW_VERSION: u8 = 1;
 
 /// The limits of an account's history. They are part of the command, so all replicas agree on them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct Retention {
     /// How long records are kept, in ms of log time. With 0, nothing is recorded.
-    pub keep_ms: u64,
+    #[n(0)] pub keep_ms: u64,
     /// The total size of the deleted emails beyond which the oldest are dropped early.
-    pub max_bytes: u64,
+    #[n(1)] pub max_bytes: u64,
     /// The number of records in a queue beyond which the oldest are dropped early.
-    pub max_records: u64,
+    #[n(2)] pub max_records: u64,
 }
 
-/// An operation on the history. The order of the variants is in Raft logs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An operation on the history.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub enum HistoryAction {
     /// Drops a batch of the records that exceed the command's [`Retention`].
-    Expire,
+    #[n(0)] Expire,
     /// Drops deleted emails for good. Live and unknown ones are skipped.
-    Erase(Vec<EmailId>),
+    #[n(1)] Erase(#[n(0)] Vec<EmailId>),
     /// Drops a batch of records, whatever their age.
-    EraseAll,
+    #[n(2)] EraseAll,
     /// Adds a copy of each email to a mailbox, all or none. An email that has a copy there already
     /// gets no other, and that copy loses `\Deleted`. A deleted email comes back under a new ID.
-    Restore {
+    #[n(3)] Restore {
         /// The mailboxes, which are created if necessary, each with its emails and their flags.
-        mailboxes: Vec<(MailboxName, Vec<(EmailId, Flags)>)>,
+        #[n(0)] mailboxes: Vec<(MailboxName, Vec<(EmailId, Flags)>)>,
         /// Whether a copy that exists already gets the given flags.
-        reset_flags: bool,
+        #[n(1)] reset_flags: bool,
         /// The account's quota in bytes. The command is rejected if it would exceed it.
-        quota: Option<u64>,
+        #[n(2)] quota: Option<u64>,
     },
 }
 
 /// The result of a [`HistoryAction`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct HistoryOutcome {
     /// The number of emails that were dropped or restored, or whose flags were reset.
-    pub messages: u64,
+    #[n(0)] pub messages: u64,
     /// Whether records remain to be dropped, so that the command must be repeated.
-    pub more: bool,
+    #[n(1)] pub more: bool,
 }
 
 /// The extent of an account's history.
@@ -147,23 +151,25 @@ impl Queue {
 }
 
 /// The counters of a queue.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub(crate) struct Extent {
     /// No entry has a lower sequence number. Scans start here, behind the tombstones of expired rows.
-    pub(crate) first: u64,
-    pub(crate) records: u64,
+    #[n(0)] pub(crate) first: u64,
+    #[n(1)] pub(crate) records: u64,
 }
 
 /// The counters of a history; see [`HistoryUsage`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub(crate) struct Head {
     /// The next sequence number.
-    pub(crate) next: u64,
-    pub(crate) floor_ms: u64,
-    pub(crate) evicted_ms: u64,
-    pub(crate) messages: u64,
-    pub(crate) bytes: u64,
-    pub(crate) queues: [Extent; 3],
+    #[n(0)] pub(crate) next: u64,
+    #[n(1)] pub(crate) floor_ms: u64,
+    #[n(2)] pub(crate) evicted_ms: u64,
+    #[n(3)] pub(crate) messages: u64,
+    #[n(4)] pub(crate) bytes: u64,
+    #[n(5)] pub(crate) queues: [Extent; 3],
 }
 
 impl Head {
@@ -208,11 +214,12 @@ impl Head {
 }
 
 /// An entry of a queue.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub(crate) struct Entry {
     /// The time of the command, in ms since 1970.
-    pub(crate) time_ms: u64,
-    pub(crate) record: Record,
+    #[n(0)] pub(crate) time_ms: u64,
+    #[n(1)] pub(crate) record: Record,
 }
 
 impl Entry {
@@ -222,20 +229,22 @@ impl Entry {
     }
 }
 
-/// The content of an [`Entry`]. The order of the variants is on disk.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The content of an [`Entry`].
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Record {
     /// Names a [`Deleted`] row.
-    Deleted(EmailId),
+    #[n(0)] Deleted(#[n(0)] EmailId),
     /// Names [`Version`] rows, whose sequence numbers count up from that of the entry.
-    Versions(Vec<(MailboxId, Uid)>),
+    #[n(1)] Versions(#[n(0)] Vec<(MailboxId, Uid)>),
     /// The name that a mailbox had until it was renamed or deleted.
-    Name {
-        mailbox: MailboxId,
-        name: MailboxName,
-        created_ms: u64,
+    #[n(2)] Name {
+        #[n(0)] mailbox: MailboxId,
+        #[n(1)] name: MailboxName,
+        #[n(2)] created_ms: u64,
         /// The encoded keyword table, if the mailbox was deleted.
-        keywords: Option<Vec<u8>>,
+        #[cbor(n(3), with = "as_bytes")] keywords: Option<Vec<u8>>,
     },
 }
 
@@ -250,11 +259,13 @@ impl Record {
     }
 }
 
-/// The state of a copy until a time, in ms since 1970. The order of the variants is on disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The state of a copy until a time, in ms since 1970.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Version {
-    Flagged { until_ms: u64, flags: SystemFlags, keywords: KeywordSet },
-    Removed { until_ms: u64, row: MessageRow },
+    #[n(0)] Flagged { #[n(0)] until_ms: u64, #[n(1)] flags: SystemFlags, #[n(2)] keywords: KeywordSet },
+    #[n(1)] Removed { #[n(0)] until_ms: u64, #[n(1)] row: MessageRow },
 }
 
 impl Version {
@@ -281,25 +292,28 @@ impl Version {
     }
 }
 
-/// An email that has lost its last copy. The order of the variants is on disk.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An email that has lost its last copy.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Deleted {
     /// It holds a reference to its blob.
-    Kept(Box<Kept>),
+    #[n(0)] Kept(#[n(0)] Box<Kept>),
     /// It came back under this ID.
-    Restored(EmailId),
+    #[n(1)] Restored(#[n(0)] EmailId),
 }
 
 /// A deleted email that can be restored.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub(crate) struct Kept {
     /// The sequence number of its entry.
-    pub(crate) sequence: u64,
-    pub(crate) deleted_ms: u64,
+    #[n(0)] pub(crate) sequence: u64,
+    #[n(1)] pub(crate) deleted_ms: u64,
     /// The mailbox and the row of its last copy.
-    pub(crate) mailbox: MailboxId,
-    pub(crate) row: MessageRow,
-    pub(crate) links: ThreadLinks,
+    #[n(2)] pub(crate) mailbox: MailboxId,
+    #[n(3)] pub(crate) row: MessageRow,
+    #[n(4)] pub(crate) links: ThreadLinks,
 }
 
 impl Deleted {
@@ -347,13 +361,4 @@ pub(crate) fn resolve<R: Read + ?Sized>(
         }
     }
     Ok(None)
-}
-
-pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(value, vec![ROW_VERSION]).unwrap_or_default()
-}
-
-pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes.strip_prefix(&[ROW_VERSION])?).ok()
 }

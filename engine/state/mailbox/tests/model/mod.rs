@@ -112,8 +112,8 @@ fn arrival() -> impl Strategy<Value = Action> {
         2 => (some_name(), imports, quota())
             .prop_map(|(name, messages, quota)| Action::Import { name, messages, quota }),
         3 => (mailbox(), mailbox(), uid_set(), quota())
-            .prop_map(|(from, to, uids, quota)| Action::Copy { from, to, uids, quota }),
-        3 => (mailbox(), mailbox(), uid_set()).prop_map(|(from, to, uids)| Action::Move { from, to, uids }),
+            .prop_map(|(from, to, uids, quota)| Action::Copy { from, to, uids, quota, require_all: false }),
+        3 => (mailbox(), mailbox(), uid_set()).prop_map(|(from, to, uids)| Action::Move { from, to, uids, require_all: false }),
     ]
 }
 

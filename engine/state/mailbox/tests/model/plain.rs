@@ -110,8 +110,10 @@ impl Account {
             Action::Deliver { id, target, message, quota } => self.deliver(now, *id, target, message, *quota),
             Action::Append { mailbox, messages, quota } => self.append(now, *mailbox, messages, *quota),
             Action::Import { name, messages, quota } => self.import(now, name, messages, *quota),
-            Action::Copy { from, to, uids, quota } => self.copy(now, *from, *to, uids, Some(*quota)),
-            Action::Move { from, to, uids } => self.copy(now, *from, *to, uids, None),
+            Action::Copy { from, to, uids, quota, require_all: false } => {
+                self.copy(now, *from, *to, uids, Some(*quota))
+            }
+            Action::Move { from, to, uids, require_all: false } => self.copy(now, *from, *to, uids, None),
             Action::Store { mailbox, uids, change, flags, unchanged_since } => {
                 self.store(*mailbox, uids, *change, flags, *unchanged_since)
             }
@@ -129,9 +131,7 @@ impl Account {
             }
             Action::SetSpecialUse { name, special_use } => self.set_use(name.as_str(), *special_use),
             // Tested in `tests/rules.rs`.
-            Action::CopyAll { .. } | Action::MoveAll { .. } | Action::ClaimRecent { .. } => {
-                Err(Refusal::Expunged)
-            }
+            Action::Copy { .. } | Action::Move { .. } | Action::ClaimRecent { .. } => Err(Refusal::Expunged),
             // Tested in `tests/model/emails.rs` and `tests/emails.rs`.
             Action::Replace { .. } | Action::SetAnnotations { .. } | Action::Edit { .. } => {
                 Err(Refusal::NotFound)

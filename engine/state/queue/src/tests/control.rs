@@ -33,7 +33,7 @@ fn lanes(store: &Store) -> Vec<String> {
 }
 
 fn recorded(index: u32, state: State) -> Command {
-    attempted(1, 1, 9000, vec![result(index, state)]).recorded(None, false)
+    attempted(1, 1, 9000, vec![result(index, state)]).under_lease(None, false)
 }
 
 #[test]

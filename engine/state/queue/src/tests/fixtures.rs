@@ -1,55 +1,14 @@
-//! Pins the version 1 encodings of commands, responses and rows, and the rows that the commands
-//! produce. Logs and disks hold these bytes, so they must remain readable.
-//!
-//! A failure here means that an encoding or the effect of a command has changed. Use a new version
-//! byte, keep reading the old one, and add a fixture file. After the first release, lines may be
-//! added to a fixture but never changed.
+//! Format fixtures of commands and responses, and of the rows that the commands produce. Logs and
+//! disks hold these bytes, so they must remain readable.
 
 use super::*;
-use serde::de::DeserializeOwned;
+use estafette_fixture::{self as fixture, variants};
 use std::collections::HashSet;
 use std::mem::discriminant;
 
-const COMMANDS: &str = include_str!("../fixtures/commands_1.hex");
-const RESPONSES: &str = include_str!("../fixtures/answers_1.hex");
-/// The rows of the first 14 commands before there were lanes.
-const OLD_ROWS: &str = include_str!("../fixtures/rows_1.hex");
-const ROWS: &str = include_str!("../fixtures/rows_2.hex");
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    let pairs = text.as_bytes().chunks(2);
-    pairs.map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap()).collect()
-}
-
-/// The lines of a file, each in two columns.
-fn lines(file: &str) -> impl Iterator<Item = (&str, &str)> {
-    file.lines().map(|line| line.split_once(' ').unwrap())
-}
-
-fn same(made: &[String], file: &str) {
-    let made = made.join("\n") + "\n";
-    assert!(made == file, "an encoding has changed; this is how it is now:\n{made}");
-}
-
-/// Counts the variants of an enum, using serde's error message for an unknown variant.
-fn variants<T: DeserializeOwned>() -> usize {
-    let error = serde_json::from_str::<T>("\"?\"").err().unwrap().to_string();
-    error.split('`').count() / 2 - 1
-}
-
-/// Returns the label of a fixture line: the variant's name when the file was made.
-fn word(value: &impl std::fmt::Debug) -> String {
-    let text = format!("{value:?}");
-    match text.split([' ', '(', '{']).next().unwrap() {
-        "DsnSent" => "Told".to_owned(),
-        "Lease" => "Claim".to_owned(),
-        name => name.to_owned(),
-    }
-}
+const COMMANDS: &str = "src/fixtures/commands.hex";
+const RESPONSES: &str = "src/fixtures/responses.hex";
+const ROWS: &str = "src/fixtures/rows.hex";
 
 const STATES: [State; 6] =
     [State::Pending, State::Delivered, State::Relayed, State::Passed, State::Failed, State::Expired];
@@ -114,20 +73,28 @@ fn script() -> Vec<Command> {
         Command::Enqueue { id: second, entry: Box::new(bounce) },
         Command::DsnSent { id: first, kind: DsnKind::Failure, indexes: vec![3, 300] },
         Command::DsnSent { id: first, kind: DsnKind::Delay, indexes: vec![4] },
-        Command::Attempted { id: second, attempt: 1, next_ms: 900_000, replies, results },
+        Command::Attempted {
+            id: second,
+            attempt: 1,
+            next_ms: 900_000,
+            replies,
+            results,
+            token: None,
+            ends: false,
+        },
         enqueue(3, 1),
         Command::Remove { id: EntryId([3; 16]), bounce: false },
         enqueue(4, 1),
         Command::Remove { id: EntryId([4; 16]), bounce: true },
         Command::RetryNow { id: second },
-        attempted(2, 2, 1_000_000, vec![result(300, State::Failed)]),
+        attempted(2, 2, 1_000_000, vec![result(1, State::Pending), result(300, State::Failed)]),
         Command::Lease { node: 300, token: 400, entries: vec![(second, None), (first, Some(500))] },
-        attempted(2, 3, 2_000_000, vec![result(1, State::Pending)]).by(401, true),
+        attempted(2, 3, 2_000_000, vec![result(1, State::Pending)]).under_lease(Some(401), true),
         Command::Release { entries: vec![(first, 500)] },
         Command::Enqueue { id: fifth, entry: Box::new(held) },
         Command::Unhold { id: fifth },
         Command::Reroute { id: fifth, domain: Some(domain.clone()), host: Some("h.example:26".into()) },
-        attempted(5, 1, 800_000, vec![result(0, State::Pending)]).recorded(None, true),
+        attempted(5, 1, 800_000, vec![result(0, State::Pending)]).under_lease(None, true),
         Command::Transcribe { id: fifth, destination: "example.net".into(), text: "< 450 later".into() },
         Command::Delayed { id: fifth },
         Command::Cancel { id: fifth, domain: Some(domain), bounce: true, reason: "why".into() },
@@ -142,11 +109,7 @@ fn commands() {
     let kinds: HashSet<_> = script.iter().map(discriminant).collect();
     assert_eq!(kinds.len(), variants::<Command>(), "a command has no line");
     assert_eq!((STATES.len(), KINDS.len()), (variants::<State>(), variants::<DsnKind>()));
-    let line = |command: &Command| format!("{} {}", word(command), hex(&command.encode()));
-    same(&script.iter().map(line).collect::<Vec<_>>(), COMMANDS);
-    for ((name, bytes), command) in lines(COMMANDS).zip(&script) {
-        assert_eq!(Command::decode(&unhex(bytes)).unwrap(), *command, "{name}");
-    }
+    fixture::check(COMMANDS, script.iter().map(|command| fixture::record(command, command)));
 }
 
 /// Replaying a log must produce the same rows in every version.
@@ -154,41 +117,28 @@ fn commands() {
 fn commands_lead_to_the_same_rows() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
-    for (number, (_, bytes)) in (0..).zip(lines(COMMANDS)) {
-        let response = run(&store, 70_000 + number, &Command::decode(&unhex(bytes)).unwrap());
+    for (number, command) in (0..).zip(script()) {
+        let response = run(&store, 70_000 + number, &command);
         assert!(
             matches!(response, Response::Added | Response::Changed | Response::Counted(1)),
             "{response:?} to line {number}"
         );
     }
-    let line = |(key, value): &(Vec<u8>, Vec<u8>)| format!("{} {}", hex(key), hex(value));
-    same(&rows(&store).iter().map(line).collect::<Vec<_>>(), ROWS);
+    fixture::check(ROWS, rows(&store).iter().map(|(key, value)| fixture::row(key, value)));
 }
 
 #[test]
-fn rows_without_lanes_are_recognized() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = store(folder.path());
-    let mut tx = store.transaction();
-    lines(OLD_ROWS).for_each(|(key, value)| tx.put(Family::Queue, unhex(key), unhex(value)));
-    assert!(read::has_old_entries(&tx, SHARD).unwrap());
-    assert_eq!(read::list(&tx, SHARD, None, 9).unwrap().len(), 3);
-    assert_eq!(read::counters(&tx, SHARD).unwrap().bytes, 320);
-}
-
-#[test]
-fn rows_of_version_2_are_readable() {
+fn rows_are_readable() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
     let mut tx = store.transaction();
     let mut kinds = BTreeSet::new();
-    for (key, value) in lines(ROWS) {
-        kinds.insert(unhex(key)[4]);
-        tx.put(Family::Queue, unhex(key), unhex(value));
+    for (key, value) in fixture::rows(ROWS) {
+        kinds.insert(key[4]);
+        tx.put(Family::Queue, key, value);
     }
     store.apply(tx).unwrap();
     assert_eq!(kinds, [1, 2, 4, 5, 6, 7].into());
-    assert!(!read::has_old_entries(&store, SHARD).unwrap());
     assert_eq!(checked(&store), 4);
     let mut expected = full();
     expected.created_ms = 70_000;
@@ -213,8 +163,5 @@ fn responses() {
         Response::Counted(300),
     ];
     assert_eq!(all.len(), variants::<Response>(), "an answer has no line");
-    same(&all.map(|response| format!("{} {}", word(&response), hex(&response.encode()))), RESPONSES);
-    for ((name, bytes), response) in lines(RESPONSES).zip(all) {
-        assert_eq!(Response::decode(&unhex(bytes)).unwrap(), response, "{name}");
-    }
+    fixture::check(RESPONSES, all.map(|response| fixture::record(&response, &response)));
 }

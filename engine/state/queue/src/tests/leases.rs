@@ -57,7 +57,8 @@ fn lease_ends_with_its_attempt_or_entry() {
     let store = store(folder.path());
     run(&store, 0, &enqueue(1, 3));
     run_at(&store, 1, &lease(FIRST, &[(1, None)]));
-    let part = |index, state, ends| attempted(1, 1, 9000, vec![result(index, state)]).by(FIRST, ends);
+    let part =
+        |index, state, ends| attempted(1, 1, 9000, vec![result(index, state)]).under_lease(Some(FIRST), ends);
     run_at(&store, 2, &part(0, State::Relayed, false));
     assert_eq!(holder(&store, 1), Some((FIRST, 1)));
     run_at(&store, 3, &part(1, State::Pending, true));
@@ -78,7 +79,7 @@ fn lost_lease_records_only_deliveries() {
     run_at(&store, 2, &lease(SECOND, &[(1, Some(1))]));
     let states = [State::Relayed, State::Pending, State::Failed, State::Expired];
     let results = (0..).zip(states).map(|(index, state)| result(index, state)).collect();
-    run_at(&store, 3, &attempted(1, 7, 90_000, results).by(FIRST, true));
+    run_at(&store, 3, &attempted(1, 7, 90_000, results).under_lease(Some(FIRST), true));
     let entry = read::entry(&store, SHARD, EntryId([1; 16])).unwrap().unwrap();
     assert_eq!((entry.attempts, entry.next_ms), (0, 0), "when it is tried again is the holder's to say");
     let states: Vec<State> = entry.recipients.iter().map(|recipient| recipient.state).collect();

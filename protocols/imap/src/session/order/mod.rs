@@ -8,8 +8,8 @@ mod references;
 mod subject;
 
 use crate::codec::order::{Order, SortCriterion, SortKey, ThreadItem};
+use estafette_record::{Decode, Encode};
 use estafette_types::Uid;
-use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use subject::{base_subject, collation_key};
@@ -67,12 +67,14 @@ pub struct Summary {
 }
 
 /// The result of [`Order::arrange`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Arranged {
     /// The result of SORT.
-    Sorted(Vec<Uid>),
+    #[n(0)] Sorted(#[n(0)] Vec<Uid>),
     /// The result of THREAD.
-    Threads(Vec<ThreadItem<Uid>>),
+    #[n(1)] Threads(#[n(0)] Vec<ThreadItem<Uid>>),
 }
 
 impl Order {

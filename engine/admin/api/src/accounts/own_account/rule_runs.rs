@@ -163,7 +163,7 @@ async fn carry_out(api: &Api, actions: &Actions, from: MailboxRef, uids: UidSet)
     };
     let to = target(api, at, name).await?;
     if to != from.mailbox {
-        execute(api, at, Action::Move { from: from.mailbox, to, uids }).await?;
+        execute(api, at, Action::Move { from: from.mailbox, to, uids, require_all: false }).await?;
     }
     Ok(())
 }

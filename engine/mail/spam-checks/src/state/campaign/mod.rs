@@ -10,12 +10,12 @@ mod stored;
 pub use signals::{DomainHash, Trigger};
 
 use super::duplicates::RecentCampaigns;
-use super::rows::{Rows, or_default};
+use super::rows::Rows;
 use super::{Complaint, Limits, Scope};
 use crate::evidence::Bulk;
 use crate::sketch::{Campaigns, Checksums, Found};
+use estafette_record::{Decode, Encode, as_bytes};
 use foldhash::fast::RandomState;
-use serde::{Deserialize, Serialize};
 use signals::Signals;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -40,88 +40,63 @@ const COMPLAINTS_MIN: usize = 3;
 const RECIPIENTS_FOR_COMPLAINT: usize = 50;
 
 /// The delivery of a message that belongs to a campaign.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct CampaignCopy {
     /// The campaign.
-    pub of: CampaignRef,
+    #[n(0)] pub of: CampaignRef,
     /// The accounts that count as recipients.
-    pub accounts: Vec<u64>,
+    #[n(1)] pub accounts: Vec<u64>,
     /// The delivery ID, by which mailboxes identify the copies.
-    pub message: [u8; 16],
+    #[cbor(n(2), with = "as_bytes")] pub message: [u8; 16],
     /// Whether the default policy makes the message spam once the campaign is bulk mail.
-    pub is_suspect: bool,
+    #[n(3)] pub is_suspect: bool,
     /// The client's IPv4 address or IPv6 /64, if the message is unauthenticated.
-    pub source: Option<IpAddr>,
+    #[n(4)] pub source: Option<IpAddr>,
     /// The accounts whose copies are subject to clawback, each with the trigger that moves it.
-    pub movable: Vec<(u64, Trigger)>,
-}
-
-impl From<CampaignHit> for CampaignCopy {
-    fn from(hit: CampaignHit) -> CampaignCopy {
-        let CampaignHit { of, accounts, message, is_suspect, indirect, exempt } = hit;
-        let trigger = if is_suspect { Trigger::Count } else { Trigger::Complaints };
-        let movable = accounts.iter().chain(&indirect).filter(|account| !exempt.contains(account));
-        let movable = movable.map(|account| (*account, trigger)).collect();
-        CampaignCopy { of, accounts, message, is_suspect, source: None, movable }
-    }
-}
-
-/// The form of [`CampaignCopy`] in the logs of earlier releases.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct CampaignHit {
-    /// The campaign.
-    pub of: CampaignRef,
-    /// The accounts that count as recipients.
-    pub accounts: Vec<u64>,
-    /// The delivery ID, by which mailboxes identify the copies.
-    pub message: [u8; 16],
-    /// Whether the message would be spam if the campaign reached the bulk threshold.
-    pub is_suspect: bool,
-    /// Accounts that received it indirectly. They are not counted, but are subject to clawback.
-    pub indirect: Vec<u64>,
-    /// Accounts that are exempt from clawback: their policy accepts it, or it was filed as spam.
-    pub exempt: Vec<u64>,
+    #[n(5)] pub movable: Vec<(u64, Trigger)>,
 }
 
 /// A reference to an existing or a new campaign.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+#[cbor(flat)]
 pub enum CampaignRef {
     /// The ID of an existing campaign.
-    Known(u64),
+    #[n(0)] Known(#[n(0)] u64),
     /// The checksums of a message for which the receiving node found no campaign.
-    New(Box<Checksums>),
+    #[n(1)] New(#[n(0)] Box<Checksums>),
 }
 
 /// The delivered copies of a spam campaign, which are to be moved.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Clawback {
     /// The campaign ID.
-    pub campaign: u64,
+    #[n(0)] pub campaign: u64,
     /// The account ID and the delivery ID of each copy.
-    pub copies: Vec<(u64, [u8; 16])>,
+    #[cbor(n(1), with = "as_bytes")] pub copies: Vec<(u64, [u8; 16])>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 struct Count {
-    first_ms: u64,
-    last_ms: u64,
+    #[n(0)] first_ms: u64,
+    #[n(1)] last_ms: u64,
     /// The time of each account's latest copy.
-    recipients: BTreeMap<u64, u64>,
+    #[n(2)] recipients: BTreeMap<u64, u64>,
     /// The copies that clawback moves once the campaign is bulk mail.
-    copies: Vec<(u64, [u8; 16])>,
-    messages: u32,
-    suspects: u32,
+    #[cbor(n(3), with = "as_bytes")] copies: Vec<(u64, [u8; 16])>,
+    #[n(4)] messages: u32,
+    #[n(5)] suspects: u32,
     /// The accounts that reported a copy as ham.
-    ham_reporters: BTreeSet<u64>,
-    is_spam_campaign: bool,
+    #[n(6)] ham_reporters: BTreeSet<u64>,
+    #[n(7)] is_spam_campaign: bool,
     /// The accounts that reported a copy as spam.
-    spam_reporters: BTreeSet<u64>,
+    #[n(8)] spam_reporters: BTreeSet<u64>,
     /// The copies that wait for [`Trigger::Complaints`], usually authenticated ones.
-    #[serde(deserialize_with = "or_default")]
-    unsuspected: Vec<(u64, [u8; 16])>,
-    /// Stored at the end of the row, so that older rows stay readable.
-    #[serde(skip)]
-    signals: Signals,
+    #[cbor(n(9), with = "as_bytes")] unsuspected: Vec<(u64, [u8; 16])>,
+    #[n(10)] signals: Signals,
 }
 
 impl Count {

@@ -4,7 +4,7 @@
 //! Invariant: every collection is bounded, and ordered by the log alone.
 
 use super::{COMPLAINTS_MIN, REPORTERS_MAX};
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode, as_bytes};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -15,7 +15,8 @@ const SOURCES_MAX: usize = 32;
 const SOURCES_PER_NETWORK_MAX: usize = 4;
 
 /// The hash of an authenticated domain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(transparent)]
 pub struct DomainHash(u64);
 
 impl DomainHash {
@@ -27,34 +28,39 @@ impl DomainHash {
 }
 
 /// The development of a campaign that makes a delivered copy spam. Each one requires that the
-/// campaign has reached the bulk threshold. The order of the variants is part of the log format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// campaign has reached the bulk threshold.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub enum Trigger {
     /// Nothing more: the copy has other evidence against it, or its owner's policy is strict.
-    Count,
+    #[n(0)] Count,
     /// Unauthenticated copies come from many networks or from a client that hit a spamtrap.
     /// An abnormal complaint rate fires this trigger too.
-    Origin,
+    #[n(1)] Origin,
     /// The complaint rate is abnormal.
-    Complaints,
+    #[n(2)] Complaints,
     /// The complaint rate is abnormal, and this domain sent the copies that were reported most.
-    ComplaintsAbout(DomainHash),
+    #[n(3)] ComplaintsAbout(#[n(0)] DomainHash),
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+impl as_bytes::Plain for Trigger {}
+
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub(super) struct Signals {
     /// Whether the campaign has reached the bulk threshold, so that clawback may run.
-    pub(super) is_bulk: bool,
+    #[n(0)] pub(super) is_bulk: bool,
     /// Whether one of the sources hit a spamtrap.
-    pub(super) has_spamtrap_hit: bool,
+    #[n(1)] pub(super) has_spamtrap_hit: bool,
     /// The number of unauthenticated messages.
-    unauthenticated: u32,
+    #[n(2)] unauthenticated: u32,
     /// Their clients, each with its number of messages.
-    sources: Vec<(IpAddr, u32)>,
+    #[n(3)] sources: Vec<(IpAddr, u32)>,
     /// The time of each spam report, and the authenticated domain of the reported copy.
-    reports: BTreeMap<u64, (u64, Option<DomainHash>)>,
+    #[n(4)] reports: BTreeMap<u64, (u64, Option<DomainHash>)>,
     /// The account ID, the delivery ID and the trigger of the copies that are not spam so far.
-    pub(super) waiting: Vec<(u64, [u8; 16], Trigger)>,
+    #[cbor(n(5), with = "as_bytes")] pub(super) waiting: Vec<(u64, [u8; 16], Trigger)>,
 }
 
 /// Returns whether two addresses share a /16 (IPv4) or a /32 (IPv6), as those of one provider do.

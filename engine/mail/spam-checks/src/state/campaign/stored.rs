@@ -7,11 +7,10 @@
 //! Invariants: a campaign's own rows override its cohort entry. No cohort contains an expired
 //! campaign. The layout depends on the log alone, and loading the rows reproduces it.
 
-use super::{CampaignTable, Count, Kept, Signals, number};
+use super::{CampaignTable, Count, Kept, number};
 use crate::sketch::Checksums;
 use crate::state::StateError;
-use crate::state::rows::{Kind, Rows, Scan, decode, encode, or_default};
-use serde::Deserialize;
+use crate::state::rows::{Kind, Rows, Scan, decode, encode};
 use std::collections::HashMap;
 
 /// The most campaigns per cohort, and entries per member. They keep a row below 1 MiB.
@@ -31,11 +30,6 @@ pub(super) enum Stored {
     Alone,
 }
 
-/// A row's campaign or campaigns, followed by their [`Signals`], which older rows lack.
-#[derive(Deserialize)]
-#[serde(bound = "T: Deserialize<'de>, S: Deserialize<'de> + Default")]
-struct Row<T, S>(T, #[serde(deserialize_with = "or_default")] S);
-
 impl CampaignTable {
     /// Writes the changes of the batch that was applied at `time_ms`.
     pub(in crate::state) fn write(&mut self, time_ms: u64, rows: &mut dyn Rows) {
@@ -53,7 +47,7 @@ impl CampaignTable {
             {
                 rows.put(key(Kind::Campaign, campaign), encode(checksums));
             }
-            rows.put(key(Kind::Count, campaign), encode(&(&*count, &count.signals)));
+            rows.put(key(Kind::Count, campaign), encode(&*count));
         }
         for time_ms in std::mem::take(&mut self.changed_cohorts) {
             let key = Kind::Campaign.key(&[&time_ms.to_be_bytes(), &[COHORT]]);
@@ -62,10 +56,7 @@ impl CampaignTable {
                 .filter_map(|kept| Some((self.index.checksums(kept.place)?, &kept.count)));
             match members.collect::<Vec<_>>() {
                 members if members.is_empty() => rows.delete(key),
-                members => {
-                    let signals: Vec<_> = members.iter().map(|(_, count)| &count.signals).collect();
-                    rows.put(key, encode(&(&members, signals)));
-                }
+                members => rows.put(key, encode(&members)),
             }
         }
     }
@@ -92,8 +83,7 @@ impl CampaignTable {
             number.ok_or_else(|| StateError::Row(key.to_vec()))
         };
         scan(Kind::Count.range(), &mut |key, value| {
-            let Row::<Count, Signals>(count, signals) = decode(key, value)?;
-            counts.insert(campaign(key)?, Count { signals, ..count });
+            counts.insert(campaign(key)?, decode(key, value)?);
             Ok(())
         })?;
         let mut table = CampaignTable::default();
@@ -104,10 +94,7 @@ impl CampaignTable {
                 table.enter(campaign, decode(key, value)?, count, Stored::Alone);
                 return Ok(());
             }
-            let Row::<Vec<(Checksums, Count)>, Vec<Signals>>(members, signals) = decode(key, value)?;
-            let mut signals = signals.into_iter();
-            for (checksums, count) in members {
-                let count = Count { signals: signals.next().unwrap_or_default(), ..count };
+            for (checksums, count) in decode::<Vec<(Checksums, Count)>>(key, value)? {
                 let campaign = number(&checksums);
                 if !counts.contains_key(&campaign) && !table.kept.contains_key(&campaign) {
                     table.enter(campaign, checksums, count, Stored::InCohort);
@@ -135,7 +122,7 @@ mod tests {
     use super::*;
     use crate::sketch::{Checksum, Sketch};
     use crate::state::tests::Table;
-    use crate::state::{Batch, CampaignHit, CampaignRef, Event, FilterState, Limits};
+    use crate::state::{Batch, CampaignCopy, CampaignRef, Event, FilterState, Limits, Trigger};
     use proptest::collection::vec;
 
     fn apply(
@@ -147,13 +134,13 @@ mod tests {
     ) {
         let copy = |mail: u32| {
             let exact = Checksum::of(&mail.to_le_bytes());
-            Event::Delivered(CampaignHit {
+            Event::Counted(CampaignCopy {
                 of: CampaignRef::New(Box::new(Checksums { exact, content: None, sketch: Sketch::default() })),
                 accounts: (0..=u64::from(mail % 3 * 2)).collect(),
                 message: [0; 16],
                 is_suspect: true,
-                indirect: Vec::new(),
-                exempt: Vec::new(),
+                source: None,
+                movable: (0..=u64::from(mail % 3 * 2)).map(|account| (account, Trigger::Count)).collect(),
             })
         };
         let limits = Limits { campaigns_max: max, bulk_window_ms: 9000, ..Limits::default() };

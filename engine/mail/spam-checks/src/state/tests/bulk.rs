@@ -125,15 +125,3 @@ fn complaints_count_against_campaigns_before_their_sender() {
     bench.apply(vec![Event::ComplaintWithdrawn(12, "shop.example".to_owned())]);
     assert!(!reputation(&bench, 0).is_bad_across_campaigns());
 }
-
-#[test]
-fn domain_and_cohort_rows_of_earlier_releases_are_read() {
-    let mut bench = Bench::default();
-    bench.apply(vec![copy(PITCH, 1, 1), copy("Subject: lunch\r\n\r\nAt noon?\r\n", 2, 2)]);
-    let (_, cohort) = bench.rows.0.range_mut(rows::Kind::Campaign.range()).next().unwrap();
-    assert_eq!(cohort.split_off(cohort.len() - 13), [2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0], "two signals");
-    bench.rows.put(b"Eshop.example".to_vec(), vec![1, 100, 60, 2]);
-    assert_eq!(bench.again().campaigns().len(), 2);
-    assert_eq!(campaign_of(&bench.again(), PITCH), campaign_of(&bench.state, PITCH));
-    assert_eq!(reputation(&bench, 0), Reputation { ham: 60, complaints: 2, ..Reputation::default() });
-}

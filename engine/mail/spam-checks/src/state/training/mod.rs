@@ -19,7 +19,7 @@ use super::StateError;
 use super::rows::{Kind, Rows, Scan, decode, encode};
 use crate::bayes::{Census, Example, Excerpt, Model, Personal, Prediction, Sample};
 use crate::sketch::Checksum;
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
@@ -32,12 +32,14 @@ const ACCOUNT_KEPT_MAX: usize = 50;
 const ACCOUNT_SENT_MAX: usize = 25;
 
 /// The owner of training data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
+#[cbor(flat)]
 pub enum Scope {
     /// The whole cluster.
-    Cluster,
+    #[n(0)] Cluster,
     /// The account with this ID.
-    Account(u64),
+    #[n(1)] Account(#[n(0)] u64),
 }
 
 impl Scope {
@@ -54,41 +56,46 @@ impl Scope {
 }
 
 /// A spam or ham report, or its withdrawal.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Feedback {
     /// The reporter. Only an account's report trains the classifiers: its own and the cluster's.
-    pub by: Scope,
+    #[n(0)] pub by: Scope,
     /// The checksum of the body. A new report on the same message replaces the earlier one.
-    pub message: Checksum,
+    #[n(1)] pub message: Checksum,
     /// Whether the message is reported as spam.
-    pub is_spam: bool,
+    #[n(2)] pub is_spam: bool,
     /// The training data. `None` withdraws an earlier report of the same class.
-    pub excerpt: Option<Excerpt>,
+    #[n(3)] pub excerpt: Option<Excerpt>,
     /// The checksums of the attachments, and of the content together with the From address.
-    pub files: Vec<Checksum>,
+    #[n(4)] pub files: Vec<Checksum>,
     /// The campaigns of the message and its attachments.
-    pub campaigns: Vec<u64>,
+    #[n(5)] pub campaigns: Vec<u64>,
 }
 
 /// Ham that is inferred from what a user did with a message.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct ImplicitHam {
     /// The ID of the user's account.
-    pub account: u64,
+    #[n(0)] pub account: u64,
     /// The checksum of the body.
-    pub message: Checksum,
+    #[n(1)] pub message: Checksum,
     /// Whether the user sent the message. Otherwise the user answered it, or read and kept it.
-    pub is_sent: bool,
+    #[n(2)] pub is_sent: bool,
     /// The training data.
-    pub excerpt: Excerpt,
+    #[n(3)] pub excerpt: Excerpt,
 }
 
-/// How the class of a message is known, the most reliable first. The order is part of the row format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// How the class of a message is known, the most reliable first.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 enum Source {
-    Report,
-    Kept,
-    Sent,
+    #[default]
+    #[n(0)] Report,
+    #[n(1)] Kept,
+    #[n(2)] Sent,
 }
 
 impl Source {
@@ -101,14 +108,15 @@ impl Source {
     }
 }
 
-/// A stored training message. In the row of implicit ham, a [`Source`] follows it. In a row of
-/// [`Scope::Cluster`], only the number is used.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+/// A stored training message. In a row of [`Scope::Cluster`], only the number is used.
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 struct Row {
     /// The position in the order of arrival.
-    number: u64,
-    is_spam: bool,
-    excerpt: Excerpt,
+    #[n(0)] number: u64,
+    #[n(1)] is_spam: bool,
+    #[n(2)] excerpt: Excerpt,
+    #[n(3)] source: Source,
 }
 
 /// One account's classification of a message.
@@ -204,9 +212,9 @@ impl TrainingTable {
             self.unshare(oldest, rows);
         }
         self.next += 1;
-        let row = Row { number: self.next, is_spam, excerpt };
+        let row = Row { number: self.next, is_spam, excerpt, source: Source::Report };
         rows.put(key(by, message), encode(&row));
-        self.insert(account, message, &row, Source::Report);
+        self.insert(account, message, &row);
         self.evict(account, Source::Report, rows);
         self.store_next(rows);
     }
@@ -222,9 +230,9 @@ impl TrainingTable {
         }
         let source = if is_sent { Source::Sent } else { Source::Kept };
         self.next += 1;
-        let row = Row { number: self.next, is_spam: false, excerpt };
-        rows.put(key(Scope::Account(account), message), encode(&(&row, source)));
-        self.insert(account, message, &row, source);
+        let row = Row { number: self.next, is_spam: false, excerpt, source };
+        rows.put(key(Scope::Account(account), message), encode(&row));
+        self.insert(account, message, &row);
         self.evict(account, source, rows);
         if self.implicit_by_age.len() > IMPLICIT_MAX
             && let Some((message, account)) = self.implicit_by_age.values().next().copied()
@@ -257,7 +265,8 @@ impl TrainingTable {
         }
     }
 
-    fn insert(&mut self, account: u64, message: Checksum, row: &Row, source: Source) {
+    fn insert(&mut self, account: u64, message: Checksum, row: &Row) {
+        let source = row.source;
         let (number, sample) = (row.number, Arc::new(Sample::of_excerpt(&row.excerpt)));
         self.votes.insert((message, account), Vote { number, is_spam: row.is_spam, source, sample });
         self.by_account.insert((account, source, number), message);
@@ -346,12 +355,11 @@ impl TrainingTable {
             let (scope, message) =
                 key.get(1..).and_then(|tail| tail.split_first_chunk::<8>()).ok_or_else(bad)?;
             let message = Checksum(message.try_into().map_err(|_| bad())?);
-            let (row, source) = decode::<(Row, Source)>(key, value)
-                .or_else(|_| decode::<Row>(key, value).map(|row| (row, Source::Report)))?;
+            let row: Row = decode(key, value)?;
             table.next = table.next.max(row.number);
             match Scope::of(u64::from_be_bytes(*scope)) {
                 Scope::Cluster => table.share(message, row.number),
-                Scope::Account(account) => table.insert(account, message, &row, source),
+                Scope::Account(account) => table.insert(account, message, &row),
             }
             Ok(())
         })?;

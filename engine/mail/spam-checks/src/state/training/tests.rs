@@ -123,14 +123,3 @@ fn a_restarted_replica_writes_the_same_rows_after_the_newest_was_deleted() {
     };
     assert_eq!(run(true), run(false));
 }
-
-/// Earlier releases stored the whole report in both scopes.
-#[test]
-fn rows_of_earlier_releases_are_read() {
-    let mut rows = Table::default();
-    for (number, scope) in [(1, Scope::Cluster), (2, Scope::Account(7))] {
-        let value = [&[1, number, 1, 4][..], b"A:\r\n", &[1, 0, 5], b"offer"].concat();
-        rows.put(key(scope, Checksum::of(b"offer")), value);
-    }
-    assert_eq!(rows.load().training().learned(), (1, 0));
-}

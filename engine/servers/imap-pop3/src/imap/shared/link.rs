@@ -15,8 +15,8 @@ use estafette_mesh::{AcceptedStream, BoxFuture};
 use estafette_node::{RequestHandler, Service, StreamHandler, StreamService};
 use estafette_raft::{Channel, NodeId};
 use estafette_reactor::Duplex;
+use estafette_record::{Record, decode, encode, encode_after};
 use estafette_types::{AccountId, Rights};
-use serde::Serialize;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
@@ -78,7 +78,7 @@ impl Visit {
             is_notified = frame.is_none();
             let output = match frame {
                 Some(frame) => {
-                    let reply = self.call(postcard::from_bytes(&frame).map_err(io::Error::other)?).await;
+                    let reply = self.call(decode(&frame).map_err(io::Error::other)?).await;
                     framed(&reply).or_else(|_| framed(&Err::<Reply, _>(Failure::Limit)))?
                 }
                 None => vec![0; LENGTH_BYTES],
@@ -88,8 +88,8 @@ impl Visit {
     }
 }
 
-fn framed(value: &impl Serialize) -> io::Result<Vec<u8>> {
-    let mut frame = postcard::to_extend(value, vec![0; LENGTH_BYTES]).map_err(io::Error::other)?;
+fn framed(value: &impl Record) -> io::Result<Vec<u8>> {
+    let mut frame = encode_after(&[0; LENGTH_BYTES], value);
     let size = Some(frame.len() - LENGTH_BYTES).filter(|size| *size <= FRAME_MAX_BYTES);
     let size = size.and_then(|size| u32::try_from(size).ok()).ok_or(ErrorKind::InvalidInput)?;
     frame.iter_mut().zip(size.to_be_bytes()).for_each(|(place, byte)| *place = byte);
@@ -143,7 +143,7 @@ impl Frames {
             *is_notified = true;
             frame = self.read().await?;
         }
-        postcard::from_bytes(&frame).map_err(io::Error::other)
+        decode(&frame).map_err(io::Error::other)
     }
 }
 
@@ -213,7 +213,7 @@ pub(super) async fn query(mail: Arc<MailStore>, head: Head, call: Call) -> Resul
         return reply
             .map_err(|failure| if failure == Failure::Remote { Failure::Unavailable } else { failure });
     };
-    let request = Bytes::from(postcard::to_extend(&call, head.encode()).map_err(|_| Failure::Internal)?);
+    let request = Bytes::from(encode_after(&head.encode(), &call));
     for node in mail.peers().replicas_of(at.shard) {
         let reply = mail.peers().network().call(
             node,
@@ -222,7 +222,7 @@ pub(super) async fn query(mail: Arc<MailStore>, head: Head, call: Call) -> Resul
             vec![request.clone()],
         );
         let reply = timeout(QUERY_TIMEOUT, reply).await.ok().and_then(Result::ok);
-        match reply.and_then(|reply| postcard::from_bytes(&reply).ok()) {
+        match reply.and_then(|reply| decode(&reply).ok()) {
             None | Some(Err(Failure::Remote | Failure::Unavailable)) => {}
             Some(reply) => return reply,
         }
@@ -250,7 +250,7 @@ impl GuestAcceptor {
     async fn answer(&self, request: &[u8]) -> Option<Vec<u8>> {
         let (head, call) = Head::decode(request)?;
         let mut visit = self.visit(head).await.ok()?;
-        postcard::to_allocvec(&visit.call(postcard::from_bytes(call).ok()?).await).ok()
+        Some(encode(&visit.call(decode(call).ok()?).await))
     }
 }
 
