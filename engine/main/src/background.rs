@@ -3,7 +3,7 @@
 
 use crate::config::Config;
 use crate::node::StartError;
-use estafette_api::Services;
+use crate::services::Services;
 use estafette_delivery::Acceptor;
 use estafette_outbound::{LeaseSettings, Router, Sender};
 use estafette_reactor::tls::Certificates;
@@ -16,6 +16,7 @@ use tokio::task::JoinSet;
 /// awaited rather than aborted, because it may be waiting for a remote server's reply to a message.
 pub(crate) fn start(
     services: &Arc<Services>,
+    api: &Arc<estafette_api::Services>,
     config: &Config,
     data: &std::path::Path,
     certificates: Arc<Certificates>,
@@ -52,13 +53,13 @@ pub(crate) fn start(
     tasks.spawn(Arc::clone(mail).clean_up_tickets());
     tasks.spawn(Arc::clone(mail).run_indexer());
     tasks.spawn(Arc::clone(mail).expire_histories());
-    tasks.spawn(estafette_api::watch_overcommitted(Arc::clone(services)));
+    tasks.spawn(estafette_api::watch_overcommitted(Arc::clone(api)));
     services.backups.start(tasks);
     let backups = Arc::clone(&services.backups);
     tasks.spawn(Arc::clone(mail).run_garbage_collection(move || backups.is_reading()));
     tasks.spawn(Arc::clone(mail).run_recompression());
-    estafette_api::sample_metrics(services, tasks);
-    estafette_api::refresh_lists(services, config.node.preload_lists, tasks);
+    estafette_api::sample_metrics(api, Arc::clone(antispam), tasks);
+    estafette_api::refresh_lists(api, config.node.preload_lists, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));
     Ok(sender)
 }

@@ -4,7 +4,7 @@
 
 use crate::config::Config;
 use crate::node::StartError;
-use estafette_api::Services;
+use crate::services::Services;
 use estafette_directory::{
     Administrator, Change, NewAccount, NewDomain, Plan, PlanFields, PlanSource, QuotaChoice, Reply, Role,
     password,

@@ -10,9 +10,9 @@ use crate::descriptors::{Descriptors, SessionLimits};
 use crate::listeners::{self, Bound, Protocols};
 use crate::ready::Ready;
 use crate::reload::{Reloader, Source};
+use crate::services::Services;
 use crate::signals::Signals;
 use crate::{background, services};
-use estafette_api::Services;
 use estafette_controller::{ConnectionCounts, Shutdown, StoreFailure, is_dispensable};
 use estafette_node::{FIRST_NODE, MeshNetwork, NodeIdentity};
 use estafette_reactor::{Io, Threads, tls};
@@ -197,11 +197,12 @@ impl Node {
         let bound =
             listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks)?;
         services.certificates.start_renewal(&mut tasks);
-        let sender = background::start(&services, &config, data, Arc::clone(&certificates), &mut tasks)?;
+        let api = protocols.api.services();
+        let sender = background::start(&services, api, &config, data, Arc::clone(&certificates), &mut tasks)?;
         let (queue, sender) = (sender.handle(), tokio::spawn(sender.run(stopping)));
         let shutdown = Shutdown::new(Arc::clone(peers));
         let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
-        ready.setup_link = estafette_api::first_setup_link(&services).await;
+        ready.setup_link = estafette_api::first_setup_link(api).await;
         let drain_timeout = config.sessions.drain_timeout.get();
         let data = data.clone();
         let reloader = Some(Reloader {

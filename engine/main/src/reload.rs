@@ -7,7 +7,7 @@ use crate::config::{Config, ConfigError};
 use crate::listeners::Protocols;
 use crate::logging::{self, LogHandle};
 use crate::node::{StartError, certificates};
-use estafette_api::Services;
+use crate::services::Services;
 use estafette_auth::Settings;
 use estafette_outbound::SenderHandle;
 use estafette_reactor::tls::Certificates;

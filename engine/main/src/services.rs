@@ -4,7 +4,7 @@ use crate::config::Config;
 use crate::node::StartError;
 use crate::shared_state::SharedStateMachine;
 use estafette_acme::CertificateService;
-use estafette_api::{Phase, Services};
+use estafette_api::Phase;
 use estafette_auth::{Authenticator, CredentialCache};
 use estafette_controller::{ClusterController, Membership};
 use estafette_directory::DirectoryMachine;
@@ -27,6 +27,69 @@ const CONTROL_TIMEOUT: Duration = Duration::from_secs(20);
 const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long one attempt of a proposal waits for a leader. [`GroupClient`] retries it.
 const ATTEMPT_TIMEOUT_MS: u64 = 250;
+
+/// The services of a node.
+pub(crate) struct Services {
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) mail: Arc<MailStore>,
+    pub(crate) net: estafette_egress::Net,
+    pub(crate) shaper: Arc<estafette_outbound::Shaper>,
+    pub(crate) auth: Arc<Authenticator>,
+    pub(crate) sign_ins: Arc<estafette_auth::SignIns>,
+    pub(crate) backups: Arc<estafette_backup::Backups>,
+    pub(crate) keyring: Arc<estafette_outbound::signing::Keyring>,
+    pub(crate) antispam: Arc<Antispam>,
+    pub(crate) reports: Arc<Reports>,
+    pub(crate) notifier: Arc<estafette_delivery::notices::Notifier>,
+    pub(crate) importer: Arc<Importer>,
+    pub(crate) limiter: Arc<Limiter>,
+    pub(crate) cluster: Arc<ClusterController>,
+    pub(crate) membership: Arc<Membership>,
+    pub(crate) public: Arc<estafette_domain_setup::autoconfig::Public>,
+    pub(crate) certificates: Arc<CertificateService>,
+    pub(crate) shared_state: Group,
+    pub(crate) hostname: Arc<str>,
+}
+
+impl Services {
+    /// Constructs the API, giving each group of routes the services that it uses.
+    pub(crate) fn api(&self, config: &Config) -> Arc<estafette_api::Server> {
+        estafette_api::Server::new(
+            estafette_api::Services {
+                peers: Arc::clone(&self.peers),
+                mail: Arc::clone(&self.mail),
+                auth: Arc::clone(&self.auth),
+                sign_ins: Arc::clone(&self.sign_ins),
+                notifier: Arc::clone(&self.notifier),
+                public: Arc::clone(&self.public),
+                hostname: Arc::clone(&self.hostname),
+                lists: estafette_api::Lists::new(self.peers.directory().clone()),
+                message_max_bytes: config.smtp.max_message_size.bytes(),
+                min_free_bytes: config.storage.min_free_space.bytes(),
+            },
+            estafette_api::DomainServices {
+                net: self.net.clone(),
+                shaper: Arc::clone(&self.shaper),
+                keyring: Arc::clone(&self.keyring),
+                certificates: Arc::clone(&self.certificates),
+                reports: Arc::clone(&self.reports),
+            },
+            estafette_api::MailServices {
+                antispam: Arc::clone(&self.antispam),
+                limiter: Arc::clone(&self.limiter),
+                shaper: Arc::clone(&self.shaper),
+                importer: Arc::clone(&self.importer),
+            },
+            estafette_api::ClusterServices {
+                cluster: Arc::clone(&self.cluster),
+                membership: Arc::clone(&self.membership),
+                shared_state: self.shared_state.clone(),
+                backups: Arc::clone(&self.backups),
+                antispam: Arc::clone(&self.antispam),
+            },
+        )
+    }
+}
 
 /// Connects to the cluster and constructs the services. No shard is open and no task runs yet.
 pub(crate) async fn open(
@@ -83,7 +146,6 @@ pub(crate) async fn open(
         importer: Importer::new(&mail, net.clone(), data.join("import-keys"), message_max_bytes),
         public,
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
-        lists: estafette_api::Lists::new(peers.directory().clone()),
         keyring: estafette_outbound::signing::Keyring::new(
             config.dkim.clone(),
             Arc::clone(&peers),
@@ -108,8 +170,6 @@ pub(crate) async fn open(
         membership,
         shared_state,
         hostname,
-        message_max_bytes,
-        min_free_bytes: config.storage.min_free_space.bytes(),
     })
 }
 

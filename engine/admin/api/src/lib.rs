@@ -4,18 +4,18 @@
 //! `estafette-api-types` defines the bodies. Handlers import that crate as `wire`, because many of
 //! its names also exist in the directory.
 //!
-//! Every change goes through [`Peers::change`], where the directory checks the caller's
+//! Every change goes through `Peers::change`, where the directory checks the caller's
 //! permissions. The `caller` module decides only what a caller may read. Responses never contain
 //! password hashes, and contain a password only when the request generated it. The API keeps no
 //! durable state.
 //!
 //! ```no_run
-//! use estafette_api::{Services, serve_local};
+//! use estafette_api::{Server, serve_local};
 //! use std::{path::Path, sync::Arc};
 //! use tokio::task::JoinSet;
 //!
-//! fn start(services: &Arc<Services>, tasks: &mut JoinSet<()>) -> std::io::Result<()> {
-//!     serve_local(services, Path::new("/var/lib/estafette"), tasks)
+//! fn start(server: &Arc<Server>, tasks: &mut JoinSet<()>) -> std::io::Result<()> {
+//!     serve_local(server, Path::new("/var/lib/estafette"), tasks)
 //! }
 //! ```
 
@@ -30,6 +30,7 @@ mod http;
 mod lists;
 mod login;
 mod mail;
+mod state;
 mod tickets;
 
 #[cfg(test)]
@@ -45,6 +46,7 @@ pub use http::public::PublicServer;
 pub use http::startup::{Phase, Startup};
 pub use lists::{Lists, refresh_lists};
 pub use login::credentials::first_setup_link;
+pub use state::{ClusterServices, DomainServices, MailServices, Server, Services};
 
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
@@ -52,76 +54,16 @@ use axum::http::{HeaderValue, header};
 use axum::middleware::{self, Next};
 use axum::response::Response;
 use estafette_api_types as wire;
-use estafette_auth::Authenticator;
-use estafette_controller::{ClusterController, Membership};
 use estafette_dav_server::Dav;
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_jmap_server::Jmap;
-use estafette_mailstore::MailStore;
-use estafette_node::Peers;
-use estafette_raft::Group;
-use estafette_sending_limits::Limiter;
-use estafette_spam_filter::Antispam;
-use estafette_storage::now_ms;
 use http::error::ApiError;
+use state::{Api, ClusterApi, DomainApi, MailApi};
 use std::sync::{Arc, LazyLock};
-use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
 /// The maximum size of a request body other than a message or an attachment.
 const JSON_MAX_BYTES: usize = 1024 * 1024;
-/// The maximum number of concurrent password hashes. Each needs about 20 MiB.
-const CONCURRENT_HASHES_MAX: usize = 2;
-/// The memory budget for the bodies of all imports in progress, in KiB.
-const IMPORT_BUDGET_KIB: usize = 256 * 1024;
-
-/// The services of a node that the API exposes.
-pub struct Services {
-    /// The directory and the other nodes.
-    pub peers: Arc<Peers>,
-    /// The index of domains, accounts and aliases.
-    pub lists: Lists,
-    /// The mailboxes and queues.
-    pub mail: Arc<MailStore>,
-    /// The DNS resolver and guarded connections to the internet.
-    pub net: estafette_egress::Net,
-    /// The limits of the destinations of outgoing mail, and its source addresses.
-    pub shaper: Arc<estafette_outbound::Shaper>,
-    /// Checks logins and hashes passwords.
-    pub auth: Arc<Authenticator>,
-    /// The web sessions and the sign-in histories.
-    pub sign_ins: Arc<estafette_auth::SignIns>,
-    /// Takes, verifies and restores backups.
-    pub backups: Arc<estafette_backup::Backups>,
-    /// The DKIM keys and the SRS secret.
-    pub keyring: Arc<estafette_outbound::signing::Keyring>,
-    /// The spam filter.
-    pub antispam: Arc<Antispam>,
-    /// Sends and stores DMARC and TLS reports.
-    pub reports: Arc<estafette_dmarc_tlsrpt::Reports>,
-    /// Sends the mail that the server writes to its users.
-    pub notifier: Arc<estafette_delivery::notices::Notifier>,
-    /// Copies mail from other IMAP servers.
-    pub importer: Arc<estafette_import_export::Importer>,
-    /// The sending limits and the holds on accounts.
-    pub limiter: Arc<Limiter>,
-    /// Reports on the cluster and its migrations.
-    pub cluster: Arc<ClusterController>,
-    /// Initializes the cluster and issues join tokens.
-    pub membership: Arc<Membership>,
-    /// The public host names and ports, and the MTA-STS policies.
-    pub public: Arc<estafette_domain_setup::autoconfig::Public>,
-    /// The certificates in the directory.
-    pub certificates: Arc<estafette_acme::CertificateService>,
-    /// The shared-state group, for its status.
-    pub shared_state: Group,
-    /// The node's host name.
-    pub hostname: Arc<str>,
-    /// The size limit of an imported message, in bytes.
-    pub message_max_bytes: u64,
-    /// The disk reserve, in bytes.
-    pub min_free_bytes: u64,
-}
 
 /// The protocols that share the `http` and `https` listeners with the API.
 pub struct WebProtocols {
@@ -144,62 +86,12 @@ pub(crate) enum Access {
     OtherNode,
 }
 
-/// A cheaply cloned handle to the state that all handlers share.
-#[derive(Clone)]
-pub(crate) struct Api(Arc<Shared>);
-
-pub(crate) struct Shared {
-    services: Arc<Services>,
-    access: Access,
-    started_ms: u64,
-    hashes: Semaphore,
-    import_budget: Semaphore,
-    /// Limits the rendering of CAPTCHAs.
-    captcha_rendering: Semaphore,
-    attempts: mail::release::Attempts,
-    recent_activity: audit::Recent,
-    throttles: login::credentials::Throttles,
-    findings: domains::warnings::Findings,
-}
-
-impl std::ops::Deref for Api {
-    type Target = Shared;
-    fn deref(&self) -> &Shared {
-        &self.0
-    }
-}
-
-impl std::ops::Deref for Shared {
-    type Target = Services;
-    fn deref(&self) -> &Services {
-        &self.services
-    }
-}
-
-impl Shared {
-    /// Locks the local replica of the directory. The guard must not be held across an await.
-    fn directory(&self) -> estafette_directory::ReadGuard<'_> {
-        self.peers.directory().read()
-    }
-}
-
 /// Builds the router of all endpoints. A request from the network must carry the client's address
 /// as [`axum::extract::ConnectInfo`], which the listeners add.
-pub(crate) fn router(services: Arc<Services>, access: Access, protocols: Option<&WebProtocols>) -> Router {
-    let documents = estafette_domain_setup::autoconfig::router(&services.public)
-        .merge(services.certificates.challenge_router());
-    let api = Api(Arc::new(Shared {
-        services,
-        access,
-        started_ms: now_ms(),
-        hashes: Semaphore::new(CONCURRENT_HASHES_MAX),
-        import_budget: Semaphore::new(IMPORT_BUDGET_KIB),
-        captcha_rendering: Semaphore::new(1),
-        attempts: mail::release::Attempts::default(),
-        recent_activity: audit::Recent::default(),
-        throttles: login::credentials::Throttles::default(),
-        findings: domains::warnings::Findings::default(),
-    }));
+pub(crate) fn router(server: &Arc<Server>, access: Access, protocols: Option<&WebProtocols>) -> Router {
+    let documents =
+        estafette_domain_setup::autoconfig::router(&server.public).merge(server.challenge_router());
+    let api = Api { server: Arc::clone(server), access };
     let Routes { directory, mailbox, node, root, .. } = ROUTES.clone();
     let mailbox = mailbox
         .route_layer(middleware::from_fn_with_state(api.clone(), http::proxy::to_shard_host))

@@ -5,7 +5,8 @@ mod tests;
 
 use crate::config::Config;
 use crate::node::StartError;
-use estafette_api::{PublicServer, Services, Startup};
+use crate::services::Services;
+use estafette_api::{PublicServer, Startup};
 use estafette_api_types::socket::socket_path;
 use estafette_delivery::Acceptor;
 use estafette_imap_pop3::Access;
@@ -48,6 +49,7 @@ impl Bound {
 
 /// The services behind the mail listeners. A reload replaces them for new sessions.
 pub(crate) struct Protocols {
+    pub(crate) api: Arc<estafette_api::Server>,
     inbound: Current<Inbound>,
     access: Current<Access>,
 }
@@ -55,6 +57,7 @@ pub(crate) struct Protocols {
 impl Protocols {
     pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
         Protocols {
+            api: services.api(config),
             inbound: Current::new(inbound(
                 services,
                 config,
@@ -200,7 +203,7 @@ pub(crate) fn start(
     let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
-    let Protocols { inbound, access } = protocols;
+    let Protocols { inbound, access, api } = protocols;
     inbound.get().retries.start(tasks);
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
@@ -221,10 +224,9 @@ pub(crate) fn start(
     opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
     let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, tasks);
     let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
-    opener.open_http("http", &listen.http, |socket| {
-        estafette_api::serve_network(services, &web, socket, tasks)
-    })?;
-    let public = PublicServer::new(services, &web, certificates, sessions, Arc::clone(&opener.proxy_from));
+    opener
+        .open_http("http", &listen.http, |socket| estafette_api::serve_network(api, &web, socket, tasks))?;
+    let public = PublicServer::new(api, &web, certificates, sessions, Arc::clone(&opener.proxy_from));
     opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, tasks))?;
     match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, tasks)) {
         // A web server on the same host must not keep mail from being served.
@@ -233,8 +235,8 @@ pub(crate) fn start(
         }
         result => result?,
     }
-    estafette_api::serve_proxied(services, tasks);
+    estafette_api::serve_proxied(api, tasks);
     let socket_error = |source| StartError::File { path: socket_path(data), source };
-    estafette_api::serve_local(services, data, tasks).map_err(socket_error)?;
+    estafette_api::serve_local(api, data, tasks).map_err(socket_error)?;
     Ok(opener.bound)
 }

@@ -200,7 +200,6 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             mail.store().dir().join("keys"),
             1,
         ),
-        lists: estafette_api::Lists::new(peers.directory().clone()),
         notifier: estafette_delivery::notices::Notifier::new(&mail, "mail.example.org", None),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
         auth,
@@ -220,8 +219,6 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         mail,
         shared_state: group,
         hostname: "mail.example.org".into(),
-        message_max_bytes: config.smtp.max_message_size.bytes(),
-        min_free_bytes: config.storage.min_free_space.bytes(),
     }
 }
 

@@ -6,7 +6,7 @@
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -80,7 +80,7 @@ fn activities(directory: &Directory, task: &Task) -> Vec<Activity> {
     }
 }
 
-async fn submit(api: &Api, caller: Caller, only: Option<AccountId>, task: Task) -> Job {
+async fn submit(api: &ClusterApi, caller: Caller, only: Option<AccountId>, task: Task) -> Job {
     match only {
         None => {
             caller.require_operator(&api.directory())?;
@@ -93,7 +93,7 @@ async fn submit(api: &Api, caller: Caller, only: Option<AccountId>, task: Task) 
         Some(_) => return Err(Refusal::NotAllowed.into()),
     }
     let by = Requester { actor: caller.actor, origin: caller.origin, only };
-    api.backups.submit(task, by).await.map(Json).map_err(failure)
+    api.group.backups.submit(task, by).await.map(Json).map_err(failure)
 }
 
 /// Lists the backups of a repository, and the latest jobs.
@@ -103,12 +103,12 @@ async fn submit(api: &Api, caller: Caller, only: Option<AccountId>, task: Task) 
     responses((status = 200, description = "Success.", body = wire::BackupList)),
 )]
 async fn list(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     QueryParams(location): QueryParams<wire::BackupLocation>,
 ) -> Result<Json<wire::BackupList>, ApiError> {
     caller.require_operator(&api.directory())?;
-    api.backups.list(location, None).await.map(Json).map_err(failure)
+    api.group.backups.list(location, None).await.map(Json).map_err(failure)
 }
 
 /// Starts a backup of the whole cluster.
@@ -118,7 +118,7 @@ async fn list(
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn create(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::BackupLocation>,
 ) -> Job {
@@ -132,7 +132,7 @@ async fn create(
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn verify(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::BackupVerify>,
 ) -> Job {
@@ -145,7 +145,11 @@ async fn verify(
     request_body = wire::BackupPrune,
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
-async fn prune(State(api): State<Api>, caller: Caller, JsonBody(input): JsonBody<wire::BackupPrune>) -> Job {
+async fn prune(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::BackupPrune>,
+) -> Job {
     submit(&api, caller, None, Task::Prune(input)).await
 }
 
@@ -156,7 +160,7 @@ async fn prune(State(api): State<Api>, caller: Caller, JsonBody(input): JsonBody
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn restore(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::BackupRestore>,
 ) -> Job {
@@ -170,7 +174,7 @@ async fn restore(
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn browse(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::BackupBrowse>,
 ) -> Job {
@@ -183,9 +187,9 @@ async fn browse(
     params(("job" = String, Path, description = "The ID of the job.")),
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
-async fn job(State(api): State<Api>, caller: Caller, PathParams(id): PathParams<String>) -> Job {
+async fn job(State(api): State<ClusterApi>, caller: Caller, PathParams(id): PathParams<String>) -> Job {
     caller.require_operator(&api.directory())?;
-    api.backups.job(&id, None).await.map(Json).map_err(failure)
+    api.group.backups.job(&id, None).await.map(Json).map_err(failure)
 }
 
 /// Lists the backups from which an account can be restored, and its latest restores.
@@ -195,11 +199,12 @@ async fn job(State(api): State<Api>, caller: Caller, PathParams(id): PathParams<
     responses((status = 200, description = "Success.", body = wire::BackupList)),
 )]
 async fn list_own(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::BackupList>, ApiError> {
-    api.backups
+    api.group
+        .backups
         .list(wire::BackupLocation::default(), own(&api, caller, &name)?)
         .await
         .map(Json)
@@ -214,7 +219,7 @@ async fn list_own(
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn restore_own(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::BackupRestore>,
@@ -230,7 +235,7 @@ async fn restore_own(
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn browse_own(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::BackupBrowse>,
@@ -248,9 +253,9 @@ async fn browse_own(
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn own_job(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     PathParams((name, id)): PathParams<(String, String)>,
 ) -> Job {
-    api.backups.job(&id, own(&api, caller, &name)?).await.map(Json).map_err(failure)
+    api.group.backups.job(&id, own(&api, caller, &name)?).await.map(Json).map_err(failure)
 }

@@ -1,6 +1,6 @@
 //! The unauthenticated health checks: `/health/live` and `/health/ready`.
 
-use crate::Api;
+use crate::{Api, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -19,7 +19,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     responses((status = 200, description = "Success.", body = wire::Liveness)),
     security(()),
 )]
-pub(crate) async fn live(State(api): State<Api>) -> Json<wire::Liveness> {
+pub(crate) async fn live(State(api): State<ClusterApi>) -> Json<wire::Liveness> {
     Json(wire::Liveness { live: true, waiting_for: api.waiting_for() })
 }
 
@@ -33,7 +33,7 @@ pub(crate) async fn live(State(api): State<Api>) -> Json<wire::Liveness> {
     ),
     security(()),
 )]
-pub(crate) async fn ready(State(api): State<Api>) -> (StatusCode, Json<wire::Readiness>) {
+pub(crate) async fn ready(State(api): State<ClusterApi>) -> (StatusCode, Json<wire::Readiness>) {
     let health = api.mail.store().health();
     let led = api.has_leaders();
     let ready = led && health != Health::Failed;

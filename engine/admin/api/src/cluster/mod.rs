@@ -11,7 +11,7 @@ pub(crate) mod store;
 
 use crate::http::caller::Caller;
 use crate::http::extract::{JsonBody, PathParams};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -44,11 +44,11 @@ fn node_state(state: wire::NodeState) -> NodeState {
     responses((status = 200, description = "Success.", body = wire::ClusterStatus)),
 )]
 pub(super) async fn show(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
 ) -> Result<Json<wire::ClusterStatus>, ApiError> {
     caller.require_operator(&api.directory())?;
-    Ok(Json(api.cluster.status().await))
+    Ok(Json(api.group.cluster.status().await))
 }
 
 /// Compares the replicas of all groups by checksum. This reads every row on every node.
@@ -57,11 +57,11 @@ pub(super) async fn show(
     responses((status = 200, description = "Success.", body = wire::Comparison)),
 )]
 pub(super) async fn compare(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
 ) -> Result<Json<wire::Comparison>, ApiError> {
     caller.require_operator(&api.directory())?;
-    Ok(Json(wire::Comparison { groups: api.cluster.compare_replicas().await }))
+    Ok(Json(wire::Comparison { groups: api.group.cluster.compare_replicas().await }))
 }
 
 /// Creates a cluster from a standalone node. It can be repeated until another node has joined.
@@ -69,9 +69,12 @@ pub(super) async fn compare(
     post, path = "/cluster", operation_id = "init_cluster", tag = "cluster",
     responses((status = 200, description = "Success.", body = wire::NodeRef)),
 )]
-pub(super) async fn init(State(api): State<Api>, caller: Caller) -> Result<Json<wire::NodeRef>, ApiError> {
+pub(super) async fn init(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+) -> Result<Json<wire::NodeRef>, ApiError> {
     caller.require_operator(&api.directory())?;
-    api.membership.init(caller.actor, caller.origin).await?;
+    api.group.membership.init(caller.actor, caller.origin).await?;
     Ok(Json(wire::NodeRef { node: api.peers.id().0 }))
 }
 
@@ -82,14 +85,14 @@ pub(super) async fn init(State(api): State<Api>, caller: Caller) -> Result<Json<
     responses((status = 200, description = "Success.", body = wire::JoinToken)),
 )]
 pub(super) async fn token(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewJoinToken>,
 ) -> Result<Json<wire::JoinToken>, ApiError> {
     caller.require_operator(&api.directory())?;
     let valid_ms = input.valid_ms.unwrap_or(TOKEN_VALID_MS);
     let valid = Duration::from_millis(valid_ms);
-    let token = api.membership.token(caller.actor, caller.origin, valid, input.zone).await?;
+    let token = api.group.membership.token(caller.actor, caller.origin, valid, input.zone).await?;
     Ok(Json(wire::JoinToken { token: token.text().to_string(), valid_ms }))
 }
 

@@ -2,7 +2,7 @@
 
 use crate::accounts::messages;
 use crate::http::caller::Caller;
-use crate::{Api, ApiError, Shared};
+use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -17,13 +17,13 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(limits)).routes(routes!(status))
 }
 
-impl Shared {
+impl ClusterApi {
     /// Returns the name and status of every Raft group on this node.
     pub(crate) fn groups(&self) -> Vec<(String, Status)> {
         let services = &self.services;
         let mut groups = vec![
             ("control".to_owned(), services.peers.control().group().status()),
-            ("shared-state".to_owned(), services.shared_state.status()),
+            ("shared-state".to_owned(), self.group.shared_state.status()),
         ];
         for shard in services.mail.shards().all() {
             if let Ok(group) = services.mail.shards().group(shard) {
@@ -72,8 +72,8 @@ fn store_health(health: Health) -> wire::StoreHealth {
     }
 }
 
-fn classifier(api: &Api) -> wire::ClassifierStatus {
-    let census = api.antispam.state().read().training().census();
+fn classifier(api: &ClusterApi) -> wire::ClassifierStatus {
+    let census = api.group.antispam.state().read().training().census();
     let (spam_accounts, ham_accounts) = census.accounts.unwrap_or_default();
     let progress = |count, required| wire::TrainingProgress { count, required };
     wire::ClassifierStatus {
@@ -109,7 +109,7 @@ async fn queued(api: &Api) -> Result<Counters, ApiError> {
     responses((status = 200, description = "Success.", body = wire::NodeStatus)),
 )]
 pub(crate) async fn status(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
 ) -> Result<Json<wire::NodeStatus>, ApiError> {
     let (counts, shards) = {

@@ -1,7 +1,7 @@
 //! The handler for `/store/compact`, which concerns only this node.
 
 use crate::http::caller::Caller;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -20,11 +20,11 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     responses((status = 200, description = "Success.", body = wire::StoreCompaction)),
 )]
 pub(crate) async fn compact(
-    State(api): State<Api>,
+    State(api): State<ClusterApi>,
     caller: Caller,
 ) -> Result<Json<wire::StoreCompaction>, ApiError> {
     caller.require_operator(&api.directory())?;
-    let backups = Arc::clone(&api.backups);
+    let backups = Arc::clone(&api.group.backups);
     let done = api.mail.compact(move || backups.is_reading()).await?;
     Ok(Json(wire::StoreCompaction {
         bytes_before: done.bytes_before,

@@ -5,7 +5,7 @@
 use crate::http::caller::Caller;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::http::paging::ShortList;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -61,7 +61,7 @@ fn urgency(certificate: &wire::Certificate) -> u64 {
     responses((status = 200, description = "Success.", body = wire::Page<wire::Certificate>)),
 )]
 pub(crate) async fn list(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Certificate>>, ApiError> {
@@ -69,7 +69,7 @@ pub(crate) async fn list(
         Some(name) => Some(caller.domain(&api.directory(), name)?.id),
         None => caller.require_operator(&api.directory()).map(|()| None)?,
     };
-    let items = tokio::task::spawn_blocking(move || api.certificates.list(domain)).await?;
+    let items = tokio::task::spawn_blocking(move || api.group.certificates.list(domain)).await?;
     Ok(Json(LIST.page(items, &params)?))
 }
 
@@ -81,7 +81,7 @@ pub(crate) async fn list(
     responses((status = 202, description = "Accepted.", body = wire::Page<wire::Certificate>)),
 )]
 pub(crate) async fn request(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::CertificateRequest>,
 ) -> Result<(StatusCode, Json<wire::Page<wire::Certificate>>), ApiError> {
@@ -93,8 +93,11 @@ pub(crate) async fn request(
     }
     let name =
         Domain::parse(&input.name).map_err(|error| ApiError::invalid("name", "invalid-domain", error))?;
-    let items =
-        api.certificates.request((caller.actor, caller.origin), &name, is_operator, input.renew).await?;
+    let items = api
+        .group
+        .certificates
+        .request((caller.actor, caller.origin), &name, is_operator, input.renew)
+        .await?;
     Ok((StatusCode::ACCEPTED, Json(wire::Page::complete(items))))
 }
 
@@ -105,12 +108,12 @@ pub(crate) async fn request(
     responses((status = 201, description = "Created.", body = wire::Page<wire::Certificate>)),
 )]
 pub(crate) async fn import(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewCertificate>,
 ) -> Result<(StatusCode, Json<wire::Page<wire::Certificate>>), ApiError> {
     caller.require_operator(&api.directory())?;
-    let items = api.certificates.import((caller.actor, caller.origin), input.chain, input.key).await?;
+    let items = api.group.certificates.import((caller.actor, caller.origin), input.chain, input.key).await?;
     Ok((StatusCode::CREATED, Json(wire::Page::complete(items))))
 }
 
@@ -121,11 +124,11 @@ pub(crate) async fn import(
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 pub(crate) async fn delete(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     caller.require_operator(&api.directory())?;
-    api.certificates.remove((caller.actor, caller.origin), &name).await?;
+    api.group.certificates.remove((caller.actor, caller.origin), &name).await?;
     Ok(Json(wire::Empty {}))
 }

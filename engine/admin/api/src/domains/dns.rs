@@ -2,7 +2,7 @@
 
 use crate::http::caller::Caller;
 use crate::http::extract::PathParams;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -27,13 +27,13 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     responses((status = 200, description = "Success.", body = wire::DomainDns)),
 )]
 pub(crate) async fn show(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::DomainDns>, ApiError> {
     let name = managed(&api, caller, &name)?;
-    let setup = setup(&api, &name, api.keyring.keys(&name).await?);
-    Ok(Json(estafette_domain_setup::records(&setup, &api.net).await))
+    let setup = setup(&api, &name, api.group.keyring.keys(&name).await?);
+    Ok(Json(estafette_domain_setup::records(&setup, &api.group.net).await))
 }
 
 /// Looks up the published records, and returns what is wrong with them. A pending DKIM key whose
@@ -44,24 +44,24 @@ pub(crate) async fn show(
     responses((status = 200, description = "Success.", body = wire::DomainDns)),
 )]
 pub(crate) async fn check(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::DomainDns>, ApiError> {
     let name = managed(&api, caller, &name)?;
-    let mut keys = api.keyring.keys(&name).await?;
+    let mut keys = api.group.keyring.keys(&name).await?;
     if keys.iter().any(|key| key.state == DkimState::Pending) {
-        keys = api.keyring.check(&name).await?.into_iter().map(|checked| checked.key).collect();
+        keys = api.group.keyring.check(&name).await?.into_iter().map(|checked| checked.key).collect();
     }
-    let checked = estafette_domain_setup::check(&setup(&api, &name, keys), &api.net).await;
+    let checked = estafette_domain_setup::check(&setup(&api, &name, keys), &api.group.net).await;
     api.findings.note_dns(&name, Some(&checked));
     Ok(Json(checked))
 }
 
 /// Checks the published records without activating any key.
-pub(crate) async fn look_up(api: &Api, name: &Domain) -> Result<wire::DomainDns, ApiError> {
-    let setup = setup(api, name, api.keyring.keys(name).await?);
-    Ok(estafette_domain_setup::check(&setup, &api.net).await)
+pub(crate) async fn look_up(api: &DomainApi, name: &Domain) -> Result<wire::DomainDns, ApiError> {
+    let setup = setup(api, name, api.group.keyring.keys(name).await?);
+    Ok(estafette_domain_setup::check(&setup, &api.group.net).await)
 }
 
 /// Parses the name of a domain or domain alias that the caller manages.
@@ -70,7 +70,7 @@ fn managed(api: &Api, caller: Caller, name: &str) -> Result<Domain, Refusal> {
     Domain::parse(name).map_err(|_| Refusal::UnknownDomain)
 }
 
-fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
+fn setup(api: &DomainApi, name: &Domain, keys: Vec<DkimKey>) -> Setup {
     let (domain, public) = (name.to_ascii(), &api.public);
     let estafette_domain_setup::autoconfig::Ports {
         imaps,
@@ -104,10 +104,10 @@ fn manager_host(api: &Api, name: &Domain) -> Option<String> {
 }
 
 /// Pools are settings of one node, so the pool addresses of other nodes are not known here.
-fn senders(api: &Api, name: &Domain) -> Vec<Sender> {
+fn senders(api: &DomainApi, name: &Domain) -> Vec<Sender> {
     let pool = api.directory().sending_of(name).and_then(|sending| sending.pool.clone());
     let mut senders = Vec::new();
-    for source in api.shaper.sources(name, pool.as_deref()) {
+    for source in api.group.shaper.sources(name, pool.as_deref()) {
         let own = source.ehlo.as_deref().unwrap_or(&api.hostname);
         let ehlo = Domain::parse(own).map_or_else(|_| own.to_owned(), |own| own.to_ascii());
         let addresses = [source.ipv4.map(IpAddr::from), source.ipv6.map(IpAddr::from)];

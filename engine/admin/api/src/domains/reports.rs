@@ -4,7 +4,7 @@
 
 use crate::http::caller::Caller;
 use crate::http::extract::{PathParams, QueryParams};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -29,13 +29,13 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     responses((status = 200, description = "Success.", body = wire::Page<wire::ReportInfo>)),
 )]
 pub(crate) async fn list(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<wire::ReportQuery>,
 ) -> Result<Json<wire::Page<wire::ReportInfo>>, ApiError> {
     let domain = caller.domain(&api.directory(), &name)?.id;
-    Ok(Json(api.reports.list(domain, query).await?))
+    Ok(Json(api.group.reports.list(domain, query).await?))
 }
 
 /// Shows a received report with all its records.
@@ -48,12 +48,12 @@ pub(crate) async fn list(
     responses((status = 200, description = "Success.", body = wire::ReportDetails)),
 )]
 pub(crate) async fn show(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams((name, id)): PathParams<(String, String)>,
 ) -> Result<Json<wire::ReportDetails>, ApiError> {
     let domain = caller.domain(&api.directory(), &name)?.id;
-    api.reports.show(domain, id).await?.map(Json).ok_or(ApiError::UnknownReport)
+    api.group.reports.show(domain, id).await?.map(Json).ok_or(ApiError::UnknownReport)
 }
 
 /// Sums the reports of a domain: who sends as the domain, and which TLS sessions with it fail.
@@ -66,13 +66,13 @@ pub(crate) async fn show(
     responses((status = 200, description = "Success.", body = wire::ReportSummary)),
 )]
 pub(crate) async fn summary(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<wire::ReportQuery>,
 ) -> Result<Json<wire::ReportSummary>, ApiError> {
     let domain = caller.domain(&api.directory(), &name)?.id;
-    Ok(Json(api.reports.summary(domain, query).await?))
+    Ok(Json(api.group.reports.summary(domain, query).await?))
 }
 
 /// Sends the reports on all that was counted so far, without waiting for the end of the day.
@@ -81,11 +81,11 @@ pub(crate) async fn summary(
     responses((status = 200, description = "Success.", body = wire::SentReports)),
 )]
 pub(crate) async fn send(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
 ) -> Result<Json<wire::SentReports>, ApiError> {
     caller.require_operator(&api.directory())?;
     let by = caller.name(&api.directory());
     tracing::info!(by, "sending the pending reports on request");
-    Ok(Json(api.reports.send_now().await?))
+    Ok(Json(api.group.reports.send_now().await?))
 }

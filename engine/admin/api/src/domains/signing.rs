@@ -3,7 +3,7 @@
 
 use crate::http::caller::Caller;
 use crate::http::extract::{JsonBody, PathParams};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -49,7 +49,7 @@ impl From<Error> for ApiError {
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn list(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
@@ -63,7 +63,7 @@ pub(crate) async fn list(
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn check(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
@@ -78,7 +78,7 @@ pub(crate) async fn check(
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn rotate(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::DkimRotation>,
@@ -88,7 +88,7 @@ pub(crate) async fn rotate(
         wire::DkimAlgorithm::Rsa => DkimAlgorithm::Rsa,
         wire::DkimAlgorithm::Ed25519 => DkimAlgorithm::Ed25519,
     };
-    api.keyring.rotate((caller.actor, caller.origin), &name, algorithm, input.selector).await?;
+    api.group.keyring.rotate((caller.actor, caller.origin), &name, algorithm, input.selector).await?;
     keys(&api, &name).await
 }
 
@@ -100,14 +100,14 @@ pub(crate) async fn rotate(
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn import(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::DkimImport>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     let name = visible(&api, caller, &name)?;
     let key = (input.selector, input.private_key);
-    match api.keyring.import((caller.actor, caller.origin), &name, key, input.activate).await {
+    match api.group.keyring.import((caller.actor, caller.origin), &name, key, input.activate).await {
         Err(Error::Key(reason)) => return Err(ApiError::invalid("private_key", "invalid-dkim-key", reason)),
         imported => imported?,
     }
@@ -127,7 +127,7 @@ pub(crate) async fn import(
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn activate(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams((name, selector)): PathParams<(String, String)>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
@@ -145,14 +145,14 @@ pub(crate) async fn activate(
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn remove(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams((name, selector)): PathParams<(String, String)>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     change_keys(&api, caller, &name, DkimChange::Remove { selector }).await
 }
 
-async fn change_keys(api: &Api, caller: Caller, name: &str, change: DkimChange) -> Keys {
+async fn change_keys(api: &DomainApi, caller: Caller, name: &str, change: DkimChange) -> Keys {
     let name = visible(api, caller, name)?;
     api.peers.change(caller.actor, caller.origin, Change::Dkim { name: name.clone(), change }).await?;
     keys(api, &name).await
@@ -164,18 +164,18 @@ fn visible(api: &Api, caller: Caller, name: &str) -> Result<Domain, Refusal> {
     Domain::parse(name).map_err(|_| Refusal::UnknownDomain)
 }
 
-async fn keys(api: &Api, name: &Domain) -> Keys {
-    let keys = api.keyring.keys(name).await?;
+async fn keys(api: &DomainApi, name: &Domain) -> Keys {
+    let keys = api.group.keyring.keys(name).await?;
     Ok(Json(wire::Page::complete(keys.iter().map(|key| describe(key, name)).collect())))
 }
 
-async fn checked_keys(api: &Api, name: &Domain) -> Keys {
+async fn checked_keys(api: &DomainApi, name: &Domain) -> Keys {
     let describe = |Checked { key, problem }| wire::DkimKey {
         published: Some(problem.is_none()),
         problem,
         ..describe(&key, name)
     };
-    Ok(Json(wire::Page::complete(api.keyring.check(name).await?.into_iter().map(describe).collect())))
+    Ok(Json(wire::Page::complete(api.group.keyring.check(name).await?.into_iter().map(describe).collect())))
 }
 
 fn describe(key: &DkimKey, name: &Domain) -> wire::DkimKey {

@@ -7,7 +7,7 @@
 use crate::domains::dns;
 use crate::http::caller::Caller;
 use crate::http::extract::PathParams;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -87,7 +87,7 @@ impl Findings {
     responses((status = 200, description = "Success.", body = wire::DomainWarnings)),
 )]
 async fn show(
-    State(api): State<Api>,
+    State(api): State<DomainApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::DomainWarnings>, ApiError> {
@@ -101,7 +101,7 @@ async fn show(
 }
 
 /// Returns the remembered check of a domain, or starts one.
-fn dns(api: &Api, name: &Domain) -> Option<DnsSummary> {
+fn dns(api: &DomainApi, name: &Domain) -> Option<DnsSummary> {
     let mut known = api.findings.dns.lock();
     let is_current =
         |(since, summary): &(Instant, Option<DnsSummary>)| summary.is_none() || since.elapsed() < DNS_AGE_MAX;

@@ -8,7 +8,7 @@ use super::drain::Drain;
 use super::socket;
 use crate::http::caller::Caller;
 use crate::{Access, router};
-use crate::{Services, WebProtocols};
+use crate::{Server, WebProtocols};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::response::Response;
@@ -44,10 +44,10 @@ pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 ///
 /// # Errors
 /// If the socket cannot be created.
-pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()>) -> io::Result<()> {
+pub fn serve_local(server: &Arc<Server>, data: &Path, tasks: &mut JoinSet<()>) -> io::Result<()> {
     let listener = socket::listen(data)?;
-    tasks.spawn(crate::accounts::own_account::expire_disposables(Arc::clone(&services.peers)));
-    let router = router(Arc::clone(services), Access::LocalSocket, None);
+    tasks.spawn(crate::accounts::own_account::expire_disposables(Arc::clone(&server.peers)));
+    let router = router(server, Access::LocalSocket, None);
     tasks.spawn(async move {
         serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;
     });
@@ -56,12 +56,12 @@ pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()
 
 /// Serves a TCP listener, on which requests must authenticate.
 pub fn serve_network(
-    services: &Arc<Services>,
+    server: &Arc<Server>,
     protocols: &WebProtocols,
     listener: TcpListener,
     tasks: &mut JoinSet<()>,
 ) {
-    let router = router(Arc::clone(services), Access::Network, Some(protocols));
+    let router = router(server, Access::Network, Some(protocols));
     tasks.spawn(async move {
         let accept = || async {
             let (stream, address) = listener.accept().await?;

@@ -5,7 +5,7 @@
 
 use super::caller::Caller;
 use super::extract::{PathParams, RawBody};
-use crate::Services;
+use crate::Server;
 use crate::http::listen::serve_node;
 use crate::{Access, Api, ApiError};
 use axum::Router;
@@ -54,12 +54,12 @@ struct ProxyAcceptor {
 
 /// Serves the requests that other nodes proxy here, and their part of `/sessions`, until `tasks` is
 /// aborted.
-pub fn serve_proxied(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
-    crate::login::sessions::serve(services, tasks);
-    crate::cluster::activity::serve(services, tasks);
-    let router = crate::router(Arc::clone(services), Access::OtherNode, None);
-    let acceptor = Arc::new(ProxyAcceptor { mail: Arc::clone(&services.mail), router });
-    services.peers.network().handlers().register_stream(StreamService::Http, &acceptor);
+pub fn serve_proxied(server: &Arc<Server>, tasks: &mut JoinSet<()>) {
+    crate::login::sessions::serve(&server.services, tasks);
+    crate::cluster::activity::serve(&server.services, tasks);
+    let router = crate::router(server, Access::OtherNode, None);
+    let acceptor = Arc::new(ProxyAcceptor { mail: Arc::clone(&server.mail), router });
+    server.peers.network().handlers().register_stream(StreamService::Http, &acceptor);
     // The registry holds its handlers weakly.
     tasks.spawn(async move {
         let _acceptor = acceptor;

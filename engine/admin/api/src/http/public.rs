@@ -5,7 +5,7 @@
 //! mail. Without TLS, no path accepts credentials.
 
 use crate::http::listen::{ACCEPT_BACKOFF, Peer, handle};
-use crate::{Access, Services, WebProtocols, router};
+use crate::{Access, Server, WebProtocols, router};
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -61,7 +61,7 @@ impl PublicServer {
     /// Prepares the routers and limits that all these listeners share. Connections from
     /// `proxy_from` must begin with a PROXY protocol header.
     pub fn new(
-        services: &Arc<Services>,
+        server: &Arc<Server>,
         protocols: &WebProtocols,
         certificates: &Certificates,
         sessions: &Sessions,
@@ -73,9 +73,9 @@ impl PublicServer {
         let limits =
             ConnectionLimits { sessions: total, sessions_per_address: total.div_ceil(ADDRESS_SHARE) };
         PublicServer {
-            secure: router(Arc::clone(services), Access::Internet, Some(protocols)),
-            plain: estafette_domain_setup::autoconfig::plain_router(&services.public)
-                .merge(services.certificates.challenge_router()),
+            secure: router(server, Access::Internet, Some(protocols)),
+            plain: estafette_domain_setup::autoconfig::plain_router(&server.public)
+                .merge(server.challenge_router()),
             acceptor: certificates.https_acceptor(),
             sessions: sessions.limiter.clone(),
             connections: ConnectionLimiter::new(limits),

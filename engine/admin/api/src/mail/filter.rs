@@ -6,7 +6,7 @@ mod inheritance;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams, RawBody};
-use crate::{Api, ApiError, convert};
+use crate::{Api, ApiError, MailApi, convert};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -111,7 +111,7 @@ fn check_entries(field: &str, entries: &[String]) -> Result<(), Coded> {
 }
 
 async fn set(
-    api: &Api,
+    api: &MailApi,
     caller: Caller,
     scope: FilterScope,
     input: wire::FilterPolicyUpdate,
@@ -129,7 +129,7 @@ async fn set(
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn show(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
     caller.require_right(&api.directory(), Right::Filter)?;
@@ -143,7 +143,7 @@ pub(crate) async fn show(
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn change(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
@@ -157,7 +157,7 @@ pub(crate) async fn change(
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn show_domain(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
@@ -173,7 +173,7 @@ pub(crate) async fn show_domain(
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn change_domain(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
@@ -189,7 +189,7 @@ pub(crate) async fn change_domain(
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn show_account(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
@@ -205,7 +205,7 @@ pub(crate) async fn show_account(
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn change_account(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
@@ -222,13 +222,13 @@ pub(crate) async fn change_account(
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 pub(crate) async fn reset_account_training(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
     caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
-    api.antispam.publish(Event::Reset(Scope::Account(account.0)));
+    api.group.antispam.publish(Event::Reset(Scope::Account(account.0)));
     Ok(Json(wire::Empty {}))
 }
 
@@ -238,11 +238,11 @@ pub(crate) async fn reset_account_training(
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 pub(crate) async fn reset_cluster_training(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
 ) -> Result<Json<wire::Empty>, ApiError> {
     caller.require_operator(&api.directory())?;
-    api.antispam.publish(Event::Reset(Scope::Cluster));
+    api.group.antispam.publish(Event::Reset(Scope::Cluster));
     Ok(Json(wire::Empty {}))
 }
 
@@ -254,7 +254,7 @@ pub(crate) async fn reset_cluster_training(
     responses((status = 200, description = "Success.", body = wire::Explanation)),
 )]
 pub(crate) async fn explain(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ExplainQuery>,
     RawBody(body): RawBody<{ crate::JSON_MAX_BYTES }>,
@@ -278,9 +278,9 @@ pub(crate) async fn explain(
         pieces: vec![body],
         is_whole: true,
     };
-    let mut scanned = api.antispam.scan_message(arrival).await;
+    let mut scanned = api.group.antispam.scan_message(arrival).await;
     scanned.forget_session();
-    let terms = api.antispam.policy_for_file(&scanned, domain, &params.without);
+    let terms = api.group.antispam.policy_for_file(&scanned, domain, &params.without);
     let verdict = decide(&scanned.results, &terms);
     Ok(Json(convert::explanation(verdict, &scanned.results, &terms)))
 }

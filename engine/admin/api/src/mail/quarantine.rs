@@ -10,7 +10,7 @@ use crate::accounts::mailboxes::locate;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{PathParams, QueryParams};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -100,7 +100,7 @@ async fn find(api: &Api, caller: Caller, name: &str, id: u32) -> Result<Found, A
     responses((status = 200, description = "Success.", body = wire::QuarantinePreview)),
 )]
 async fn preview(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams((name, id)): PathParams<(String, u32)>,
 ) -> Result<Json<wire::QuarantinePreview>, ApiError> {
@@ -151,7 +151,7 @@ async fn delete(
     responses((status = 200, description = "Success.", body = wire::ListedSender)),
 )]
 async fn release(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams((name, id)): PathParams<(String, u32)>,
     QueryParams(params): QueryParams<wire::ReleaseQuery>,
@@ -160,9 +160,8 @@ async fn release(
     // The list comes first, so that a failed request can be repeated.
     let sender = if params.allow { Some(list_sender(&api, caller, &found, true).await?) } else { None };
     let (inbox, released) = release_one(&api, found.at, found.uid).await?;
-    let services = std::sync::Arc::clone(&api.services);
-    let learned =
-        tokio::task::spawn_blocking(move || services.antispam.mark(inbox, &released, Report::Ham)).await;
+    let antispam = std::sync::Arc::clone(&api.group.antispam);
+    let learned = tokio::task::spawn_blocking(move || antispam.mark(inbox, &released, Report::Ham)).await;
     if !matches!(learned, Ok(Ok(_))) {
         tracing::warn!("cannot train the classifier with a released message");
     }

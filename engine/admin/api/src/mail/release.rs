@@ -10,7 +10,7 @@ mod page;
 use super::quarantine;
 use crate::accounts::mailboxes;
 use crate::http::proxy::{forward, remote_location};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Form;
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -68,9 +68,9 @@ fn solution(challenge: &Challenge, period: u64) -> String {
 }
 
 /// Returns the arrival time of the message and the challenge that a link names.
-fn find(api: &Api, name: &str) -> Option<(u64, Challenge)> {
+fn find(api: &MailApi, name: &str) -> Option<(u64, Challenge)> {
     let id = hex::FromHex::from_hex(name).ok()?;
-    let memory = api.antispam.state();
+    let memory = api.group.antispam.state();
     let memory = memory.read();
     memory.challenges().find(&id).map(|(arrival_ms, challenge)| (arrival_ms, challenge.clone()))
 }
@@ -86,7 +86,7 @@ fn find(api: &Api, name: &str) -> Option<(u64, Challenge)> {
     security(()),
 )]
 pub(crate) async fn show(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     Path(name): Path<String>,
     uri: Uri,
     headers: HeaderMap,
@@ -108,7 +108,7 @@ pub(crate) async fn show(
     security(()),
 )]
 pub(crate) async fn release(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     Path(name): Path<String>,
     uri: Uri,
     headers: HeaderMap,
@@ -156,12 +156,12 @@ async fn release_remotely(
     forward(api, None, at, request.map_err(|_| ApiError::Unexpected)?).await
 }
 
-async fn deliver(api: &Api, arrival_ms: u64, challenge: &Challenge) -> Result<(), ApiError> {
+async fn deliver(api: &MailApi, arrival_ms: u64, challenge: &Challenge) -> Result<(), ApiError> {
     let account = AccountId(challenge.account);
     let at = mailboxes::locate(api, account).await?;
     let uid = quarantine::find_by_queue_id(api, at, &challenge.trace, arrival_ms).await?;
     quarantine::release_one(api, at, uid).await?;
-    api.antispam.publish(Event::Released(challenge.id));
+    api.group.antispam.publish(Event::Released(challenge.id));
     metrics::counter!("estafette_filter_challenges_total", "event" => "released").increment(1);
     tracing::info!(
         queue_id = challenge.trace,
@@ -169,7 +169,7 @@ async fn deliver(api: &Api, arrival_ms: u64, challenge: &Challenge) -> Result<()
         "quarantined message released by its sender"
     );
     // In an allowlist, `*` is a wildcard that would match other senders.
-    if api.antispam.allowlists_on_release(account) && !challenge.sender.contains('*') {
+    if api.group.antispam.allowlists_on_release(account) && !challenge.sender.contains('*') {
         let change = FilterChange { allow: vec![challenge.sender.clone()], ..FilterChange::default() };
         let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
         // The message is delivered already, so this failure is only logged.
@@ -183,7 +183,7 @@ async fn deliver(api: &Api, arrival_ms: u64, challenge: &Challenge) -> Result<()
 /// Renders an image or a sound on a blocking thread. Only one runs at a time, which bounds the CPU
 /// that unauthenticated clients can use.
 async fn render_media(
-    api: &Api,
+    api: &MailApi,
     name: &str,
     kind: &'static str,
     make: impl FnOnce(String) -> Option<Vec<u8>> + Send + 'static,
@@ -218,7 +218,7 @@ fn drawn(solution: &str) -> Captcha {
     ),
     security(()),
 )]
-pub(crate) async fn captcha_image(State(api): State<Api>, Path(name): Path<String>) -> Response {
+pub(crate) async fn captcha_image(State(api): State<MailApi>, Path(name): Path<String>) -> Response {
     let draw = |solution: String| {
         drawn(&solution)
             .apply_filter(Noise::new(0.1))
@@ -246,7 +246,7 @@ pub(crate) async fn captcha_image(State(api): State<Api>, Path(name): Path<Strin
     security(()),
 )]
 pub(crate) async fn captcha_audio(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     Path((name, position)): Path<(String, usize)>,
 ) -> Response {
     let speak = move |solution: String| {

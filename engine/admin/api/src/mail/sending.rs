@@ -3,7 +3,7 @@
 
 use crate::http::caller::Caller;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -28,8 +28,8 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 }
 
 /// The limits that a subject has, each with the value that applies if none is set.
-fn defaults(api: &Api, subject: Subject) -> Vec<(SendingLimit, u64)> {
-    let settings = api.limiter.settings();
+fn defaults(api: &MailApi, subject: Subject) -> Vec<(SendingLimit, u64)> {
+    let settings = api.group.limiter.settings();
     match subject {
         Subject::Account(_) => {
             SendingLimit::RATES.map(|limit| (limit, settings.account_default(limit))).into()
@@ -48,7 +48,7 @@ fn own_limits(api: &Api, subject: Subject) -> SendingLimits {
     }
 }
 
-fn limits(api: &Api, subject: Subject, activity: &Activity) -> Vec<wire::SendingLimit> {
+fn limits(api: &MailApi, subject: Subject, activity: &Activity) -> Vec<wire::SendingLimit> {
     let own = own_limits(api, subject);
     let describe = |(limit, default): (SendingLimit, u64)| {
         // No domain can exceed the server's size limit.
@@ -74,7 +74,7 @@ fn limits(api: &Api, subject: Subject, activity: &Activity) -> Vec<wire::Sending
 /// Parses new limits. The directory would keep an administrator's value above the ceiling without
 /// any effect, so it is rejected here, where the defaults are known.
 fn limit_changes(
-    api: &Api,
+    api: &MailApi,
     caller: Caller,
     subject: Subject,
     wanted: &BTreeMap<String, wire::LimitValue>,
@@ -126,7 +126,7 @@ fn choose<'a, T>(
     })
 }
 
-fn domain_details(api: &Api, domain: DomainId, name: String) -> wire::DomainSending {
+fn domain_details(api: &MailApi, domain: DomainId, name: String) -> wire::DomainSending {
     let (sending, subject) = (api.directory().domain_sending(domain).clone(), Subject::Domain(domain));
     wire::DomainSending {
         domain: name,
@@ -134,8 +134,8 @@ fn domain_details(api: &Api, domain: DomainId, name: String) -> wire::DomainSend
         pool: sending.pool,
         mta_sts_mode: sending.mta_sts.mode.as_str().to_owned(),
         mta_sts_max_age_seconds: sending.mta_sts.max_age_seconds,
-        limits: limits(api, subject, &api.limiter.activity(subject)),
-        enforced: api.limiter.settings().enabled,
+        limits: limits(api, subject, &api.group.limiter.activity(subject)),
+        enforced: api.group.limiter.settings().enabled,
     }
 }
 
@@ -146,7 +146,7 @@ fn domain_details(api: &Api, domain: DomainId, name: String) -> wire::DomainSend
     responses((status = 200, description = "Success.", body = wire::DomainSending)),
 )]
 pub(crate) async fn show_domain(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::DomainSending>, ApiError> {
@@ -163,7 +163,7 @@ pub(crate) async fn show_domain(
     responses((status = 200, description = "Success.", body = wire::DomainSending)),
 )]
 pub(crate) async fn change_domain(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::DomainSendingUpdate>,
@@ -178,7 +178,7 @@ pub(crate) async fn change_domain(
     // The directory refuses any pool from other callers, who must not learn the names.
     if let Some(Some(pool)) = &input.pool
         && caller.is_operator(&api.directory())
-        && !api.shaper.has_pool(pool)
+        && !api.group.shaper.has_pool(pool)
     {
         return Err(ApiError::invalid(
             "pool",
@@ -204,8 +204,8 @@ fn counts(counts: Counts) -> wire::SentCounts {
     wire::SentCounts { messages, recipients, new_recipients, bounces, spam_recipients }
 }
 
-fn sender(api: &Api, id: AccountId) -> Result<wire::Sender, Refusal> {
-    let activity = api.limiter.activity(Subject::Account(id));
+fn sender(api: &MailApi, id: AccountId) -> Result<wire::Sender, Refusal> {
+    let activity = api.group.limiter.activity(Subject::Account(id));
     let limits = limits(api, Subject::Account(id), &activity);
     let directory = api.directory();
     let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
@@ -223,7 +223,7 @@ fn sender(api: &Api, id: AccountId) -> Result<wire::Sender, Refusal> {
         day: counts(activity.day),
         busiest_day: activity.busiest_day,
         limits,
-        enforced: api.limiter.settings().enabled,
+        enforced: api.group.limiter.settings().enabled,
     })
 }
 
@@ -235,14 +235,14 @@ fn sender(api: &Api, id: AccountId) -> Result<wire::Sender, Refusal> {
     responses((status = 200, description = "Success.", body = wire::Page<wire::Sender>)),
 )]
 pub(crate) async fn list(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     QueryParams(query): QueryParams<wire::SenderQuery>,
 ) -> Result<Json<wire::Page<wire::Sender>>, ApiError> {
     caller.require_administrator(&api.directory())?;
     let domain = query.domain.map(|name| caller.domain(&api.directory(), &name)).transpose()?;
     let held: BTreeSet<AccountId> = api.directory().sending_holds().map(|(account, _)| account).collect();
-    let active = api.limiter.subjects().into_iter().filter_map(|subject| match subject {
+    let active = api.group.limiter.subjects().into_iter().filter_map(|subject| match subject {
         Subject::Account(account) if !query.held && !held.contains(&account) => Some(account),
         Subject::Account(_) | Subject::Domain(_) => None,
     });
@@ -251,7 +251,7 @@ pub(crate) async fn list(
         let is_in_domain = |own| domain.as_ref().is_none_or(|domain| own == Some(domain.id));
         caller.manages(&directory, *id) && directory.account(*id).is_some_and(|one| is_in_domain(one.domain))
     };
-    let rank = |id| (held.contains(&id), api.limiter.activity(Subject::Account(id)).day.recipients, id);
+    let rank = |id| (held.contains(&id), api.group.limiter.activity(Subject::Account(id)).day.recipients, id);
     let mut ranked: Vec<_> = held.iter().copied().chain(active).filter(is_listed).map(rank).collect();
     ranked.retain(|(is_held, recipients, _)| *is_held || *recipients > 0);
     ranked.sort_unstable_by_key(|(is_held, recipients, id)| (Reverse((*is_held, *recipients)), *id));
@@ -268,7 +268,7 @@ pub(crate) async fn list(
     responses((status = 200, description = "Success.", body = wire::Sender)),
 )]
 pub(crate) async fn show(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Sender>, ApiError> {
@@ -290,7 +290,7 @@ pub(crate) async fn show(
     responses((status = 200, description = "Success.", body = wire::Sender)),
 )]
 pub(crate) async fn change(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::SenderUpdate>,
@@ -315,7 +315,7 @@ fn queue_change(swept: QueueUpdate) -> Json<wire::SenderQueueChange> {
     responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
 )]
 pub(crate) async fn hold(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::NewHold>,
@@ -324,7 +324,7 @@ pub(crate) async fn hold(
     api.peers
         .change(caller.actor, caller.origin, Change::HoldSending { account, reason: input.reason })
         .await?;
-    Ok(queue_change(api.limiter.hold_queued(account).await))
+    Ok(queue_change(api.group.limiter.hold_queued(account).await))
 }
 
 /// Ends the hold on an account, and sends its held mail.
@@ -334,13 +334,13 @@ pub(crate) async fn hold(
     responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
 )]
 pub(crate) async fn release(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::SenderQueueChange>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
     api.peers.change(caller.actor, caller.origin, Change::ReleaseSending { account }).await?;
-    Ok(queue_change(api.limiter.release_queued(account).await))
+    Ok(queue_change(api.group.limiter.release_queued(account).await))
 }
 
 /// Deletes the queued mail of a held account without DSNs, and resets its counts. The hold stays.
@@ -353,7 +353,7 @@ pub(crate) async fn release(
     responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
 )]
 pub(crate) async fn purge(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<wire::ConfirmQuery>,
@@ -375,7 +375,7 @@ pub(crate) async fn purge(
             "repeat the username to delete the account's queued mail",
         )
     })?;
-    let swept = api.limiter.purge(account.id).await?;
+    let swept = api.group.limiter.purge(account.id).await?;
     let by = caller.name(&api.directory());
     tracing::info!(account = username, entries = swept.entries, by, "queued mail of a held account purged");
     Ok(queue_change(swept))

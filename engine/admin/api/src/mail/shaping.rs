@@ -2,7 +2,7 @@
 
 use crate::http::caller::Caller;
 use crate::http::extract::PathParams;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -42,11 +42,11 @@ fn to_wire(site: SiteReport, now_ms: u64) -> wire::QueueDestination {
     responses((status = 200, description = "Success.", body = wire::QueueDestinations)),
 )]
 pub(crate) async fn list(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
 ) -> Result<Json<wire::QueueDestinations>, ApiError> {
     caller.require_operator(&api.directory())?;
-    let (sites, missing) = api.shaper.destinations().await;
+    let (sites, missing) = api.group.shaper.destinations().await;
     let now_ms = estafette_storage::now_ms();
     Ok(Json(wire::QueueDestinations {
         items: sites.into_iter().map(|site| to_wire(site, now_ms)).collect(),
@@ -62,12 +62,12 @@ pub(crate) async fn list(
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 pub(crate) async fn resume(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     caller.require_operator(&api.directory())?;
-    match api.shaper.resume(&name).await {
+    match api.group.shaper.resume(&name).await {
         true => Ok(Json(wire::Empty {})),
         false => Err(ApiError::invalid(
             "name",

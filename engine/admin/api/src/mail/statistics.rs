@@ -4,7 +4,7 @@ use crate::http::caller::Caller;
 use crate::http::extract::QueryParams;
 use crate::http::paging::ShortList;
 use crate::mail::message_log::{flush, numbers, viewer};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types::{self as wire, StatisticsGrouping};
@@ -53,7 +53,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     responses((status = 200, description = "Success.", body = wire::Statistics)),
 )]
 pub(crate) async fn show(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::StatisticsQuery>,
 ) -> Result<Json<wire::Statistics>, ApiError> {

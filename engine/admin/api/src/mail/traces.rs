@@ -3,7 +3,7 @@
 use crate::http::caller::Caller;
 use crate::http::extract::QueryParams;
 use crate::mail::message_log::{convert, flush, numbers, viewer};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -31,7 +31,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     responses((status = 200, description = "Success.", body = wire::TracePage)),
 )]
 pub(crate) async fn list(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::TraceQuery>,
 ) -> Result<Json<wire::TracePage>, ApiError> {

@@ -5,7 +5,7 @@
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -124,7 +124,7 @@ fn source(input: &wire::NewImapImports, by_operator: bool) -> Result<ImapSource,
 
 /// Starts or tests the job of one row, and returns the number of messages that a test has found.
 async fn start_one(
-    (api, caller): (&Api, Caller),
+    (api, caller): (&MailApi, Caller),
     input: &wire::NewImapImports,
     source: &ImapSource,
     [name, login, password]: &[String; 3],
@@ -150,9 +150,9 @@ async fn start_one(
     };
     if input.test {
         let _permit = TESTS.acquire().await.map_err(|_| ApiError::Unexpected)?;
-        return Ok(Some(api.importer.test(&source, password).await.map_err(failed)?));
+        return Ok(Some(api.group.importer.test(&source, password).await.map_err(failed)?));
     }
-    let change = start(api.importer.seal(password).await.map_err(failed)?);
+    let change = start(api.group.importer.seal(password).await.map_err(failed)?);
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(None)
 }
@@ -167,7 +167,7 @@ async fn start_one(
     responses((status = 200, description = "Success, even if rows failed.", body = wire::Page<wire::ImapImportStart>)),
 )]
 async fn start(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewImapImports>,
 ) -> Result<Json<wire::Page<wire::ImapImportStart>>, ApiError> {

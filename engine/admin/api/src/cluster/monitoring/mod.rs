@@ -19,12 +19,13 @@ mod queue;
 mod tests;
 
 use crate::http::caller::Caller;
-use crate::{Access, Api, ApiError, Services};
+use crate::{Access, Api, ApiError, ClusterApi, Services};
 use axum::extract::{FromRequestParts, State};
 use axum::http::header;
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 use catalogue::Kind;
+use estafette_spam_filter::Antispam;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -94,13 +95,13 @@ fn register_counters() {
 }
 
 /// Starts the tasks that sample gauges, and that bound the memory of histograms between scrapes.
-pub fn sample_metrics(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+pub fn sample_metrics(services: &Arc<Services>, antispam: Arc<Antispam>, tasks: &mut JoinSet<()>) {
     tasks.spawn(queue::sample(Arc::clone(&services.mail)));
     let services = Arc::clone(services);
     tasks.spawn(async move {
         loop {
             services.mail.record_metrics();
-            services.antispam.record_metrics();
+            antispam.record_metrics();
             recorder().run_upkeep();
             tokio::time::sleep(SAMPLE_INTERVAL).await;
         }
@@ -114,9 +115,12 @@ pub fn sample_metrics(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
     responses((status = 200, description = "The metrics.", body = String, content_type = "text/plain")),
     security(()),
 )]
-pub(crate) async fn metrics(State(api): State<Api>, mut parts: Parts) -> Result<impl IntoResponse, ApiError> {
+pub(crate) async fn metrics(
+    State(api): State<ClusterApi>,
+    mut parts: Parts,
+) -> Result<impl IntoResponse, ApiError> {
     if api.access == Access::Internet {
-        let caller = Caller::from_request_parts(&mut parts, &api).await?;
+        let caller = Caller::from_request_parts(&mut parts, &*api).await?;
         caller.require_operator(&api.directory())?;
     }
     let text = tokio::task::spawn_blocking(move || render(&api)).await?;
@@ -138,7 +142,7 @@ pub(crate) fn render_startup(waiting_for: &'static str) -> String {
     recorder().render() + &current.handle().render()
 }
 
-fn render(api: &Api) -> String {
+fn render(api: &ClusterApi) -> String {
     let current = PrometheusBuilder::new().build_recorder();
     metrics::with_local_recorder(&current, || {
         describe();

@@ -1,11 +1,11 @@
 //! The gauges for the state of the node, its disk and its Raft groups, read during a scrape.
 
-use crate::Api;
+use crate::{Api, ClusterApi};
 use estafette_raft::Status;
 use metrics::gauge;
 
 /// Records the gauges in the current recorder. Blocks for one `statvfs` call.
-pub(super) fn record(api: &Api) {
+pub(super) fn record(api: &ClusterApi) {
     gauge!("estafette_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
     gauge!("estafette_accepting_mail").set(u8::from(api.has_leaders() && api.mail.accepts_mail()));
 

@@ -1,6 +1,6 @@
 //! Describes a filter policy with the values that it inherits, and where each comes from.
 
-use crate::{Api, convert};
+use crate::{MailApi, convert};
 use estafette_api_types::{self as wire, PolicySource};
 use estafette_directory::{FILE_ENTRY, FilterPolicy, FilterScope, QUOTA_WARNING_PERCENT};
 use estafette_spam_checks::stages::{CHALLENGE, POLICY_STAGES, STAGES};
@@ -12,7 +12,7 @@ use estafette_types::Network;
 /// Policies with their scopes, the nearest first.
 type Levels<'a> = [(PolicySource, &'a FilterPolicy)];
 
-pub(super) fn policy(api: &Api, scope: FilterScope) -> wire::FilterPolicy {
+pub(super) fn policy(api: &MailApi, scope: FilterScope) -> wire::FilterPolicy {
     let (directory, unset) = (api.directory(), FilterPolicy::default());
     let level = |scope| {
         let source = match scope {
@@ -29,7 +29,8 @@ pub(super) fn policy(api: &Api, scope: FilterScope) -> wire::FilterPolicy {
     let cluster = (scope != FilterScope::Cluster).then_some(FilterScope::Cluster);
     let all: Vec<_> =
         [Some(scope), domain.map(FilterScope::Domain), cluster].into_iter().flatten().map(level).collect();
-    let (own, above, settings) = (level(scope).1, all.get(1..).unwrap_or_default(), api.antispam.settings());
+    let (own, above, settings) =
+        (level(scope).1, all.get(1..).unwrap_or_default(), api.group.antispam.settings());
     wire::FilterPolicy {
         mode: own.mode.map(convert::spam_action),
         threshold: own.threshold_tenths.map(score),
@@ -115,7 +116,7 @@ fn entries(own: &FilterPolicy, above: &Levels<'_>) -> Vec<wire::InheritedEntry> 
 }
 
 /// The stages that run at RCPT come first, and the challenge follows the verdict.
-fn checks(api: &Api, all: &Levels<'_>, above: &Levels<'_>) -> Vec<wire::FilterCheck> {
+fn checks(api: &MailApi, all: &Levels<'_>, above: &Levels<'_>) -> Vec<wire::FilterCheck> {
     let (last, first): (Vec<_>, Vec<_>) = POLICY_STAGES
         .into_iter()
         .map(|(name, text)| (name, text, true))
@@ -131,7 +132,7 @@ fn checks(api: &Api, all: &Levels<'_>, above: &Levels<'_>) -> Vec<wire::FilterCh
             source,
             inherited_enabled,
             inherited_source,
-            available: api.antispam.is_available(name),
+            available: api.group.antispam.is_available(name),
             mandatory: name == DENYLIST,
         }
     };

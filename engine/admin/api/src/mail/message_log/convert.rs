@@ -1,6 +1,6 @@
 //! Converts traces to the wire format.
 
-use crate::{Api, convert};
+use crate::{Api, MailApi, convert};
 use estafette_api_types::{self as wire, DeliveryStatus, MessageOrigin};
 use estafette_message_log::{Delivery, Destination, Event, Origin, Status, Trace};
 use estafette_smtp::BounceClass;
@@ -10,7 +10,7 @@ use estafette_spam_filter::{decode_results, decode_verdict};
 use estafette_types::AccountId;
 
 /// Converts a trace, and adds the verdicts without the stages in `without` if there are any.
-pub(crate) fn trace(api: &Api, trace: Trace, without: &[String]) -> wire::Trace {
+pub(crate) fn trace(api: &MailApi, trace: Trace, without: &[String]) -> wire::Trace {
     let Trace { id, arrival_ms, message, deliveries } = trace;
     let results = decode_results(&message.results);
     let is_same = |one: &Delivery, next: &Delivery| {
@@ -122,7 +122,7 @@ fn event(event: &Event, copy_to: Option<String>) -> wire::TraceEvent {
 /// Computes a recipient's verdict from the recorded stage results and the current policy, ignoring
 /// the stages in `without`.
 fn what_if(
-    api: &Api,
+    api: &MailApi,
     delivery: &Delivery,
     results: &[StageResult],
     without: &[String],
@@ -140,7 +140,7 @@ fn what_if(
             own.as_ref().filter(|own| own.stage == result.stage).unwrap_or(result).clone()
         };
         let results: Vec<StageResult> = results.iter().map(as_then).collect();
-        api.antispam.what_if(&address, &results, then.threshold, without)
+        api.group.antispam.what_if(&address, &results, then.threshold, without)
     };
     Some(wire::WhatIf { address, verdict: convert::verdict(verdict, own.as_ref(), results) })
 }

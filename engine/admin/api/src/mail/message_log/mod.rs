@@ -5,13 +5,13 @@
 
 pub(crate) mod convert;
 
-use crate::Api;
+use crate::MailApi;
 use crate::http::caller::Caller;
 use estafette_directory::{Directory, Permission, Refusal, Right};
 use estafette_message_log::Viewer;
 use estafette_types::ShardId;
 use std::collections::BTreeSet;
-use std::sync::Arc;
+
 use std::time::Duration;
 
 /// How long a request waits for this node's pending events.
@@ -31,11 +31,11 @@ pub(crate) fn viewer(directory: &Directory, caller: Caller) -> Result<Viewer, Re
 
 /// Commits the events that this node still holds, so that the answer includes its latest
 /// rejections, and the filter's state includes every message of this node that the answer shows.
-pub(crate) async fn flush(api: &Api) {
-    let services = Arc::clone(&api.services);
+pub(crate) async fn flush(api: &MailApi) {
+    let api = api.clone();
     // In a task of its own, because a cancelled flush would drop its events.
     let flushed = tokio::spawn(async move {
-        tokio::join!(services.mail.shards().flush_log(), services.antispam.flush());
+        tokio::join!(api.mail.shards().flush_log(), api.group.antispam.flush());
     });
     let _ = tokio::time::timeout(FLUSH_TIMEOUT, flushed).await;
 }

@@ -1,7 +1,7 @@
 //! Describes quarantined mail. Its texts are hostile, so each is bounded, and loses the control
 //! characters and the bidirectional overrides that could disguise it.
 
-use crate::Api;
+use crate::{Api, MailApi};
 use estafette_api_types::{self as wire, QuarantineReason};
 use estafette_mailstore::QuarantinePosition;
 use estafette_message_log::QueueId;
@@ -60,7 +60,7 @@ fn reason(status: &str, is_denylisted: bool) -> (QuarantineReason, Vec<String>) 
 }
 
 pub(super) fn summary(
-    api: &Api,
+    api: &MailApi,
     at: QuarantinePosition,
     size: u64,
     message: &Message<'_>,
@@ -74,7 +74,7 @@ pub(super) fn summary(
         account,
         address,
         time_ms: at.time_ms,
-        expires_ms: at.time_ms.saturating_add(api.antispam.settings().quarantine_retention.millis()),
+        expires_ms: at.time_ms.saturating_add(api.group.antispam.settings().quarantine_retention.millis()),
         size,
         from: field("from"),
         sender: sender(message),

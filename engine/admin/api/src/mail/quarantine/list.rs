@@ -7,7 +7,7 @@ use super::describe;
 use crate::http::caller::Caller;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::http::paging::{ShortList, decode_cursor, encode_cursor};
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -55,7 +55,7 @@ fn complete<T>(gathered: Gathered<T>) -> Result<T, Error> {
     responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
 )]
 async fn of_account(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
@@ -129,7 +129,7 @@ async fn open_counts(api: &Api, caller: Caller, name: &str) -> Result<Vec<Quaran
 }
 
 async fn page(
-    api: &Api,
+    api: &MailApi,
     accounts: &[(AccountId, u64)],
     query: &wire::QuarantineQuery,
 ) -> Result<wire::Page<wire::QuarantinedMessage>, ApiError> {

@@ -1,0 +1,204 @@
+//! The services and limits that handlers work with (decision 080).
+//!
+//! Every handler reaches the common [`Services`] through [`Api`]. It reaches any other service only
+//! by extracting the state of that service's group of routes, such as [`DomainApi`]. The limits and
+//! caches exist once on a node, however many listeners it has.
+
+use crate::{Access, Lists, audit, domains, login, mail};
+use axum::extract::FromRef;
+use estafette_auth::Authenticator;
+use estafette_controller::{ClusterController, Membership};
+use estafette_mailstore::MailStore;
+use estafette_node::Peers;
+use estafette_raft::Group;
+use estafette_sending_limits::Limiter;
+use estafette_spam_filter::Antispam;
+use estafette_storage::now_ms;
+use std::ops::Deref;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// The maximum number of concurrent password hashes. Each needs about 20 MiB.
+const CONCURRENT_HASHES_MAX: usize = 2;
+/// The memory budget for the bodies of all imports in progress, in KiB.
+const IMPORT_BUDGET_KIB: usize = 256 * 1024;
+
+/// The services that all groups of routes use.
+pub struct Services {
+    /// The directory and the other nodes.
+    pub peers: Arc<Peers>,
+    /// The index of domains, accounts and aliases.
+    pub lists: Lists,
+    /// The mailboxes and queues.
+    pub mail: Arc<MailStore>,
+    /// Checks logins and hashes passwords.
+    pub auth: Arc<Authenticator>,
+    /// The web sessions and the sign-in histories.
+    pub sign_ins: Arc<estafette_auth::SignIns>,
+    /// Sends the mail that the server writes to its users.
+    pub notifier: Arc<estafette_delivery::notices::Notifier>,
+    /// The public host names and ports, and the MTA-STS policies.
+    pub public: Arc<estafette_domain_setup::autoconfig::Public>,
+    /// The node's host name.
+    pub hostname: Arc<str>,
+    /// The size limit of an imported message, in bytes.
+    pub message_max_bytes: u64,
+    /// The disk reserve, in bytes.
+    pub min_free_bytes: u64,
+}
+
+/// The services of the routes for DNS records, keys, certificates and reports.
+pub struct DomainServices {
+    /// The DNS resolver and guarded connections to the internet.
+    pub net: estafette_egress::Net,
+    /// The limits of the destinations of outgoing mail, and its source addresses.
+    pub shaper: Arc<estafette_outbound::Shaper>,
+    /// The DKIM keys and the SRS secret.
+    pub keyring: Arc<estafette_outbound::signing::Keyring>,
+    /// The certificates in the directory.
+    pub certificates: Arc<estafette_acme::CertificateService>,
+    /// Sends and stores DMARC and TLS reports.
+    pub reports: Arc<estafette_dmarc_tlsrpt::Reports>,
+}
+
+/// The services of the routes that filter, send and import mail.
+pub struct MailServices {
+    /// The spam filter.
+    pub antispam: Arc<Antispam>,
+    /// The sending limits and the holds on accounts.
+    pub limiter: Arc<Limiter>,
+    /// The limits of the destinations of outgoing mail, and its source addresses.
+    pub shaper: Arc<estafette_outbound::Shaper>,
+    /// Copies mail from other IMAP servers.
+    pub importer: Arc<estafette_import_export::Importer>,
+}
+
+/// The services of the routes for the status of the node, the cluster and backups.
+pub struct ClusterServices {
+    /// Reports on the cluster and its migrations.
+    pub cluster: Arc<ClusterController>,
+    /// Initializes the cluster and issues join tokens.
+    pub membership: Arc<Membership>,
+    /// The shared-state group, for its status.
+    pub shared_state: Group,
+    /// Takes, verifies and restores backups.
+    pub backups: Arc<estafette_backup::Backups>,
+    /// The spam filter.
+    pub antispam: Arc<Antispam>,
+}
+
+/// The API of a node, which all its listeners share.
+pub struct Server {
+    pub(crate) services: Arc<Services>,
+    for_domains: Arc<DomainServices>,
+    for_mail: Arc<MailServices>,
+    for_cluster: Arc<ClusterServices>,
+    pub(crate) started_ms: u64,
+    pub(crate) hashes: Semaphore,
+    pub(crate) import_budget: Semaphore,
+    /// Limits the rendering of CAPTCHAs.
+    pub(crate) captcha_rendering: Semaphore,
+    pub(crate) attempts: mail::release::Attempts,
+    pub(crate) recent_activity: audit::Recent,
+    pub(crate) throttles: login::credentials::Throttles,
+    pub(crate) findings: domains::warnings::Findings,
+}
+
+impl Server {
+    /// Prepares the API. It opens no listener and starts no task.
+    pub fn new(
+        services: Services,
+        domains: DomainServices,
+        mail: MailServices,
+        cluster: ClusterServices,
+    ) -> Arc<Server> {
+        Arc::new(Server {
+            services: Arc::new(services),
+            for_domains: Arc::new(domains),
+            for_mail: Arc::new(mail),
+            for_cluster: Arc::new(cluster),
+            started_ms: now_ms(),
+            hashes: Semaphore::new(CONCURRENT_HASHES_MAX),
+            import_budget: Semaphore::new(IMPORT_BUDGET_KIB),
+            captcha_rendering: Semaphore::new(1),
+            attempts: mail::release::Attempts::default(),
+            recent_activity: audit::Recent::default(),
+            throttles: login::credentials::Throttles::default(),
+            findings: domains::warnings::Findings::default(),
+        })
+    }
+
+    /// The common services, on which the jobs of the API work.
+    pub fn services(&self) -> &Arc<Services> {
+        &self.services
+    }
+
+    /// Locks the local replica of the directory. The guard must not be held across an await.
+    pub(crate) fn directory(&self) -> estafette_directory::ReadGuard<'_> {
+        self.peers.directory().read()
+    }
+
+    /// The route of ACME challenges, which every listener answers.
+    pub(crate) fn challenge_router(&self) -> axum::Router {
+        self.for_domains.certificates.challenge_router()
+    }
+}
+
+impl Deref for Server {
+    type Target = Services;
+    fn deref(&self) -> &Services {
+        &self.services
+    }
+}
+
+/// The state of the handlers on one listener. Cloning it is cheap.
+#[derive(Clone)]
+pub(crate) struct Api {
+    pub(crate) server: Arc<Server>,
+    pub(crate) access: Access,
+}
+
+impl Deref for Api {
+    type Target = Server;
+    fn deref(&self) -> &Server {
+        &self.server
+    }
+}
+
+/// [`Api`] together with the services of one group of routes.
+#[derive(Clone)]
+pub(crate) struct GroupApi<S> {
+    api: Api,
+    pub(crate) group: S,
+}
+
+impl<S> Deref for GroupApi<S> {
+    type Target = Api;
+    fn deref(&self) -> &Api {
+        &self.api
+    }
+}
+
+pub(crate) type DomainApi = GroupApi<Arc<DomainServices>>;
+
+impl FromRef<Api> for DomainApi {
+    fn from_ref(api: &Api) -> DomainApi {
+        GroupApi { api: api.clone(), group: Arc::clone(&api.for_domains) }
+    }
+}
+
+pub(crate) type MailApi = GroupApi<Arc<MailServices>>;
+
+impl FromRef<Api> for MailApi {
+    fn from_ref(api: &Api) -> MailApi {
+        GroupApi { api: api.clone(), group: Arc::clone(&api.for_mail) }
+    }
+}
+
+pub(crate) type ClusterApi = GroupApi<Arc<ClusterServices>>;
+
+impl FromRef<Api> for ClusterApi {
+    fn from_ref(api: &Api) -> ClusterApi {
+        GroupApi { api: api.clone(), group: Arc::clone(&api.for_cluster) }
+    }
+}
