@@ -5,6 +5,7 @@ mod activity;
 pub(super) use activity::{Recent, record, write as record_activity};
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::http::paging::{decode_cursor, encode_cursor};
 use crate::{Api, ApiError};
@@ -20,7 +21,6 @@ use estafette_directory::{
 use futures_util::stream::{self, StreamExt};
 use std::io;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The byte order mark makes spreadsheets read the file as UTF-8.
 const CSV_HEAD: &str = "\u{feff}time,sequence,actor,origin,domain,action,object,changes\r\n";

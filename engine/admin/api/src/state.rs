@@ -21,7 +21,7 @@ use tokio::sync::Semaphore;
 /// The maximum number of concurrent password hashes. Each needs about 20 MiB.
 const CONCURRENT_HASHES_MAX: usize = 2;
 /// The memory budget for the bodies of all imports in progress, in KiB.
-const IMPORT_BUDGET_KIB: usize = 256 * 1024;
+pub(crate) const IMPORT_BUDGET_KIB: usize = 256 * 1024;
 
 /// The services that all groups of routes use.
 pub struct Services {

@@ -5,6 +5,7 @@
 //! mail to the other side; a failure of that mail does not fail the request.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::http::paging::{ShortList, decode_cursor, encode_cursor};
@@ -19,7 +20,6 @@ use estafette_directory_index::fold;
 use estafette_tickets::{self as tickets, Answer, Command, Comment, Query, Response, Scope, Transition};
 use estafette_types::{AccountId, Address};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 const SUBJECT_MAX_CHARS: usize = 200;
 const TEXT_MAX_CHARS: usize = 8000;

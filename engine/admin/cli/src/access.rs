@@ -138,48 +138,40 @@ impl Member {
 }
 
 impl DelegateCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         match self {
             DelegateCommand::List { name } => {
-                let all = client.list(&list_path(&name, "delegates"), wire::ListQuery::default()).await?;
+                let all = client.list(&list_path(&name, "delegates"), wire::ListQuery::default())?;
                 context.output.list(&all, &DELEGATES)
             }
             DelegateCommand::Set { member, rights, open_locked } => {
                 let body = wire::NewDelegate { rights, locked_closed: Some(!open_locked) };
-                member.done(context, &client.put(&member.path("delegates"), &body).await?, "is a delegate of")
+                member.done(context, &client.put(&member.path("delegates"), &body)?, "is a delegate of")
             }
-            DelegateCommand::Remove(member) => member.done(
-                context,
-                &client.delete(&member.path("delegates")).await?,
-                "is no longer a delegate of",
-            ),
+            DelegateCommand::Remove(member) => {
+                member.done(context, &client.delete(&member.path("delegates"))?, "is no longer a delegate of")
+            }
         }
     }
 }
 
 impl AdministratorCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let (member, method, state) = match self {
             AdministratorCommand::List { name } => {
-                let all =
-                    client.list(&list_path(&name, "administrators"), wire::ListQuery::default()).await?;
+                let all = client.list(&list_path(&name, "administrators"), wire::ListQuery::default())?;
                 return context.output.list(&all, &ADMINISTRATORS);
             }
             AdministratorCommand::Add(member) => (member, Method::PUT, "administers"),
             AdministratorCommand::Remove(member) => (member, Method::DELETE, "is no longer assigned to"),
         };
-        member.done(context, &client.call(method, &member.path("administrators")).await?, state)
+        member.done(context, &client.call(method, &member.path("administrators"))?, state)
     }
 }
 
 impl PermissionOptions {
     /// Shows or changes the permissions of the account or domain at `path`.
-    pub(super) async fn run(
-        self,
-        context: &Context,
-        client: &mut Client,
-        path: &str,
-    ) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client, path: &str) -> Result<(), CliError> {
         let PermissionOptions {
             manager,
             change_password,
@@ -198,8 +190,8 @@ impl PermissionOptions {
         };
         let path = format!("{path}/permissions");
         let settings = match update == wire::PermissionsUpdate::default() {
-            true => client.get(&path).await?,
-            false => client.patch(&path, &update).await?,
+            true => client.get(&path)?,
+            false => client.patch(&path, &update)?,
         };
         context.output.fields(&settings, &PERMISSIONS)
     }
@@ -241,14 +233,14 @@ const ACCESS: [Column<Shown>; 5] = [
 ];
 
 /// Prints an account with its roles, permissions and "send as" grants.
-pub(super) async fn show_account(
+pub(super) fn show_account(
     context: &Context,
     client: &mut Client,
     one: &AccountArgument,
 ) -> Result<(), CliError> {
-    let details = client.get(&one.path()).await?;
-    let access = client.get(&format!("{}/access", one.path())).await?;
-    let grants: wire::Page<wire::SendAsGrant> = client.get(&format!("{}/send-as", one.path())).await?;
+    let details = client.get(&one.path())?;
+    let access = client.get(&format!("{}/access", one.path()))?;
+    let grants: wire::Page<wire::SendAsGrant> = client.get(&format!("{}/send-as", one.path()))?;
     let shown = Shown { details, access, send_as: grants.items };
     let basic = FIELDS.iter().map(|(name, cell)| (*name, cell(&shown.details)));
     context.output.cells(&shown, basic.chain(ACCESS.iter().map(|(name, cell)| (*name, cell(&shown)))))

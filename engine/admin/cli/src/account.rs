@@ -270,7 +270,7 @@ impl AccountArgument {
     }
 }
 
-async fn relocate(
+fn relocate(
     context: &Context,
     client: &mut Client,
     account: &AccountArgument,
@@ -278,74 +278,72 @@ async fn relocate(
 ) -> Result<(), CliError> {
     let sentence = format!("{} is now {address}", account.account);
     let details: wire::AccountDetails =
-        client.post(&format!("{}/move", account.path()), &wire::AccountMove { address }).await?;
+        client.post(&format!("{}/move", account.path()), &wire::AccountMove { address })?;
     context.output.done(&details, &sentence)
 }
 
 impl AccountCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let client = &mut client;
         let disabled = |value| wire::AccountUpdate { disabled: Some(value), ..Default::default() };
         let locked = |value| wire::AccountUpdate { locked: Some(value), ..Default::default() };
         match self {
-            AccountCommand::Create(create) => create.run(context, client).await,
-            AccountCommand::List { domain, state, options } => context
-                .output
-                .list(&client.list(&accounts_path(state), options.query(domain)).await?, &COLUMNS),
-            AccountCommand::Show(one) => crate::access::show_account(context, client, &one).await,
-            AccountCommand::Permissions { account, options } => {
-                options.run(context, client, &account.path()).await
+            AccountCommand::Create(create) => create.run(context, client),
+            AccountCommand::List { domain, state, options } => {
+                context.output.list(&client.list(&accounts_path(state), options.query(domain))?, &COLUMNS)
             }
-            AccountCommand::Change(change) => change.run(context, client).await,
-            AccountCommand::Import(import) => import.run(context, client).await,
-            AccountCommand::Move { account, address } => relocate(context, client, &account, address).await,
+            AccountCommand::Show(one) => crate::access::show_account(context, client, &one),
+            AccountCommand::Permissions { account, options } => options.run(context, client, &account.path()),
+            AccountCommand::Change(change) => change.run(context, client),
+            AccountCommand::Import(import) => import.run(context, client),
+            AccountCommand::Move { account, address } => relocate(context, client, &account, address),
             AccountCommand::Delete { account, confirm, purge } => {
-                delete(context, client, &account, confirm, purge).await
+                delete(context, client, &account, confirm, purge)
             }
             AccountCommand::Password { account, stdin, none, must_change } => {
-                password(context, client, &account, stdin, none, must_change).await
+                password(context, client, &account, stdin, none, must_change)
             }
-            AccountCommand::Credential(command) => command.run(context, client).await,
-            AccountCommand::Disable(one) => patch(context, client, &one, disabled(true), "is disabled").await,
-            AccountCommand::Enable(one) => patch(context, client, &one, disabled(false), "is enabled").await,
+            AccountCommand::Credential(command) => command.run(context, client),
+            AccountCommand::Disable(one) => patch(context, client, &one, disabled(true), "is disabled"),
+            AccountCommand::Enable(one) => patch(context, client, &one, disabled(false), "is enabled"),
             AccountCommand::Lock(one) => {
-                patch(context, client, &one, locked(true), "is locked against delegates").await
+                patch(context, client, &one, locked(true), "is locked against delegates")
             }
-            AccountCommand::Unlock(one) => patch(context, client, &one, locked(false), "is unlocked").await,
+            AccountCommand::Unlock(one) => patch(context, client, &one, locked(false), "is unlocked"),
             AccountCommand::Quota { account, quota } => {
                 let update = wire::AccountUpdate { quota: Some(quota), ..Default::default() };
-                patch(context, client, &account, update, "has a new quota").await
+                patch(context, client, &account, update, "has a new quota")
             }
-            AccountCommand::Address(command) => command.run(context, client).await,
-            AccountCommand::Forward(forward) => forward.run(context, client).await,
-            AccountCommand::Services(services) => services.run(context, client).await,
-            AccountCommand::Members(members) => members.run(context, client).await,
-            AccountCommand::Bcc(bcc) => bcc.run(context, client).await,
-            AccountCommand::AutoReply(command) => command.run(context, client).await,
-            AccountCommand::SendAs(command) => command.run(context, client).await,
-            AccountCommand::Acl(command) => command.run(context, client).await,
-            AccountCommand::Sieve(sieve) => sieve.run(context, client).await,
-            AccountCommand::SieveScript(command) => command.run(context, client).await,
-            AccountCommand::Own(command) => command.run(context, client).await,
-            AccountCommand::File(command) => command.run(context, client).await,
+            AccountCommand::Address(command) => command.run(context, client),
+            AccountCommand::Forward(forward) => forward.run(context, client),
+            AccountCommand::Services(services) => services.run(context, client),
+            AccountCommand::Members(members) => members.run(context, client),
+            AccountCommand::Bcc(bcc) => bcc.run(context, client),
+            AccountCommand::AutoReply(command) => command.run(context, client),
+            AccountCommand::SendAs(command) => command.run(context, client),
+            AccountCommand::Acl(command) => command.run(context, client),
+            AccountCommand::Sieve(sieve) => sieve.run(context, client),
+            AccountCommand::SieveScript(command) => command.run(context, client),
+            AccountCommand::Own(command) => command.run(context, client),
+            AccountCommand::File(command) => command.run(context, client),
         }
     }
 }
 
-async fn patch(
+fn patch(
     context: &Context,
     client: &mut Client,
     one: &AccountArgument,
     update: wire::AccountUpdate,
     sentence: &str,
 ) -> Result<(), CliError> {
-    let details: wire::AccountDetails = client.patch(&one.path(), &update).await?;
+    let details: wire::AccountDetails = client.patch(&one.path(), &update)?;
     context.output.done(&details, &format!("{} {sentence}", details.account.username))
 }
 
 impl Create {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let given = password_from_stdin(self.password_stdin)?;
         let body = wire::NewAccount {
             address: self.address,
@@ -355,7 +353,7 @@ impl Create {
             role: Some(self.role.into()),
             onboarding: self.onboarding.body(),
         };
-        let created: wire::CreatedAccount = client.post("/accounts", &body).await?;
+        let created: wire::CreatedAccount = client.post("/accounts", &body)?;
         let (username, password) =
             (&created.account.account.username, with_password(created.password.as_deref()));
         let more = onboarding_lines(created.onboarding.as_ref());
@@ -366,25 +364,25 @@ impl Create {
 }
 
 impl Change {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let update = wire::AccountUpdate {
             real_name: self.name,
             role: self.role.map(Into::into),
             primary: self.primary,
             ..Default::default()
         };
-        patch(context, client, &self.account, update, "changed").await
+        patch(context, client, &self.account, update, "changed")
     }
 }
 
-async fn delete(
+fn delete(
     context: &Context,
     client: &mut Client,
     one: &AccountArgument,
     confirmed: Option<String>,
     purge: bool,
 ) -> Result<(), CliError> {
-    let details: wire::AccountDetails = client.get(&one.path()).await?;
+    let details: wire::AccountDetails = client.get(&one.path())?;
     let username = &details.account.username;
     let what = format!(
         "the account {username} ({}) with {} messages ({})",
@@ -395,11 +393,11 @@ async fn delete(
     confirm::confirm(username, &what, confirmed)?;
     let query = wire::DeleteQuery { confirm: username.clone(), purge };
     let path = with_query(&format!("/accounts/{}", escape(username)), &query)?;
-    let deletion: wire::Deletion = client.delete(&path).await?;
+    let deletion: wire::Deletion = client.delete(&path)?;
     context.output.done(&deletion, &crate::deleted::sentence(&deletion, &what))
 }
 
-async fn password(
+fn password(
     context: &Context,
     client: &mut Client,
     one: &AccountArgument,
@@ -409,12 +407,12 @@ async fn password(
 ) -> Result<(), CliError> {
     let path = format!("{}/password", one.path());
     if none {
-        let details: wire::AccountDetails = client.delete(&path).await?;
+        let details: wire::AccountDetails = client.delete(&path)?;
         return context.output.done(&details, &format!("{} has no password now", details.account.username));
     }
     let body =
         wire::NewPassword { password: password_from_stdin(stdin)?, current_password: None, must_change };
-    let login: wire::Credentials = client.put(&path, &body).await?;
+    let login: wire::Credentials = client.put(&path, &body)?;
     let sentence = match &login.password {
         Some(generated) => format!("{} has the new password {generated}", login.username),
         None => format!("{} has a new password", login.username),

@@ -49,18 +49,18 @@ const COLUMNS: [Column<wire::AccountImportRow>; 5] = [
 ];
 
 impl Import {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let Import { invite, welcome, must_change_password, .. } = self;
         let mut body =
             wire::AccountImport { csv: self.read()?, lines: None, invite, welcome, must_change_password };
         let path = format!("/domains/{}/account-imports", escape(&self.domain));
-        let wire::AccountImportResult { mut rows } = client.post(&format!("{path}/preview"), &body).await?;
+        let wire::AccountImportResult { mut rows } = client.post(&format!("{path}/preview"), &body)?;
         let good: Vec<u64> = rows.iter().filter(|row| row.error.is_none()).map(|row| row.line).collect();
         let creates = !self.dry_run && (self.skip_bad || good.len() == rows.len());
         let mut outcome = Ok(());
         for lines in good.chunks(CREATED_MAX).filter(|_| creates) {
             body.lines = Some(lines.to_vec());
-            match client.post::<wire::AccountImportResult>(&path, &body).await {
+            match client.post::<wire::AccountImportResult>(&path, &body) {
                 Ok(result) => {
                     rows.retain(|row| !lines.contains(&row.line));
                     rows.extend(result.rows);

@@ -94,36 +94,35 @@ pub struct Members {
 }
 
 impl AddressCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let (Self::Add(of) | Self::Remove(of) | Self::Disable(of) | Self::Enable(of)) = &self;
         let path = format!("{}/addresses/{}", of.account.path(), escape(&of.address));
         let update = |enabled| wire::AddressUpdate { enabled };
         let (details, what): (wire::AccountDetails, _) = match &self {
-            Self::Add(_) => (client.call(Method::PUT, &path).await?, "added"),
-            Self::Remove(_) => (client.delete(&path).await?, "removed"),
-            Self::Disable(_) => (client.patch(&path, &update(false)).await?, "disabled"),
-            Self::Enable(_) => (client.patch(&path, &update(true)).await?, "enabled"),
+            Self::Add(_) => (client.call(Method::PUT, &path)?, "added"),
+            Self::Remove(_) => (client.delete(&path)?, "removed"),
+            Self::Disable(_) => (client.patch(&path, &update(false))?, "disabled"),
+            Self::Enable(_) => (client.patch(&path, &update(true))?, "enabled"),
         };
         context.output.done(&details, &format!("{}: address {} {what}", details.account.username, of.address))
     }
 }
 
 impl Forward {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let path = format!("{}/forward", self.account.path());
         if self.none {
-            let details: wire::AccountDetails = client.delete(&path).await?;
+            let details: wire::AccountDetails = client.delete(&path)?;
             return context
                 .output
                 .done(&details, &format!("mail for {} is no longer forwarded", details.account.username));
         }
         let mut body = wire::Forward { to: self.to, keep_copy: self.keep_copy, enabled: !self.off };
         if self.on || self.off {
-            let delivery: wire::AccountDelivery =
-                client.get(&format!("{}/delivery", self.account.path())).await?;
+            let delivery: wire::AccountDelivery = client.get(&format!("{}/delivery", self.account.path()))?;
             (body.to, body.keep_copy) = (delivery.forward.to, delivery.forward.keep_copy);
         }
-        let details: wire::AccountDetails = client.put(&path, &body).await?;
+        let details: wire::AccountDetails = client.put(&path, &body)?;
         if self.off {
             let sentence = format!("forwarding of {} is off; its list is kept", details.account.username);
             return context.output.done(&details, &sentence);
@@ -135,7 +134,7 @@ impl Forward {
 }
 
 impl Services {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         if let Some(both) = self.off.iter().find(|service| self.on.contains(service)) {
             let name = optional(both.to_possible_value().as_ref().map(|value| value.get_name()));
             return Err(CliError::argument("--off", format!("{name} is also listed in --on")));
@@ -153,17 +152,17 @@ impl Services {
             antivirus: state(Service::Antivirus),
         };
         let path = format!("{}/services", self.account.path());
-        context.output.fields(&client.patch(&path, &update).await?, &FIELDS)
+        context.output.fields(&client.patch(&path, &update)?, &FIELDS)
     }
 }
 
 impl Members {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let update = wire::MembersUpdate { add: self.add, remove: self.remove, keep_copy: self.keep_copy };
         let details: wire::AccountDetails = if update == wire::MembersUpdate::default() {
-            client.get(&self.account.path()).await?
+            client.get(&self.account.path())?
         } else {
-            client.patch(&format!("{}/members", self.account.path()), &update).await?
+            client.patch(&format!("{}/members", self.account.path()), &update)?
         };
         if context.output.is_json() {
             return print_json(&details.account.members);

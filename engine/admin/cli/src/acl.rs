@@ -45,16 +45,16 @@ impl Grant {
 }
 
 impl AclCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let all: wire::Page<wire::MailboxGrant> = match self {
-            AclCommand::List(account) => client.get(&format!("{}/mailboxes/acl", account.path())).await?,
+            AclCommand::List(account) => client.get(&format!("{}/mailboxes/acl", account.path()))?,
             AclCommand::Set { grant, rights } => {
                 let path = grant.path();
-                client.put(&path, &wire::NewMailboxGrant { mailbox: grant.folder, rights }).await?
+                client.put(&path, &wire::NewMailboxGrant { mailbox: grant.folder, rights })?
             }
             AclCommand::Remove(grant) => {
                 let path = with_query(&grant.path(), &wire::MailboxGrantQuery { mailbox: grant.folder })?;
-                client.delete(&path).await?
+                client.delete(&path)?
             }
         };
         context.output.list(&all.items, &GRANTS)

@@ -21,8 +21,8 @@ const GROUPS: [Column<wire::QueueGroup>; 4] = [
     ("LAST REPLY", |v| optional(v.last_reply.as_ref())),
 ];
 
-pub(crate) async fn nodes(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let activity: wire::ClusterActivity = client.get("/cluster/activity").await?;
+pub(crate) fn nodes(context: &Context, client: &mut Client) -> Result<(), CliError> {
+    let activity: wire::ClusterActivity = client.get("/cluster/activity")?;
     if context.output.is_json() {
         return print_json(&activity);
     }
@@ -34,8 +34,8 @@ pub(crate) async fn nodes(context: &Context, client: &mut Client) -> Result<(), 
     context.output.line(&format!("These nodes did not respond: {nodes}"))
 }
 
-pub(crate) async fn queue(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let summary: wire::QueueSummary = client.get("/queue/summary").await?;
+pub(crate) fn queue(context: &Context, client: &mut Client) -> Result<(), CliError> {
+    let summary: wire::QueueSummary = client.get("/queue/summary")?;
     if context.output.is_json() {
         return print_json(&summary);
     }

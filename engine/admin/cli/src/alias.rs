@@ -83,8 +83,8 @@ fn options(alias: &wire::Alias) -> String {
 }
 
 impl AliasCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let path = |address: &str| format!("/aliases/{}", escape(address));
         let print = |address: &str, alias: wire::Alias| {
             context.output.done(&alias, &format!("{address} expands to {}", joined(&alias.destinations)))
@@ -97,10 +97,10 @@ impl AliasCommand {
                     everyone: options.everyone.unwrap_or_default(),
                 };
                 let body = wire::NewAlias { address, destinations, options };
-                print(&body.address, client.post("/aliases", &body).await?)
+                print(&body.address, client.post("/aliases", &body)?)
             }
             AliasCommand::List { domain, options } => {
-                let items = client.list("/aliases", options.query(domain)).await?;
+                let items = client.list("/aliases", options.query(domain))?;
                 context.output.list(&items, &COLUMNS)
             }
             AliasCommand::Change { address, to, add, remove, options } => {
@@ -108,11 +108,11 @@ impl AliasCommand {
                 let destinations = (!to.is_empty()).then_some(to);
                 let update =
                     wire::AliasUpdate { destinations, add, remove, deliver_locally, bounce, everyone };
-                print(&address, client.patch(&path(&address), &update).await?)
+                print(&address, client.patch(&path(&address), &update)?)
             }
-            AliasCommand::Test { address } => crate::routing::test(context, &mut client, address).await,
+            AliasCommand::Test { address } => crate::routing::test(context, &mut client, address),
             AliasCommand::Delete { address } => {
-                let response: wire::Empty = client.delete(&path(&address)).await?;
+                let response: wire::Empty = client.delete(&path(&address))?;
                 context.output.done(&response, &format!("alias {address} deleted"))
             }
         }

@@ -50,8 +50,8 @@ const COLUMNS: [Column<wire::AuditEntry>; 6] = [
 ];
 
 impl AuditArguments {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let mut query = wire::AuditQuery {
             domain: self.domain,
             actor: self.actor.unwrap_or_default(),
@@ -63,7 +63,7 @@ impl AuditArguments {
             ..Default::default()
         };
         if self.csv {
-            let csv = client.get_bytes(&with_query("/audit/export", &query)?).await?;
+            let csv = client.get_bytes(&with_query("/audit/export", &query)?)?;
             return Ok(std::io::Write::write_all(&mut std::io::stdout(), &csv)?);
         }
         let path = self
@@ -73,7 +73,7 @@ impl AuditArguments {
         let mut items: Vec<wire::AuditEntry> = Vec::new();
         while items.len() < limit {
             query.limit = Some(PAGE.min(limit - items.len()));
-            let page: wire::Page<wire::AuditEntry> = client.get(&with_query(&path, &query)?).await?;
+            let page: wire::Page<wire::AuditEntry> = client.get(&with_query(&path, &query)?)?;
             items.extend(page.items);
             query.after = page.next;
             if query.after.is_none() {

@@ -4,7 +4,7 @@
 
 use crate::client::{Client, escape, with_query};
 use crate::output::{Column, bytes, optional, timestamp};
-use crate::{CliError, Context, block_on};
+use crate::{CliError, Context};
 use clap::{ArgGroup, Args, Subcommand};
 use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as State};
 use serde::Serialize;
@@ -211,7 +211,7 @@ impl BackupArguments {
             key_file: self.key_file.as_deref().map(absolute).transpose()?,
             no_encryption: self.no_encryption,
         };
-        let is_offline = |config: &Option<PathBuf>| config.is_some() || block_on(context.client()).is_err();
+        let is_offline = |config: &Option<PathBuf>| config.is_some() || context.client().is_err();
         let mut columns_of_messages = false;
         let outcome = match self.command {
             BackupCommand::Key { file } => offline(None, OfflineRequest::Key(file)),
@@ -221,7 +221,7 @@ impl BackupArguments {
             }
             BackupCommand::List(_) => {
                 let url = with_query("/backups", &location)?;
-                block_on(async { context.client().await?.get(&url).await }).map(BackupOutcome::List)
+                context.client()?.get(&url).map(BackupOutcome::List)
             }
             BackupCommand::Verify { backup: Choice { backup }, settings: Settings { config } } => {
                 let request = wire::BackupVerify { location, backup };
@@ -278,15 +278,13 @@ impl Restore {
 }
 
 fn job(context: &Context, path: &str, request: &impl Serialize) -> Result<BackupOutcome, CliError> {
-    block_on(async {
-        let (mut api, began): (Client, _) = (context.client().await?, Instant::now());
-        let mut job: wire::BackupJob = api.post(path, request).await?;
-        while matches!(job.state, State::Queued | State::Running) {
-            tokio::time::sleep((began.elapsed() / 20).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1)).await;
-            job = api.get(&format!("/backups/jobs/{}", escape(&job.id))).await?;
-        }
-        Ok(BackupOutcome::Job(Box::new(job)))
-    })
+    let (mut api, began): (Client, _) = (context.client()?, Instant::now());
+    let mut job: wire::BackupJob = api.post(path, request)?;
+    while matches!(job.state, State::Queued | State::Running) {
+        std::thread::sleep((began.elapsed() / 20).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1));
+        job = api.get(&format!("/backups/jobs/{}", escape(&job.id)))?;
+    }
+    Ok(BackupOutcome::Job(Box::new(job)))
 }
 
 fn print_list(context: &Context, list: &wire::BackupList) -> Result<(), CliError> {

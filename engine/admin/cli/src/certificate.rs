@@ -82,21 +82,19 @@ fn state(certificate: &wire::Certificate) -> &'static str {
 }
 
 impl CertificateCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut api = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client()?;
         match self {
-            CertificateCommand::List { domain } => {
-                context.output.list(&list(&mut api, domain).await?, &COLUMNS)
-            }
-            CertificateCommand::Request(order) => order.run(context, &mut api, false).await,
-            CertificateCommand::Renew(order) => order.run(context, &mut api, true).await,
+            CertificateCommand::List { domain } => context.output.list(&list(&mut api, domain)?, &COLUMNS),
+            CertificateCommand::Request(order) => order.run(context, &mut api, false),
+            CertificateCommand::Renew(order) => order.run(context, &mut api, true),
             CertificateCommand::Import { chain, key } => {
                 let new = wire::NewCertificate { chain: read(&chain)?, key: read(&key)? };
-                let page: wire::Page<wire::Certificate> = api.post("/certificates", &new).await?;
+                let page: wire::Page<wire::Certificate> = api.post("/certificates", &new)?;
                 context.output.list(&page.items, &COLUMNS)
             }
             CertificateCommand::Delete { name } => {
-                let result: wire::Empty = api.delete(&format!("/certificates/{}", escape(&name))).await?;
+                let result: wire::Empty = api.delete(&format!("/certificates/{}", escape(&name)))?;
                 context.output.done(&result, &format!("the certificate of {name} was deleted"))
             }
         }
@@ -104,13 +102,13 @@ impl CertificateCommand {
 }
 
 impl Order {
-    async fn run(self, context: &Context, api: &mut Client, renew: bool) -> Result<(), CliError> {
+    fn run(self, context: &Context, api: &mut Client, renew: bool) -> Result<(), CliError> {
         let request = wire::CertificateRequest { name: self.name, renew };
-        let page: wire::Page<wire::Certificate> = api.post("/certificate-requests", &request).await?;
+        let page: wire::Page<wire::Certificate> = api.post("/certificate-requests", &request)?;
         let (mut items, started) = (page.items, Instant::now());
         while self.wait && items.iter().any(|item| item.requested) && started.elapsed() < WAIT_TIMEOUT {
-            tokio::time::sleep(POLL_INTERVAL).await;
-            let mut current = list(api, None).await?;
+            std::thread::sleep(POLL_INTERVAL);
+            let mut current = list(api, None)?;
             current.retain(|entry| items.iter().any(|item| item.id == entry.id));
             items = current;
         }
@@ -128,8 +126,8 @@ impl Order {
     }
 }
 
-async fn list(api: &mut Client, domain: Option<String>) -> Result<Vec<wire::Certificate>, CliError> {
-    api.list("/certificates", wire::ListQuery { domain, ..Default::default() }).await
+fn list(api: &mut Client, domain: Option<String>) -> Result<Vec<wire::Certificate>, CliError> {
+    api.list("/certificates", wire::ListQuery { domain, ..Default::default() })
 }
 
 fn read(path: &Path) -> Result<String, CliError> {

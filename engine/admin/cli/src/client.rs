@@ -1,4 +1,6 @@
 //! A typed HTTP client for the control socket. All paths are relative to `/api/v1`.
+//!
+//! Calls block, so that no command is a future. Only encoding and decoding are generic.
 
 use crate::CliError;
 use bytes::Bytes;
@@ -15,6 +17,7 @@ use serde::de::DeserializeOwned;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use tokio::net::UnixStream;
+use tokio::runtime::{Builder, Runtime};
 
 /// The maximum size of a response.
 const RESPONSE_MAX_BYTES: usize = 256 * 1024 * 1024;
@@ -27,13 +30,17 @@ const JSON: &str = "application/json";
 pub(crate) struct Client {
     data: PathBuf,
     sender: SendRequest<Full<Bytes>>,
+    /// Its thread watches the connection between calls too, and so notices when the server closes it.
+    runtime: Runtime,
 }
 
 impl Client {
     /// Connects to the server that runs on the data directory.
-    pub(crate) async fn connect(data: &Path) -> Result<Client, CliError> {
-        let sender = Self::open(data).await?;
-        Ok(Client { data: data.to_owned(), sender })
+    pub(crate) fn connect(data: &Path) -> Result<Client, CliError> {
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_io().build();
+        let runtime = runtime.map_err(CliError::Runtime)?;
+        let sender = runtime.block_on(Self::open(data))?;
+        Ok(Client { data: data.to_owned(), sender, runtime })
     }
 
     async fn open(data: &Path) -> Result<SendRequest<Full<Bytes>>, CliError> {
@@ -45,49 +52,45 @@ impl Client {
         Ok(sender)
     }
 
-    pub(crate) async fn get<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
-        self.call(Method::GET, path).await
+    pub(crate) fn get<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
+        self.call(Method::GET, path)
     }
 
-    pub(crate) async fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
-        self.call(Method::DELETE, path).await
+    pub(crate) fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
+        self.call(Method::DELETE, path)
     }
 
-    pub(crate) async fn post<T: DeserializeOwned>(
+    pub(crate) fn post<T: DeserializeOwned>(
         &mut self,
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, CliError> {
-        self.send(Method::POST, path, JSON, to_json(body)?).await
+        self.send(Method::POST, path, JSON, to_json(body)?)
     }
 
-    pub(crate) async fn put<T: DeserializeOwned>(
+    pub(crate) fn put<T: DeserializeOwned>(
         &mut self,
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, CliError> {
-        self.send(Method::PUT, path, JSON, to_json(body)?).await
+        self.send(Method::PUT, path, JSON, to_json(body)?)
     }
 
-    pub(crate) async fn patch<T: DeserializeOwned>(
+    pub(crate) fn patch<T: DeserializeOwned>(
         &mut self,
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, CliError> {
-        self.send(Method::PATCH, path, JSON, to_json(body)?).await
+        self.send(Method::PATCH, path, JSON, to_json(body)?)
     }
 
     /// Sends a request without a body.
-    pub(crate) async fn call<T: DeserializeOwned>(
-        &mut self,
-        method: Method,
-        path: &str,
-    ) -> Result<T, CliError> {
-        self.send(method, path, "application/octet-stream", Bytes::new()).await
+    pub(crate) fn call<T: DeserializeOwned>(&mut self, method: Method, path: &str) -> Result<T, CliError> {
+        self.send(method, path, "application/octet-stream", Bytes::new())
     }
 
     /// Fetches all pages of a list.
-    pub(crate) async fn list<T: DeserializeOwned>(
+    pub(crate) fn list<T: DeserializeOwned>(
         &mut self,
         path: &str,
         mut query: wire::ListQuery,
@@ -95,7 +98,7 @@ impl Client {
         query.limit = Some(PAGE);
         let mut items = Vec::new();
         loop {
-            let page: wire::Page<T> = self.get(&with_query(path, &query)?).await?;
+            let page: wire::Page<T> = self.get(&with_query(path, &query)?)?;
             items.extend(page.items);
             query.after = page.next;
             if query.after.is_none() {
@@ -106,30 +109,30 @@ impl Client {
 
     /// Sends a request with an arbitrary body, reconnecting first if the server closed the
     /// connection.
-    pub(crate) async fn send<T: DeserializeOwned>(
+    pub(crate) fn send<T: DeserializeOwned>(
         &mut self,
         method: Method,
         path: &str,
         content_type: &str,
         body: Bytes,
     ) -> Result<T, CliError> {
-        let bytes = self.exchange(method, path, content_type, body).await?;
+        let bytes = self.exchange(method, path, content_type, body)?;
         serde_json::from_slice(&bytes).map_err(|_| CliError::InvalidResponse)
     }
 
     /// Fetches a response that is not JSON.
-    pub(crate) async fn get_bytes(&mut self, path: &str) -> Result<Bytes, CliError> {
-        self.exchange(Method::GET, path, JSON, Bytes::new()).await
+    pub(crate) fn get_bytes(&mut self, path: &str) -> Result<Bytes, CliError> {
+        self.exchange(Method::GET, path, JSON, Bytes::new())
     }
 
     /// Writes a response of any size to `out`, and returns its size in bytes.
-    pub(crate) async fn download(&mut self, path: &str, out: &mut impl Write) -> Result<u64, CliError> {
-        let response = self.begin(Method::GET, path, JSON, Bytes::new()).await?;
+    pub(crate) fn download(&mut self, path: &str, out: &mut dyn Write) -> Result<u64, CliError> {
+        let response = self.begin(Method::GET, path, JSON, Bytes::new())?;
         if !response.status().is_success() {
-            return Self::collect(response).await.and(Err(CliError::InvalidResponse));
+            return self.collect(response).and(Err(CliError::InvalidResponse));
         }
         let (mut body, mut size) = (response.into_body(), 0);
-        while let Some(frame) = body.frame().await {
+        while let Some(frame) = self.runtime.block_on(body.frame()) {
             if let Some(bytes) = frame.map_err(CliError::Connection)?.data_ref() {
                 out.write_all(bytes)?;
                 size += bytes.len() as u64;
@@ -138,17 +141,18 @@ impl Client {
         Ok(out.flush().map(|()| size)?)
     }
 
-    async fn exchange(
+    fn exchange(
         &mut self,
         method: Method,
         path: &str,
         content_type: &str,
         body: Bytes,
     ) -> Result<Bytes, CliError> {
-        Self::collect(self.begin(method, path, content_type, body).await?).await
+        let response = self.begin(method, path, content_type, body)?;
+        self.collect(response)
     }
 
-    async fn begin(
+    fn begin(
         &mut self,
         method: Method,
         path: &str,
@@ -156,7 +160,7 @@ impl Client {
         body: Bytes,
     ) -> Result<Response<Incoming>, CliError> {
         if self.sender.is_closed() {
-            self.sender = Self::open(&self.data).await?;
+            self.sender = self.runtime.block_on(Self::open(&self.data))?;
         }
         let request = Request::builder()
             .method(method)
@@ -165,18 +169,19 @@ impl Client {
             .header("content-type", content_type)
             .body(Full::new(body))
             .map_err(|error| CliError::argument("cannot build the request", error))?;
-        self.sender.ready().await.map_err(CliError::Connection)?;
-        self.sender.send_request(request).await.map_err(CliError::Connection)
+        self.runtime.block_on(self.sender.ready()).map_err(CliError::Connection)?;
+        self.runtime.block_on(self.sender.send_request(request)).map_err(CliError::Connection)
     }
 
-    async fn collect(response: Response<Incoming>) -> Result<Bytes, CliError> {
+    fn collect(&self, response: Response<Incoming>) -> Result<Bytes, CliError> {
         let status = response.status();
         let body = Limited::new(response.into_body(), RESPONSE_MAX_BYTES);
-        let collected = body.collect().await.map_err(|error| match error.downcast::<hyper::Error>() {
-            Ok(error) => CliError::Connection(*error),
-            // The response exceeds the size limit.
-            Err(_) => CliError::InvalidResponse,
-        });
+        let collected =
+            self.runtime.block_on(body.collect()).map_err(|error| match error.downcast::<hyper::Error>() {
+                Ok(error) => CliError::Connection(*error),
+                // The response exceeds the size limit.
+                Err(_) => CliError::InvalidResponse,
+            });
         let bytes = collected?.to_bytes();
         if status.is_success() {
             return Ok(bytes);

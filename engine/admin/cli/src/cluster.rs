@@ -2,7 +2,7 @@
 
 use crate::client::Client;
 use crate::output::{Column, joined, optional, print_json, yes_no};
-use crate::{CliError, Context, block_on, migration, units};
+use crate::{CliError, Context, migration, units};
 use clap::Subcommand;
 use estafette_api_types as wire;
 use hyper::Method;
@@ -121,53 +121,49 @@ impl ClusterCommand {
     /// # Errors
     /// Fails if the server is unreachable or rejects a request, or if `compare` finds differences.
     pub fn run(self, context: &Context, was_removed: fn(&Path) -> bool) -> Result<(), CliError> {
-        block_on(async {
-            let client = &mut context.client().await?;
-            match self {
-                ClusterCommand::Init => {
-                    let _: wire::NodeRef = client.call(Method::POST, "/cluster").await?;
-                    token(context, client, wire::NewJoinToken::default()).await
-                }
-                ClusterCommand::Token { valid, zone } => {
-                    token(context, client, wire::NewJoinToken { valid_ms: Some(valid), zone }).await
-                }
-                ClusterCommand::Status => status(context, client).await,
-                ClusterCommand::Activity => crate::activity::nodes(context, client).await,
-                ClusterCommand::Compare => compare(context, client).await,
-                ClusterCommand::Leave { node, no_wait } => {
-                    leave(context, client, node, no_wait, was_removed).await
-                }
-                ClusterCommand::Migrate { account, abort: true, .. } => {
-                    migration::abort(context, client, &account).await
-                }
-                ClusterCommand::Migrate { account, to, no_wait, .. } => {
-                    migration::start(context, client, wire::NewMigration { account, to }, no_wait).await
-                }
-                ClusterCommand::Rebalance { dry_run, without } => {
-                    migration::rebalance(context, client, wire::RebalanceRequest { dry_run, without }).await
-                }
-                ClusterCommand::Set { replicas, replace_after, migration_rate, auto_rebalance } => {
-                    let update = wire::ClusterUpdate {
-                        replicas,
-                        replace_after_ms: replace_after,
-                        migration_rate_kib: migration_rate,
-                        auto_rebalance,
-                    };
-                    let response: wire::Empty = client.patch("/cluster", &update).await?;
-                    context.output.done(&response, "cluster settings changed")
-                }
+        let client = &mut context.client()?;
+        match self {
+            ClusterCommand::Init => {
+                let _: wire::NodeRef = client.call(Method::POST, "/cluster")?;
+                token(context, client, wire::NewJoinToken::default())
             }
-        })
+            ClusterCommand::Token { valid, zone } => {
+                token(context, client, wire::NewJoinToken { valid_ms: Some(valid), zone })
+            }
+            ClusterCommand::Status => status(context, client),
+            ClusterCommand::Activity => crate::activity::nodes(context, client),
+            ClusterCommand::Compare => compare(context, client),
+            ClusterCommand::Leave { node, no_wait } => leave(context, client, node, no_wait, was_removed),
+            ClusterCommand::Migrate { account, abort: true, .. } => {
+                migration::abort(context, client, &account)
+            }
+            ClusterCommand::Migrate { account, to, no_wait, .. } => {
+                migration::start(context, client, wire::NewMigration { account, to }, no_wait)
+            }
+            ClusterCommand::Rebalance { dry_run, without } => {
+                migration::rebalance(context, client, wire::RebalanceRequest { dry_run, without })
+            }
+            ClusterCommand::Set { replicas, replace_after, migration_rate, auto_rebalance } => {
+                let update = wire::ClusterUpdate {
+                    replicas,
+                    replace_after_ms: replace_after,
+                    migration_rate_kib: migration_rate,
+                    auto_rebalance,
+                };
+                let response: wire::Empty = client.patch("/cluster", &update)?;
+                context.output.done(&response, "cluster settings changed")
+            }
+        }
     }
 }
 
-async fn token(context: &Context, client: &mut Client, body: wire::NewJoinToken) -> Result<(), CliError> {
-    let token: wire::JoinToken = client.post("/cluster/tokens", &body).await?;
+fn token(context: &Context, client: &mut Client, body: wire::NewJoinToken) -> Result<(), CliError> {
+    let token: wire::JoinToken = client.post("/cluster/tokens", &body)?;
     context.output.done(&token, &token.token)
 }
 
-async fn compare(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let wire::Comparison { groups } = client.get("/cluster/comparison").await?;
+fn compare(context: &Context, client: &mut Client) -> Result<(), CliError> {
+    let wire::Comparison { groups } = client.get("/cluster/comparison")?;
     context.output.list(&groups, &COMPARISONS)?;
     match groups.iter().filter(|group| group.verdict == "different").count() {
         0 => Ok(()),
@@ -175,8 +171,8 @@ async fn compare(context: &Context, client: &mut Client) -> Result<(), CliError>
     }
 }
 
-async fn status(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let status: wire::ClusterStatus = client.get("/cluster").await?;
+fn status(context: &Context, client: &mut Client) -> Result<(), CliError> {
+    let status: wire::ClusterStatus = client.get("/cluster")?;
     if context.output.is_json() {
         return print_json(&status);
     }
@@ -217,26 +213,26 @@ const NODES_SAFE_MIN: usize = 3;
 const TOO_FEW: &str =
     ". Fewer than three nodes remain: until another joins, the loss of one node means loss of quorum";
 
-async fn leave(
+fn leave(
     context: &Context,
     client: &mut Client,
     node: Option<u64>,
     no_wait: bool,
     was_removed: fn(&Path) -> bool,
 ) -> Result<(), CliError> {
-    let before: wire::ClusterStatus = client.get("/cluster").await?;
+    let before: wire::ClusterStatus = client.get("/cluster")?;
     let node = node.unwrap_or(before.node);
     let remaining = before.nodes.iter().filter(|other| other.id != node).count();
     let warning = if remaining < NODES_SAFE_MIN { TOO_FEW } else { "" };
     let update = wire::NodeUpdate { state: Some(wire::NodeState::Leaving), ..Default::default() };
-    let _: wire::Empty = client.patch(&format!("/cluster/nodes/{node}"), &update).await?;
+    let _: wire::Empty = client.patch(&format!("/cluster/nodes/{node}"), &update)?;
     if no_wait {
         return context.output.done(&wire::NodeRef { node }, &format!("node {node} is leaving{warning}"));
     }
     let mut reported = None;
     loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let response = client.get::<wire::ClusterStatus>("/cluster").await;
+        std::thread::sleep(POLL_INTERVAL);
+        let response = client.get::<wire::ClusterStatus>("/cluster");
         let status = if node == before.node {
             poll_of_leaving_node(response, || was_removed(&context.data))?
         } else {

@@ -172,36 +172,36 @@ const APP_PASSWORDS: [Column<wire::AppPassword>; 5] = [
 ];
 
 impl CredentialCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let output = context.output;
         match self {
             CredentialCommand::Credentials(one) => {
-                output.fields(&client.get(&format!("{}/credentials", one.path())).await?, &FIELDS)
+                output.fields(&client.get(&format!("{}/credentials", one.path()))?, &FIELDS)
             }
             CredentialCommand::MustChangePassword { account, no } => {
                 let body = wire::PasswordUpdate { must_change: !no };
-                output.fields(&client.patch(&format!("{}/password", account.path()), &body).await?, &FIELDS)
+                output.fields(&client.patch(&format!("{}/password", account.path()), &body)?, &FIELDS)
             }
             CredentialCommand::Invite { account, revoke: true, .. } => {
-                output.fields(&client.delete(&format!("{}/invitation", account.path())).await?, &FIELDS)
+                output.fields(&client.delete(&format!("{}/invitation", account.path()))?, &FIELDS)
             }
             CredentialCommand::Invite { account, to, .. } => {
                 let path = format!("{}/invitation", account.path());
-                print_link(context, &client.post(&path, &wire::NoticeRecipient { to }).await?)
+                print_link(context, &client.post(&path, &wire::NoticeRecipient { to })?)
             }
             CredentialCommand::SendSettings { account, to } => {
                 let path = format!("{}/welcome", account.path());
-                let sent: wire::NoticeRecipient = client.post(&path, &wire::NoticeRecipient { to }).await?;
+                let sent: wire::NoticeRecipient = client.post(&path, &wire::NoticeRecipient { to })?;
                 output.done(&sent, &format!("the settings are queued for {}", optional(sent.to.as_ref())))
             }
             CredentialCommand::ForgotPassword(one) => {
                 let body = wire::PasswordResetRequest { login: one.account };
-                let done: wire::Empty = client.post("/password-reset", &body).await?;
+                let done: wire::Empty = client.post("/password-reset", &body)?;
                 output.done(&done, "if the account has a recovery address, a link is sent to it")
             }
-            CredentialCommand::RecoveryAddress(command) => command.run(context, client).await,
-            CredentialCommand::SecondFactor(command) => command.run(context, client).await,
-            CredentialCommand::AppPassword(command) => command.run(context, client).await,
+            CredentialCommand::RecoveryAddress(command) => command.run(context, client),
+            CredentialCommand::SecondFactor(command) => command.run(context, client),
+            CredentialCommand::AppPassword(command) => command.run(context, client),
         }
     }
 }
@@ -221,47 +221,43 @@ fn secret_from_stdin() -> Result<String, CliError> {
 }
 
 impl RecoveryCommand {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let (account, address) = match self {
             RecoveryCommand::Set { account, address } => (account, Some(address)),
             RecoveryCommand::Remove(account) => (account, None),
             RecoveryCommand::Confirm => {
                 let token = secret_from_stdin()?.rsplit('#').next().unwrap_or_default().to_owned();
                 let path = "/single-use-links/recovery-address";
-                let done: wire::Empty = client.post(path, &wire::SingleUseToken { token }).await?;
+                let done: wire::Empty = client.post(path, &wire::SingleUseToken { token })?;
                 return context.output.done(&done, "the recovery address is confirmed");
             }
         };
         let body = wire::RecoveryAddressUpdate { address, current_password: None };
-        context
-            .output
-            .fields(&client.put(&format!("{}/recovery-address", account.path()), &body).await?, &FIELDS)
+        context.output.fields(&client.put(&format!("{}/recovery-address", account.path()), &body)?, &FIELDS)
     }
 }
 
 impl SecondFactorCommand {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let path = |one: &AccountArgument, rest: &str| format!("{}/second-factor{rest}", one.path());
         let confirmation = wire::PasswordConfirmation::default();
         let codes: wire::RecoveryCodes = match self {
             SecondFactorCommand::Secret(one) => {
-                let new: wire::SecondFactorSecret = client.call(Method::POST, &path(&one, "/secret")).await?;
+                let new: wire::SecondFactorSecret = client.call(Method::POST, &path(&one, "/secret"))?;
                 return context
                     .output
                     .fields(&new, &[("secret", |v| v.secret.clone()), ("URI", |v| v.uri.clone())]);
             }
             SecondFactorCommand::Reset(one) => {
-                return context
-                    .output
-                    .fields(&client.post(&path(&one, "/reset"), &confirmation).await?, &FIELDS);
+                return context.output.fields(&client.post(&path(&one, "/reset"), &confirmation)?, &FIELDS);
             }
             SecondFactorCommand::Enable { account, code } => {
                 let body =
                     wire::NewSecondFactor { secret: secret_from_stdin()?, code, current_password: None };
-                client.put(&path(&account, ""), &body).await?
+                client.put(&path(&account, ""), &body)?
             }
             SecondFactorCommand::RecoveryCodes(one) => {
-                client.post(&path(&one, "/recovery-codes"), &confirmation).await?
+                client.post(&path(&one, "/recovery-codes"), &confirmation)?
             }
         };
         let lines = codes.recovery_codes.join("\n");
@@ -270,23 +266,23 @@ impl SecondFactorCommand {
 }
 
 impl AppPasswordCommand {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let path = |one: &AccountArgument| format!("{}/app-passwords", one.path());
         match self {
             AppPasswordCommand::List(one) => {
-                let all: wire::Page<wire::AppPassword> = client.get(&path(&one)).await?;
+                let all: wire::Page<wire::AppPassword> = client.get(&path(&one))?;
                 context.output.list(&all.items, &APP_PASSWORDS)
             }
             AppPasswordCommand::Create { account, name, protocols } => {
                 let protocols = Some(protocols.into_iter().map(Into::into).collect());
                 let body = wire::NewAppPassword { name, protocols, current_password: None };
-                let created: wire::CreatedAppPassword = client.post(&path(&account), &body).await?;
+                let created: wire::CreatedAppPassword = client.post(&path(&account), &body)?;
                 let sentence =
                     format!("app password {} created: {}", created.app_password.id, created.password);
                 context.output.done(&created, &sentence)
             }
             AppPasswordCommand::Revoke { account, id } => {
-                let done: wire::Empty = client.delete(&format!("{}/{id}", path(&account))).await?;
+                let done: wire::Empty = client.delete(&format!("{}/{id}", path(&account)))?;
                 context.output.done(&done, &format!("app password {id} revoked"))
             }
         }
@@ -327,11 +323,11 @@ pub(super) fn onboarding_lines(result: Option<&wire::OnboardingResult>) -> Strin
 }
 
 impl PolicyArguments {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let wanted = wire::SecondFactorPolicy { roles: self.roles.into_iter().map(Into::into).collect() };
         let policy: wire::SecondFactorPolicy = match wanted.roles.is_empty() && !self.none {
-            true => client.get("/second-factor-policy").await?,
-            false => client.put("/second-factor-policy", &wanted).await?,
+            true => client.get("/second-factor-policy")?,
+            false => client.put("/second-factor-policy", &wanted)?,
         };
         context.output.fields(&policy, &[("roles", |v| joined(v.roles.iter().map(|role| role.as_str())))])
     }

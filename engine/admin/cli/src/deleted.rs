@@ -78,43 +78,43 @@ const DOMAINS: [Column<wire::DeletedDomain>; 6] = [
 ];
 
 impl DeletedCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, output) = (context.client().await?, context.output);
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let (mut client, output) = (context.client()?, context.output);
         match self {
             DeletedCommand::List { kind, domain } => {
                 let query = wire::ListQuery { domain, ..Default::default() };
                 match kind {
-                    Kind::Account => output.list(&client.list("/deleted/accounts", query).await?, &ACCOUNTS),
-                    Kind::Domain => output.list(&client.list("/deleted/domains", query).await?, &DOMAINS),
+                    Kind::Account => output.list(&client.list("/deleted/accounts", query)?, &ACCOUNTS),
+                    Kind::Domain => output.list(&client.list("/deleted/domains", query)?, &DOMAINS),
                 }
             }
             DeletedCommand::Restore { kind: Kind::Account, plan: Some(_), .. } => {
                 Err(CliError::argument("--plan", "only a domain has a plan"))
             }
             DeletedCommand::Restore { kind, name, plan } => {
-                let path = format!("{}/restore", find(&mut client, kind, &name).await?);
+                let path = format!("{}/restore", find(&mut client, kind, &name)?);
                 let restored: serde_json::Value = match kind {
-                    Kind::Account => client.call(Method::POST, &path).await?,
-                    Kind::Domain => client.post(&path, &wire::DomainRestore { plan }).await?,
+                    Kind::Account => client.call(Method::POST, &path)?,
+                    Kind::Domain => client.post(&path, &wire::DomainRestore { plan })?,
                 };
                 let noun = if matches!(kind, Kind::Account) { "account" } else { "domain" };
                 output.done(&restored, &format!("{noun} {name} restored"))
             }
             DeletedCommand::Purge { kind, name, yes } => {
-                let path = find(&mut client, kind, &name).await?;
+                let path = find(&mut client, kind, &name)?;
                 if !yes {
                     confirm::ask(&format!("{name} and all its mail would be removed"))?;
                 }
-                let deletion: wire::Deletion = client.delete(&path).await?;
+                let deletion: wire::Deletion = client.delete(&path)?;
                 output.done(&deletion, &format!("{name} purged"))
             }
             DeletedCommand::Keep { time } => {
                 let settings: wire::DeletionSettings = match time {
                     Some(time) => {
                         let keep_ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-                        client.put("/deleted/settings", &wire::DeletionSettings { keep_ms }).await?
+                        client.put("/deleted/settings", &wire::DeletionSettings { keep_ms })?
                     }
-                    None => client.get("/deleted/settings").await?,
+                    None => client.get("/deleted/settings")?,
                 };
                 let time = humantime::format_duration(Duration::from_millis(settings.keep_ms));
                 output.done(&settings, &format!("deletions can be undone for {time}"))
@@ -124,21 +124,21 @@ impl DeletedCommand {
 }
 
 /// Returns the path of the deleted account or domain that `name` means.
-async fn find(client: &mut Client, kind: Kind, name: &str) -> Result<String, CliError> {
+fn find(client: &mut Client, kind: Kind, name: &str) -> Result<String, CliError> {
     let query = wire::ListQuery { search: name.to_owned(), ..Default::default() };
     let is_named = |text: &str| text.to_lowercase() == name.to_lowercase();
     let path = if kind == Kind::Account { "/deleted/accounts" } else { "/deleted/domains" };
     let id = match (name.parse::<u64>(), kind) {
         (Ok(id), _) => Some(id),
         (Err(_), Kind::Account) => {
-            let all: Vec<wire::DeletedAccount> = client.list(path, query).await?;
+            let all: Vec<wire::DeletedAccount> = client.list(path, query)?;
             let found = all
                 .iter()
                 .find(|one| is_named(&one.username) || one.address.as_deref().is_some_and(is_named));
             found.map(|one| one.id)
         }
         (Err(_), Kind::Domain) => {
-            let all: Vec<wire::DeletedDomain> = client.list(path, query).await?;
+            let all: Vec<wire::DeletedDomain> = client.list(path, query)?;
             all.iter().find(|one| is_named(&one.name)).map(|one| one.id)
         }
     };

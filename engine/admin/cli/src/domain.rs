@@ -245,45 +245,45 @@ fn path(name: &str) -> String {
     format!("/domains/{}", escape(name))
 }
 
-async fn rename(context: &Context, client: &mut Client, old: &str, name: String) -> Result<(), CliError> {
+fn rename(context: &Context, client: &mut Client, old: &str, name: String) -> Result<(), CliError> {
     let sentence = format!("{old} is now {name}; publish the records of `estafette domain dns {name}`");
     let details: wire::DomainDetails =
-        client.post(&format!("{}/rename", path(old)), &wire::DomainRename { name }).await?;
+        client.post(&format!("{}/rename", path(old)), &wire::DomainRename { name })?;
     context.output.done(&details, &sentence)
 }
 
 impl DomainCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let suspended = |value| wire::DomainUpdate { suspended: Some(value), ..Default::default() };
         let alias_path = |name: &str, alias: &str| format!("{}/aliases/{}", path(name), escape(alias));
         let (details, sentence): (wire::DomainDetails, String) = match self {
             DomainCommand::Rename { name, new_name } => {
-                return rename(context, &mut client, &name, new_name).await;
+                return rename(context, &mut client, &name, new_name);
             }
-            DomainCommand::Create(create) => return create.run(context, &mut client).await,
-            DomainCommand::Administrator(command) => return command.run(context, &mut client).await,
-            DomainCommand::Delegate(command) => return command.run(context, &mut client).await,
+            DomainCommand::Create(create) => return create.run(context, &mut client),
+            DomainCommand::Administrator(command) => return command.run(context, &mut client),
+            DomainCommand::Delegate(command) => return command.run(context, &mut client),
             DomainCommand::Permissions { name, options } => {
-                return options.run(context, &mut client, &format!("/domains/{}", escape(&name))).await;
+                return options.run(context, &mut client, &format!("/domains/{}", escape(&name)));
             }
-            DomainCommand::Dkim(command) => return command.run(context, &mut client).await,
-            DomainCommand::Sending(sending) => return sending.run(context, &mut client).await,
-            DomainCommand::Dns(dns) => return dns.run(context, &mut client).await,
+            DomainCommand::Dkim(command) => return command.run(context, &mut client),
+            DomainCommand::Sending(sending) => return sending.run(context, &mut client),
+            DomainCommand::Dns(dns) => return dns.run(context, &mut client),
             DomainCommand::List { plan, options } => {
                 let path =
                     plan.map_or("/domains".to_owned(), |plan| format!("/domains?plan={}", escape(&plan)));
-                let items = client.list(&path, options.query(None)).await?;
+                let items = client.list(&path, options.query(None))?;
                 return context.output.list(&items, &COLUMNS);
             }
             DomainCommand::Show { name } => {
-                return context.output.fields(&client.get(&path(&name)).await?, &FIELDS);
+                return context.output.fields(&client.get(&path(&name))?, &FIELDS);
             }
             DomainCommand::Warnings { name } => {
-                return crate::routing::warnings(context, &mut client, &name).await;
+                return crate::routing::warnings(context, &mut client, &name);
             }
             DomainCommand::Delete { name, confirm, purge } => {
-                return delete(context, &mut client, &name, confirm, purge).await;
+                return delete(context, &mut client, &name, confirm, purge);
             }
             DomainCommand::Change(change) => {
                 let update = wire::DomainUpdate {
@@ -296,28 +296,28 @@ impl DomainCommand {
                     manager_host: change.manager_host.map(|host| (!host.is_empty()).then_some(host)),
                     address_book: change.address_book,
                 };
-                (client.patch(&path(&change.name), &update).await?, format!("{} changed", change.name))
+                (client.patch(&path(&change.name), &update)?, format!("{} changed", change.name))
             }
             DomainCommand::Suspend { name } => {
-                (client.patch(&path(&name), &suspended(true)).await?, format!("{name} suspended"))
+                (client.patch(&path(&name), &suspended(true))?, format!("{name} suspended"))
             }
             DomainCommand::Resume { name } => {
-                (client.patch(&path(&name), &suspended(false)).await?, format!("{name} resumed"))
+                (client.patch(&path(&name), &suspended(false))?, format!("{name} resumed"))
             }
             DomainCommand::Alias(DomainAliasCommand::Add { name, alias }) => (
-                client.call(Method::PUT, &alias_path(&name, &alias)).await?,
+                client.call(Method::PUT, &alias_path(&name, &alias))?,
                 format!("{alias} is now an alias of {name}"),
             ),
             DomainCommand::Alias(DomainAliasCommand::Remove { name, alias }) => (
-                client.delete(&alias_path(&name, &alias)).await?,
+                client.delete(&alias_path(&name, &alias))?,
                 format!("{alias} is no longer an alias of {name}"),
             ),
             DomainCommand::CatchAll { name, to, none: _ } => {
                 let path = format!("{}/catch-all", path(&name));
                 let sentence = format!("catch-all of {name}: {}", to.as_deref().unwrap_or("none"));
                 match to {
-                    Some(to) => (client.put(&path, &wire::CatchAll { to }).await?, sentence),
-                    None => (client.delete(&path).await?, sentence),
+                    Some(to) => (client.put(&path, &wire::CatchAll { to })?, sentence),
+                    None => (client.delete(&path)?, sentence),
                 }
             }
         };
@@ -326,7 +326,7 @@ impl DomainCommand {
 }
 
 impl Create {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let new_administrator = wire::NewAdministrator {
             local: self.administrator_address,
             real_name: self.administrator_name,
@@ -346,7 +346,7 @@ impl Create {
             onboarding: self.onboarding.body(),
             administrator: self.administrator,
         };
-        let created: wire::CreatedDomain = client.post("/domains", &body).await?;
+        let created: wire::CreatedDomain = client.post("/domains", &body)?;
         let wire::Credentials { username, password } = &created.administrator;
         let (name, password) = (&body.name, with_password(password.as_deref()));
         let more = onboarding_lines(created.onboarding.as_ref());
@@ -357,18 +357,18 @@ impl Create {
     }
 }
 
-async fn delete(
+fn delete(
     context: &Context,
     client: &mut Client,
     name: &str,
     confirmed: Option<String>,
     purge: bool,
 ) -> Result<(), CliError> {
-    let wire::DomainDetails { domain, accounts, aliases, .. } = client.get(&path(name)).await?;
+    let wire::DomainDetails { domain, accounts, aliases, .. } = client.get(&path(name))?;
     let name = domain.name;
     let what = format!("the domain {name} with {accounts} accounts, all their mail, and {aliases} aliases");
     confirm::confirm(&name, &what, confirmed)?;
     let path = with_query(&path(&name), &wire::DeleteQuery { confirm: name, purge })?;
-    let deletion: wire::Deletion = client.delete(&path).await?;
+    let deletion: wire::Deletion = client.delete(&path)?;
     context.output.done(&deletion, &crate::deleted::sentence(&deletion, &what))
 }

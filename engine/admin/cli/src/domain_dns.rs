@@ -20,12 +20,12 @@ pub struct Dns {
 }
 
 impl Dns {
-    pub(crate) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(crate) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let (output, path) = (context.output, format!("/domains/{}/dns", escape(&self.name)));
         let dns: DomainDns = if self.check {
-            client.call(Method::POST, &format!("{path}/check")).await?
+            client.call(Method::POST, &format!("{path}/check"))?
         } else {
-            client.get(&path).await?
+            client.get(&path)?
         };
         if output.is_json() {
             print_json(&dns)?;

@@ -31,21 +31,21 @@ pub struct ExportArguments {
 }
 
 impl ExportArguments {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let format = match self.format {
             Format::Maildir => wire::ExportFormat::Maildir,
             Format::Mbox => wire::ExportFormat::Mbox,
             Format::Eml => wire::ExportFormat::Eml,
         };
         let path = format!("/accounts/{}/messages/export", escape(&self.account));
-        let (path, mut client) = (with_query(&path, &wire::ExportQuery { format })?, context.client().await?);
+        let (path, mut client) = (with_query(&path, &wire::ExportQuery { format })?, context.client()?);
         if self.file.as_os_str() == "-" {
-            return client.download(&path, &mut std::io::stdout()).await.map(drop);
+            return client.download(&path, &mut std::io::stdout()).map(drop);
         }
         let failed = |source| CliError::File { path: self.file.clone(), source };
         let mut file =
             OpenOptions::new().write(true).create_new(true).mode(0o600).open(&self.file).map_err(failed)?;
-        let written = client.download(&path, &mut file).await;
+        let written = client.download(&path, &mut file);
         let written = written.and_then(|size| file.sync_all().map(|()| size).map_err(failed));
         // A part of an archive must not be taken for the whole.
         let size = written.inspect_err(|_| drop(std::fs::remove_file(&self.file)))?;

@@ -126,31 +126,31 @@ fn path(account: &str, rest: &str) -> String {
 }
 
 impl HistoryCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, output) = (context.client().await?, context.output);
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let (mut client, output) = (context.client()?, context.output);
         match self {
             HistoryCommand::Show { account } => {
-                let history: wire::MailHistory = client.get(&path(&account, "")).await?;
+                let history: wire::MailHistory = client.get(&path(&account, ""))?;
                 output.fields(&history, &EXTENT)
             }
             HistoryCommand::Mailboxes { account, at } => {
                 let path = with_query(&path(&account, "/mailboxes"), &wire::MomentQuery { at_ms: Some(at) })?;
-                let page: wire::Page<wire::PastMailbox> = client.get(&path).await?;
+                let page: wire::Page<wire::PastMailbox> = client.get(&path)?;
                 output.list(&page.items, &MAILBOXES)
             }
-            HistoryCommand::List { selection, search } => list(context, &mut client, selection, search).await,
-            HistoryCommand::Restore(restore) => restore.run(context, &mut client).await,
+            HistoryCommand::List { selection, search } => list(context, &mut client, selection, search),
+            HistoryCommand::Restore(restore) => restore.run(context, &mut client),
             HistoryCommand::Erase { account, ids, all, yes } => {
                 if !yes {
                     confirm::ask(&format!("deleted mail of {account} would be erased"))?;
                 }
-                erase(context, &mut client, &account, Some(ids).filter(|_| !all)).await
+                erase(context, &mut client, &account, Some(ids).filter(|_| !all))
             }
         }
     }
 }
 
-async fn list(
+fn list(
     context: &Context,
     client: &mut Client,
     selection: Selection,
@@ -169,7 +169,7 @@ async fn list(
     let mut pages = context.output.pages(&MESSAGES);
     loop {
         let page: wire::Page<wire::PastMessage> =
-            client.get(&with_query(&path(&account, "/messages"), &query)?).await?;
+            client.get(&with_query(&path(&account, "/messages"), &query)?)?;
         pages.print(&page.items)?;
         query.after = page.next;
         if query.after.is_none() {
@@ -179,7 +179,7 @@ async fn list(
 }
 
 impl Restore {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let Restore { selection, ids, into, only_deleted, reset_flags } = self;
         let Selection { account, at: at_ms, since: deleted_since_ms, mailbox, drafts } = selection;
         let messages = Some(ids).filter(|ids| !ids.is_empty());
@@ -196,7 +196,7 @@ impl Restore {
         };
         let mut total = wire::HistoryRestored::default();
         loop {
-            let part: wire::HistoryRestored = client.post(&path(&account, "/restore"), &body).await?;
+            let part: wire::HistoryRestored = client.post(&path(&account, "/restore"), &body)?;
             total.restored += part.restored;
             body.after = part.next;
             if body.after.is_none() {
@@ -206,17 +206,17 @@ impl Restore {
     }
 }
 
-async fn erase(
+fn erase(
     context: &Context,
     client: &mut Client,
     account: &str,
     messages: Option<Vec<String>>,
 ) -> Result<(), CliError> {
-    let details: wire::AccountDetails = client.get(&format!("/accounts/{}", escape(account))).await?;
+    let details: wire::AccountDetails = client.get(&format!("/accounts/{}", escape(account)))?;
     let body = wire::HistoryErasure { messages, confirm: details.account.username };
     let mut total = wire::HistoryErased::default();
     loop {
-        let part: wire::HistoryErased = client.post(&path(account, "/erase"), &body).await?;
+        let part: wire::HistoryErased = client.post(&path(account, "/erase"), &body)?;
         total.erased += part.erased;
         if !part.more {
             return context.output.done(&total, &format!("messages erased: {}", total.erased));

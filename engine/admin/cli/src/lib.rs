@@ -185,37 +185,35 @@ impl Command {
     /// # Errors
     /// Fails if the server is unreachable or rejects a request, or if input or output fails.
     pub fn run(self, context: &Context) -> Result<(), CliError> {
-        block_on(async {
-            match self {
-                Command::Plan(command) => command.run(context).await,
-                Command::Domain(command) => command.run(context).await,
-                Command::Account(command) => command.run(context).await,
-                Command::Alias(command) => command.run(context).await,
-                Command::Search(arguments) => arguments.run(context).await,
-                Command::Ticket(command) => command.run(context).await,
-                Command::Deleted(command) => command.run(context).await,
-                Command::Operator(command) => command.run(context).await,
-                Command::Certificate(command) => command.run(context).await,
-                Command::Mailbox(command) => command.run(context).await,
-                Command::History(command) => command.run(context).await,
-                Command::SearchIndex(command) => command.run(context).await,
-                Command::Store(command) => command.run(context).await,
-                Command::Queue(command) => command.run(context).await,
-                Command::Srs(command) => command.run(context).await,
-                Command::Report(command) => command.run(context).await,
-                Command::Sender(command) => command.run(context).await,
-                Command::Session(command) => command.run(context).await,
-                Command::Token(command) => command.run(context).await,
-                Command::LinkedAccount(command) => command.run(context).await,
-                Command::LoginBlock(command) => command.run(context).await,
-                Command::Import(command) => command.run(context).await,
-                Command::Export(arguments) => arguments.run(context).await,
-                Command::Audit(arguments) => arguments.run(context).await,
-                Command::Status => status::run(context).await,
-                Command::Stats(arguments) => arguments.run(context).await,
-                Command::Trace(arguments) => arguments.run(context).await,
-            }
-        })
+        match self {
+            Command::Plan(command) => command.run(context),
+            Command::Domain(command) => command.run(context),
+            Command::Account(command) => command.run(context),
+            Command::Alias(command) => command.run(context),
+            Command::Search(arguments) => arguments.run(context),
+            Command::Ticket(command) => command.run(context),
+            Command::Deleted(command) => command.run(context),
+            Command::Operator(command) => command.run(context),
+            Command::Certificate(command) => command.run(context),
+            Command::Mailbox(command) => command.run(context),
+            Command::History(command) => command.run(context),
+            Command::SearchIndex(command) => command.run(context),
+            Command::Store(command) => command.run(context),
+            Command::Queue(command) => command.run(context),
+            Command::Srs(command) => command.run(context),
+            Command::Report(command) => command.run(context),
+            Command::Sender(command) => command.run(context),
+            Command::Session(command) => command.run(context),
+            Command::Token(command) => command.run(context),
+            Command::LinkedAccount(command) => command.run(context),
+            Command::LoginBlock(command) => command.run(context),
+            Command::Import(command) => command.run(context),
+            Command::Export(arguments) => arguments.run(context),
+            Command::Audit(arguments) => arguments.run(context),
+            Command::Status => status::run(context),
+            Command::Stats(arguments) => arguments.run(context),
+            Command::Trace(arguments) => arguments.run(context),
+        }
     }
 }
 
@@ -243,18 +241,9 @@ impl Context {
         Ok(Context { data, output: Output::new(options.json) })
     }
 
-    async fn client(&self) -> Result<Client, CliError> {
-        Client::connect(&self.data).await
+    fn client(&self) -> Result<Client, CliError> {
+        Client::connect(&self.data)
     }
-}
-
-/// Runs a future on a new single-threaded runtime.
-///
-/// # Errors
-/// Fails if the runtime cannot be created or the future fails.
-pub fn block_on<T, E: From<CliError>>(work: impl Future<Output = Result<T, E>>) -> Result<T, E> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(CliError::Runtime)?.block_on(work)
 }
 
 /// Reads a password from the first line of standard input, if `wanted`.

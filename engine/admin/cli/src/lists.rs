@@ -64,10 +64,10 @@ const MATCHES: [Column<[String; 3]>; 3] = [
 ];
 
 impl Search {
-    pub(crate) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = Client::connect(&context.data).await?;
+    pub(crate) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = Client::connect(&context.data)?;
         let query = wire::SearchQuery { search: self.text, limit: Some(self.limit) };
-        let found: wire::SearchResults = client.get(&with_query("/search", &query)?).await?;
+        let found: wire::SearchResults = client.get(&with_query("/search", &query)?)?;
         if context.output.is_json() {
             return print_json(&found);
         }

@@ -42,14 +42,14 @@ fn account(block: &wire::LoginBlock) -> String {
 }
 
 impl LoginBlockCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut api = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client()?;
         let path = |Conditions { account, client }| {
             with_query("/login-blocks", &wire::LoginBlockQuery { account, client })
         };
         match self {
             LoginBlockCommand::List(conditions) => {
-                let page: wire::Page<wire::LoginBlock> = api.get(&path(conditions)?).await?;
+                let page: wire::Page<wire::LoginBlock> = api.get(&path(conditions)?)?;
                 context.output.list(&page.items, &COLUMNS)?;
                 if page.more {
                     context.output.line("there are more blocks; select with --account or --client")?;
@@ -57,7 +57,7 @@ impl LoginBlockCommand {
                 Ok(())
             }
             LoginBlockCommand::Lift(conditions) => {
-                let result: wire::LiftedBlocks = api.delete(&path(conditions)?).await?;
+                let result: wire::LiftedBlocks = api.delete(&path(conditions)?)?;
                 context.output.done(&result, &format!("blocks lifted: {}", result.lifted))
             }
         }

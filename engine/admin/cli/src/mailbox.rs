@@ -30,17 +30,16 @@ const COLUMNS: [Column<wire::Mailbox>; 6] = [
 ];
 
 impl MailboxCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let account = match self {
             MailboxCommand::List { account } => account,
             MailboxCommand::Largest(account) => {
-                return own_account::largest(context, &mut client, &account).await;
+                return own_account::largest(context, &mut client, &account);
             }
-            MailboxCommand::Empty(empty) => return empty.run(context, &mut client).await,
+            MailboxCommand::Empty(empty) => return empty.run(context, &mut client),
         };
-        let list: wire::MailboxList =
-            client.get(&format!("/accounts/{}/mailboxes", escape(&account))).await?;
+        let list: wire::MailboxList = client.get(&format!("/accounts/{}/mailboxes", escape(&account)))?;
         if context.output.is_json() {
             return print_json(&list);
         }

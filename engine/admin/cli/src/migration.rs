@@ -43,34 +43,34 @@ fn phase(migration: &wire::Migration) -> String {
     }
 }
 
-pub(super) async fn abort(context: &Context, client: &mut Client, account: &str) -> Result<(), CliError> {
+pub(super) fn abort(context: &Context, client: &mut Client, account: &str) -> Result<(), CliError> {
     let aborted: wire::AbortedMigration =
-        client.delete(&format!("/cluster/migrations/{}", escape(account))).await?;
+        client.delete(&format!("/cluster/migrations/{}", escape(account)))?;
     context.output.done(&aborted, &format!("{account} stays in shard {}", aborted.shard))
 }
 
 /// Starts a migration and, unless `no_wait` is set, waits until it has completed or was aborted.
-pub(super) async fn start(
+pub(super) fn start(
     context: &Context,
     client: &mut Client,
     body: wire::NewMigration,
     no_wait: bool,
 ) -> Result<(), CliError> {
-    let started: wire::StartedMigration = client.post("/cluster/migrations", &body).await?;
+    let started: wire::StartedMigration = client.post("/cluster/migrations", &body)?;
     let (account, from, to) = (&body.account, started.from, started.to);
     if no_wait {
         return context.output.done(&started, &format!("{account} is migrating from shard {from} to {to}"));
     }
     let path = format!("/accounts/{}", escape(account));
-    let id = client.get::<wire::Account>(&path).await?.id;
+    let id = client.get::<wire::Account>(&path)?.id;
     loop {
-        let status: wire::ClusterStatus = client.get("/cluster").await?;
+        let status: wire::ClusterStatus = client.get("/cluster")?;
         if !status.migrations.iter().any(|migration| migration.account == id) {
             break;
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        std::thread::sleep(POLL_INTERVAL);
     }
-    let current = client.get::<wire::Account>(&path).await?.shard;
+    let current = client.get::<wire::Account>(&path)?.shard;
     let shard = &optional(current);
     let sentence = if current == Some(to) {
         format!("{account} has migrated to shard {to}")
@@ -80,12 +80,12 @@ pub(super) async fn start(
     context.output.done(&Finished { account, shard }, &sentence)
 }
 
-pub(super) async fn rebalance(
+pub(super) fn rebalance(
     context: &Context,
     client: &mut Client,
     body: wire::RebalanceRequest,
 ) -> Result<(), CliError> {
-    let plan: wire::RebalancePlan = client.post("/cluster/rebalance", &body).await?;
+    let plan: wire::RebalancePlan = client.post("/cluster/rebalance", &body)?;
     if context.output.is_json() {
         return print_json(&plan);
     }

@@ -40,29 +40,29 @@ const COLUMNS: [Column<wire::Account>; 4] = [
 ];
 
 impl OperatorCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         match self {
             OperatorCommand::Create { username, name, password_stdin } => {
                 let password = password_from_stdin(password_stdin)?.map(Some);
                 let body = wire::NewOperator { username, real_name: name, password };
-                let created: wire::CreatedOperator = client.post("/operators", &body).await?;
+                let created: wire::CreatedOperator = client.post("/operators", &body)?;
                 let password = with_password(created.password.as_deref());
                 context
                     .output
                     .done(&created, &format!("operator {} created{password}", created.account.username))
             }
             OperatorCommand::List(options) => {
-                context.output.list(&client.list("/operators", options.query(None)).await?, &COLUMNS)
+                context.output.list(&client.list("/operators", options.query(None))?, &COLUMNS)
             }
             OperatorCommand::SetupLink => {
-                print_link(context, &client.call(hyper::Method::POST, "/setup-link").await?)
+                print_link(context, &client.call(hyper::Method::POST, "/setup-link")?)
             }
             OperatorCommand::DeleteScramVerifiers => {
-                let done: wire::Empty = client.call(hyper::Method::DELETE, "/password-verifiers").await?;
+                let done: wire::Empty = client.call(hyper::Method::DELETE, "/password-verifiers")?;
                 context.output.done(&done, "all SCRAM verifiers deleted")
             }
-            OperatorCommand::RequireSecondFactor(arguments) => arguments.run(context, &mut client).await,
+            OperatorCommand::RequireSecondFactor(arguments) => arguments.run(context, &mut client),
         }
     }
 }

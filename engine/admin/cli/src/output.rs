@@ -38,9 +38,16 @@ impl Output {
         if self.json {
             return print_json(&items);
         }
-        let header = columns.iter().map(|(name, _)| (*name).to_owned()).collect();
-        let rows = items.iter().map(|item| columns.iter().map(|(_, cell)| sanitize(&cell(item))).collect());
-        print_lines(&table(std::iter::once(header).chain(rows)))
+        let mut cells = Vec::new();
+        for (name, _) in columns {
+            cells.push((*name).to_owned());
+        }
+        for item in items {
+            for (_, cell) in columns {
+                cells.push(cell(item));
+            }
+        }
+        print_table(&cells, columns.len())
     }
 
     /// Begins a list that is printed in parts, because it may not fit into memory.
@@ -57,13 +64,9 @@ impl Output {
     pub(crate) fn cells(
         self,
         value: &impl Serialize,
-        cells: impl Iterator<Item = (&'static str, String)>,
+        mut cells: impl Iterator<Item = (&'static str, String)>,
     ) -> Result<(), CliError> {
-        if self.json {
-            return print_json(value);
-        }
-        let cells = cells.filter(|(_, text)| !text.is_empty());
-        print_lines(&table(cells.map(|(name, text)| vec![name.to_owned(), sanitize(&text)])))
+        if self.json { print_json(value) } else { print_fields(&mut cells) }
     }
 
     /// Prints `sentence`, or `value` as JSON.
@@ -98,7 +101,7 @@ impl<T: Serialize> Pages<'_, T> {
         let mut out = std::io::BufWriter::new(std::io::stdout().lock());
         for item in items {
             writeln!(out, "{}", if std::mem::take(&mut self.is_empty) { "[" } else { "," })?;
-            serde_json::to_writer_pretty(&mut out, item).map_err(std::io::Error::from)?;
+            out.write_all(&serde_json::to_vec_pretty(item).map_err(std::io::Error::from)?)?;
         }
         Ok(out.flush()?)
     }
@@ -124,9 +127,17 @@ pub fn print_error(code: &str, message: &str, json: bool) {
 /// # Errors
 /// Fails if standard output cannot be written.
 pub fn print_json(value: &impl Serialize) -> Result<(), CliError> {
-    let mut out = std::io::stdout().lock();
-    serde_json::to_writer_pretty(&mut out, value).map_err(std::io::Error::from)?;
-    Ok(writeln!(out)?)
+    print_lines(&[serde_json::to_string_pretty(value).map_err(std::io::Error::from)?])
+}
+
+/// Prints cells in rows of `width` columns.
+fn print_table(cells: &[String], width: usize) -> Result<(), CliError> {
+    print_lines(&table(cells.chunks(width.max(1)).map(|row| row.iter().map(|cell| sanitize(cell)).collect())))
+}
+
+fn print_fields(fields: &mut dyn Iterator<Item = (&'static str, String)>) -> Result<(), CliError> {
+    let shown = fields.filter(|(_, text)| !text.is_empty());
+    print_table(&shown.flat_map(|(name, text)| [name.to_owned(), text]).collect::<Vec<_>>(), 2)
 }
 
 fn print_lines(lines: &[String]) -> Result<(), CliError> {

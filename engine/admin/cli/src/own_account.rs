@@ -194,16 +194,16 @@ fn servers(settings: &wire::ClientSettings, protocol: wire::ClientProtocol) -> S
 }
 
 impl OwnAccountCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         match self {
-            Self::Preferences(preferences) => preferences.run(context, client).await,
+            Self::Preferences(preferences) => preferences.run(context, client),
             Self::Delivery(account) => {
-                context.output.fields(&client.get(&format!("{}/delivery", account.path())).await?, &DELIVERY)
+                context.output.fields(&client.get(&format!("{}/delivery", account.path()))?, &DELIVERY)
             }
-            Self::Disposable(command) => command.run(context, client).await,
-            Self::Rule(command) => command.run(context, client).await,
+            Self::Disposable(command) => command.run(context, client),
+            Self::Rule(command) => command.run(context, client),
             Self::ClientSettings(account) => {
-                let settings = client.get(&format!("{}/client-settings", account.path())).await?;
+                let settings = client.get(&format!("{}/client-settings", account.path()))?;
                 context.output.fields(&settings, &CLIENT_SETTINGS)
             }
         }
@@ -211,7 +211,7 @@ impl OwnAccountCommand {
 }
 
 impl Preferences {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let update = wire::PreferencesUpdate {
             language: self.language.map(|language| match language.as_str() {
                 "en" => Some(wire::Language::En),
@@ -226,32 +226,31 @@ impl Preferences {
             }),
         };
         let path = format!("{}/preferences", self.account.path());
-        context.output.fields(&client.patch(&path, &update).await?, &PREFERENCES)
+        context.output.fields(&client.patch(&path, &update)?, &PREFERENCES)
     }
 }
 
 impl DisposableCommand {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let path = |account: &AccountArgument| format!("{}/disposable-aliases", account.path());
         match self {
-            Self::List(account) => context
-                .output
-                .list(&client.list(&path(&account), wire::ListQuery::default()).await?, &DISPOSABLES),
+            Self::List(account) => {
+                context.output.list(&client.list(&path(&account), wire::ListQuery::default())?, &DISPOSABLES)
+            }
             Self::Create { account, name, note, expires } => {
                 let body = wire::NewDisposableAlias { name, note, expires_ms: expires };
-                let alias: wire::DisposableAlias = client.post(&path(&account), &body).await?;
+                let alias: wire::DisposableAlias = client.post(&path(&account), &body)?;
                 context.output.done(&alias, &format!("disposable alias {} created", alias.address))
             }
             Self::Change { account, address, note, expires, no_expiry, enabled } => {
                 let expires_ms = (no_expiry || expires.is_some()).then_some(expires);
                 let body = wire::DisposableAliasUpdate { note, expires_ms, enabled };
                 let alias: wire::DisposableAlias =
-                    client.patch(&format!("{}/{}", path(&account), escape(&address)), &body).await?;
+                    client.patch(&format!("{}/{}", path(&account), escape(&address)), &body)?;
                 context.output.done(&alias, &format!("disposable alias {} changed", alias.address))
             }
             Self::Delete { account, address } => {
-                let done: wire::Empty =
-                    client.delete(&format!("{}/{}", path(&account), escape(&address))).await?;
+                let done: wire::Empty = client.delete(&format!("{}/{}", path(&account), escape(&address)))?;
                 context.output.done(&done, &format!("disposable alias {address} deleted"))
             }
         }
@@ -259,18 +258,18 @@ impl DisposableCommand {
 }
 
 /// Fetches the rules, which must be in the form of a list.
-async fn rules_of(client: &mut Client, account: &AccountArgument) -> Result<wire::RulesUpdate, CliError> {
-    let wire::Rules { revision, rules, .. } = client.get(&format!("{}/rules", account.path())).await?;
+fn rules_of(client: &mut Client, account: &AccountArgument) -> Result<wire::RulesUpdate, CliError> {
+    let wire::Rules { revision, rules, .. } = client.get(&format!("{}/rules", account.path()))?;
     let hand_written =
         || CliError::argument("the rules", "the script is hand-written; see `account sieve-script`");
     Ok(wire::RulesUpdate { revision, rules: rules.ok_or_else(hand_written)? })
 }
 
 impl RuleCommand {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         match self {
             Self::List(account) => {
-                let list = rules_of(client, &account).await?;
+                let list = rules_of(client, &account)?;
                 if context.output.is_json() {
                     print_json(&list)
                 } else {
@@ -280,23 +279,21 @@ impl RuleCommand {
             Self::Set { account, file } => {
                 let body: wire::RulesUpdate = serde_json::from_slice(&read(&file)?)
                     .map_err(|error| CliError::argument("the file", error))?;
-                let rules: wire::Rules = client.put(&format!("{}/rules", account.path()), &body).await?;
+                let rules: wire::Rules = client.put(&format!("{}/rules", account.path()), &body)?;
                 let is_unused = rules.script.is_some() && rules.active_script.as_deref() != Some("rules");
                 let note = if is_unused { ", but the script `rules` is not the active one" } else { "" };
                 context.output.done(&rules, &format!("rules of {} saved{note}", account.account))
             }
             Self::Previous(account) => {
-                let rules: wire::Rules = client.get(&format!("{}/rules", account.path())).await?;
+                let rules: wire::Rules = client.get(&format!("{}/rules", account.path()))?;
                 if context.output.is_json() {
                     return print_json(&wire::SieveScript { script: rules.previous });
                 }
                 rules.previous.unwrap_or_default().lines().try_for_each(|line| context.output.line(line))
             }
-            Self::Preview(run) => {
-                context.output.list(&run.complete(client, "preview").await?.items, &MESSAGES)
-            }
+            Self::Preview(run) => context.output.list(&run.complete(client, "preview")?.items, &MESSAGES),
             Self::Apply(run) => {
-                let total = run.complete(client, "apply").await?;
+                let total = run.complete(client, "apply")?;
                 let wire::RuleRunResult { matched, examined, skipped, .. } = total;
                 let sentence = format!("rule applied to {matched} of {examined} messages; {skipped} skipped");
                 context.output.done(&total, &sentence)
@@ -307,16 +304,15 @@ impl RuleCommand {
 
 impl RuleRun {
     /// Follows the cursor to the oldest message, and adds up the results.
-    async fn complete(self, client: &mut Client, operation: &str) -> Result<wire::RuleRunResult, CliError> {
-        let rule =
-            rules_of(client, &self.account).await?.rules.into_iter().find(|rule| rule.name == self.name);
+    fn complete(self, client: &mut Client, operation: &str) -> Result<wire::RuleRunResult, CliError> {
+        let rule = rules_of(client, &self.account)?.rules.into_iter().find(|rule| rule.name == self.name);
         let rule =
             rule.ok_or_else(|| CliError::argument("the rule", format!("none is named '{}'", self.name)))?;
         let path = format!("{}/rules/{operation}", self.account.path());
         let mut body = wire::RuleRun { rule, mailbox: self.mailbox, after: None };
         let mut total = wire::RuleRunResult::default();
         loop {
-            let part: wire::RuleRunResult = client.post(&path, &body).await?;
+            let part: wire::RuleRunResult = client.post(&path, &body)?;
             total.items.extend(part.items);
             total.examined += part.examined;
             total.matched += part.matched;
@@ -330,12 +326,12 @@ impl RuleRun {
 }
 
 /// Prints the largest messages of an account.
-pub(super) async fn largest(
+pub(super) fn largest(
     context: &Context,
     client: &mut Client,
     account: &AccountArgument,
 ) -> Result<(), CliError> {
-    let largest: wire::LargestMessages = client.get(&format!("{}/storage/largest", account.path())).await?;
+    let largest: wire::LargestMessages = client.get(&format!("{}/storage/largest", account.path()))?;
     if context.output.is_json() {
         return print_json(&largest);
     }
@@ -348,12 +344,12 @@ pub(super) async fn largest(
 }
 
 impl Empty {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let (target, confirm) = match self.target {
             EmptyTarget::Trash => (wire::EmptyTarget::Trash, String::new()),
             EmptyTarget::Junk => (wire::EmptyTarget::Junk, String::new()),
             EmptyTarget::All => {
-                let details: wire::AccountDetails = client.get(&self.account.path()).await?;
+                let details: wire::AccountDetails = client.get(&self.account.path())?;
                 let username = details.account.username;
                 confirm::confirm(&username, &format!("all mail of {username}"), self.confirm)?;
                 (wire::EmptyTarget::All, username)
@@ -363,7 +359,7 @@ impl Empty {
             (format!("{}/storage/empty", self.account.path()), wire::EmptyMailboxes { target, confirm });
         let mut total = wire::EmptiedMailboxes { deleted: 0, more: true };
         while total.more {
-            let part: wire::EmptiedMailboxes = client.post(&path, &body).await?;
+            let part: wire::EmptiedMailboxes = client.post(&path, &body)?;
             total = wire::EmptiedMailboxes { deleted: total.deleted + part.deleted, more: part.more };
         }
         context.output.done(&total, &format!("{} messages deleted", total.deleted))

@@ -68,8 +68,8 @@ const COLUMNS: [Column<wire::Plan>; 7] = [
 ];
 
 impl PlanCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let path = |name: &str| format!("/plans/{}", escape(name));
         match self {
             PlanCommand::Create { name, limits } => {
@@ -81,11 +81,11 @@ impl PlanCommand {
                     aliases: limits.aliases.and_then(|limit| limit.0),
                     overcommit: limits.overcommit.unwrap_or(false),
                 };
-                let plan: wire::Plan = client.post("/plans", &body).await?;
+                let plan: wire::Plan = client.post("/plans", &body)?;
                 context.output.done(&plan, &format!("plan {} created", body.name))
             }
             PlanCommand::List(options) => {
-                let plans = client.list("/plans", options.query(None)).await?;
+                let plans = client.list("/plans", options.query(None))?;
                 context.output.list(&plans, &COLUMNS)
             }
             PlanCommand::Change { name, rename, limits } => {
@@ -97,11 +97,11 @@ impl PlanCommand {
                     aliases: limits.aliases.map(|limit| limit.0),
                     overcommit: limits.overcommit,
                 };
-                let plan: wire::Plan = client.patch(&path(&name), &update).await?;
+                let plan: wire::Plan = client.patch(&path(&name), &update)?;
                 context.output.done(&plan, &format!("plan {} changed", plan.name))
             }
             PlanCommand::Delete { name } => {
-                let response: wire::Empty = client.delete(&path(&name)).await?;
+                let response: wire::Empty = client.delete(&path(&name))?;
                 context.output.done(&response, &format!("plan {name} deleted"))
             }
         }

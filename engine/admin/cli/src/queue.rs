@@ -191,20 +191,20 @@ pub(crate) fn require_all_shards(missing: impl IntoIterator<Item = u32>) -> Resu
 }
 
 impl QueueCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let client = &mut context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let client = &mut context.client()?;
         let (action, is_confirmed) = match self {
             QueueCommand::List { conditions, search, sort, reverse } => {
                 let order = reverse.then_some(wire::Order::Desc);
                 let query = wire::QueueQuery { search, sort, order, ..wire::QueueQuery::default() };
-                return list(context, client, conditions, query).await;
+                return list(context, client, conditions, query);
             }
-            QueueCommand::Summary => return crate::activity::queue(context, client).await,
-            QueueCommand::Destinations => return crate::shaping::list(context).await,
+            QueueCommand::Summary => return crate::activity::queue(context, client),
+            QueueCommand::Destinations => return crate::shaping::list(context),
             QueueCommand::Resume { destination } => {
-                return crate::shaping::resume(context, &destination).await;
+                return crate::shaping::resume(context, &destination);
             }
-            QueueCommand::Show { id } => return show(context, client, id).await,
+            QueueCommand::Show { id } => return show(context, client, id),
             QueueCommand::Hold { selection, reason } => {
                 (wire::QueueAction { reason, ..selection.action(Kind::Hold) }, true)
             }
@@ -223,13 +223,13 @@ impl QueueCommand {
             }
         };
         if !is_confirmed && !action.dry_run && action.id.is_none() {
-            let counted = perform(client, wire::QueueAction { dry_run: true, ..action.clone() }).await?;
+            let counted = perform(client, wire::QueueAction { dry_run: true, ..action.clone() })?;
             if counted.matched == 0 {
                 return report(context, &action, counted);
             }
             confirm::ask(&format!("{} would be {}", messages(counted.matched), participle(action.action)))?;
         }
-        report(context, &action, perform(client, action.clone()).await?)
+        report(context, &action, perform(client, action.clone())?)
     }
 }
 
@@ -263,13 +263,10 @@ fn participle(kind: Kind) -> &'static str {
 }
 
 /// Repeats an action until it has covered the queue, and sums the results.
-async fn perform(
-    client: &mut Client,
-    mut action: wire::QueueAction,
-) -> Result<wire::QueueActionResult, CliError> {
+fn perform(client: &mut Client, mut action: wire::QueueAction) -> Result<wire::QueueActionResult, CliError> {
     let mut sum = wire::QueueActionResult::default();
     loop {
-        let part: wire::QueueActionResult = client.post("/queue/actions", &action).await?;
+        let part: wire::QueueActionResult = client.post("/queue/actions", &action)?;
         sum.matched += part.matched;
         sum.changed += part.changed;
         sum.skipped += part.skipped;
@@ -300,7 +297,7 @@ fn report(
     require_all_shards(result.missing_shards)
 }
 
-async fn list(
+fn list(
     context: &Context,
     client: &mut Client,
     conditions: Conditions,
@@ -312,7 +309,7 @@ async fn list(
     let (mut pages, mut missing) = (context.output.pages(&COLUMNS), Vec::new());
     let (mut count, mut held, mut size) = (0, 0, 0);
     loop {
-        let page: wire::QueuePage = client.get(&with_query("/queue", &query)?).await?;
+        let page: wire::QueuePage = client.get(&with_query("/queue", &query)?)?;
         pages.print(&page.items)?;
         count += page.items.len() as u64;
         held += page.items.iter().filter(|entry| entry.hold.is_some()).count();
@@ -328,9 +325,9 @@ async fn list(
     require_all_shards(missing)
 }
 
-async fn show(context: &Context, client: &mut Client, id: String) -> Result<(), CliError> {
+fn show(context: &Context, client: &mut Client, id: String) -> Result<(), CliError> {
     let output = context.output;
-    let entry: wire::QueueEntry = client.get(&format!("/queue/{}", escape(&id))).await?;
+    let entry: wire::QueueEntry = client.get(&format!("/queue/{}", escape(&id)))?;
     output.fields(&entry, &FIELDS)?;
     if output.is_json() {
         return Ok(());
@@ -346,7 +343,7 @@ async fn show(context: &Context, client: &mut Client, id: String) -> Result<(), 
         return Ok(());
     }
     let query = wire::QueueQuery { id: Some(id), ..wire::QueueQuery::default() };
-    let all: wire::QueuePage = client.get(&with_query("/queue", &query)?).await?;
+    let all: wire::QueuePage = client.get(&with_query("/queue", &query)?)?;
     let others = joined(all.items.iter().map(|other| &other.id).filter(|other| **other != entry.id));
     if !others.is_empty() {
         output.line("")?;

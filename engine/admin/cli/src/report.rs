@@ -159,11 +159,11 @@ fn table<T: serde::Serialize>(context: &Context, rows: &[T], columns: &[Column<T
 }
 
 impl ReportCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut api, output) = (context.client().await?, context.output);
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let (mut api, output) = (context.client()?, context.output);
         match self {
             ReportCommand::List { selection, after } => {
-                let page: wire::Page<wire::ReportInfo> = api.get(&selection.path("", after)?).await?;
+                let page: wire::Page<wire::ReportInfo> = api.get(&selection.path("", after)?)?;
                 output.list(&page.items, &LIST)?;
                 match page.items.last().filter(|_| page.more) {
                     Some(last) => {
@@ -174,7 +174,7 @@ impl ReportCommand {
             }
             ReportCommand::Show { domain, id } => {
                 let path = format!("/domains/{}/reports/{}", escape(&domain), escape(&id));
-                let details: wire::ReportDetails = api.get(&path).await?;
+                let details: wire::ReportDetails = api.get(&path)?;
                 output.fields(&details, &FIELDS)?;
                 let wire::Report { dmarc_records, tls_policies, .. } = details.report;
                 table(context, &dmarc_records, &RECORDS)?;
@@ -186,7 +186,7 @@ impl ReportCommand {
                 )
             }
             ReportCommand::Summary(selection) => {
-                let summary: wire::ReportSummary = api.get(&selection.path("/summary", None)?).await?;
+                let summary: wire::ReportSummary = api.get(&selection.path("/summary", None)?)?;
                 output.done(&summary, &totals("DMARC", "messages", &summary.dmarc))?;
                 output.line(&totals("TLS", "sessions", &summary.tls))?;
                 table(context, &summary.sources, &SOURCES)?;
@@ -194,7 +194,7 @@ impl ReportCommand {
                 if summary.more { output.line("only the most frequent entries are shown") } else { Ok(()) }
             }
             ReportCommand::Send => {
-                let result: wire::SentReports = api.post("/reports/send", &wire::Empty {}).await?;
+                let result: wire::SentReports = api.post("/reports/send", &wire::Empty {})?;
                 let wire::SentReports { sent, skipped, deferred, unfinished } = result;
                 let text = format!(
                     "reports sent: {sent}; without a usable destination: {skipped}; deferred: {deferred}"

@@ -18,25 +18,24 @@ const WARNINGS: [Column<wire::DomainWarnings>; 5] = [
     ("faulty records", |v| joined(v.dns_faults.iter().map(|purpose| purpose.title()))),
 ];
 
-pub(super) async fn warnings(context: &Context, client: &mut Client, domain: &str) -> Result<(), CliError> {
+pub(super) fn warnings(context: &Context, client: &mut Client, domain: &str) -> Result<(), CliError> {
     let path = format!("/domains/{}/warnings", escape(domain));
-    let mut warnings: wire::DomainWarnings = client.get(&path).await?;
+    let mut warnings: wire::DomainWarnings = client.get(&path)?;
     for _ in 0..POLLS_MAX {
         if warnings.dns.is_some() {
             break;
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
-        warnings = client.get(&path).await?;
+        std::thread::sleep(POLL_INTERVAL);
+        warnings = client.get(&path)?;
     }
     context.output.fields(&warnings, &WARNINGS)
 }
 
-pub(super) async fn test(context: &Context, client: &mut Client, address: String) -> Result<(), CliError> {
+pub(super) fn test(context: &Context, client: &mut Client, address: String) -> Result<(), CliError> {
     let (_, domain) =
         address.rsplit_once('@').ok_or_else(|| CliError::argument("address", "it has no '@'"))?;
     let path = format!("/domains/{}/address-test", escape(domain));
-    let test: wire::AddressTest =
-        client.get(&with_query(&path, &wire::AddressTestQuery { address })?).await?;
+    let test: wire::AddressTest = client.get(&with_query(&path, &wire::AddressTestQuery { address })?)?;
     if context.output.is_json() {
         return context.output.done(&test, "");
     }

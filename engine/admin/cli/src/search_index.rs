@@ -32,17 +32,17 @@ const FIELDS: [Column<wire::SearchIndex>; 6] = [
 ];
 
 impl SearchIndexCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut api = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client()?;
         let url = |path, Selection { account }| with_query(path, &wire::SearchIndexQuery { account });
         match self {
             SearchIndexCommand::Status(selection) => {
-                let index: wire::SearchIndex = api.get(&url("/search-index", selection)?).await?;
+                let index: wire::SearchIndex = api.get(&url("/search-index", selection)?)?;
                 context.output.fields(&index, &FIELDS)
             }
             SearchIndexCommand::Rebuild(selection) => {
                 let url = url("/search-index/rebuild", selection)?;
-                let rebuild: wire::SearchIndexRebuild = api.call(Method::POST, &url).await?;
+                let rebuild: wire::SearchIndexRebuild = api.call(Method::POST, &url)?;
                 context.output.done(&rebuild, &format!("accounts queued for a rebuild: {}", rebuild.accounts))
             }
         }

@@ -36,11 +36,11 @@ impl Grant {
 }
 
 impl SendAsCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let all: wire::Page<wire::SendAsGrant> = match self {
-            SendAsCommand::List(account) => client.get(&format!("{}/send-as", account.path())).await?,
-            SendAsCommand::Add(grant) => client.call(Method::PUT, &grant.path()).await?,
-            SendAsCommand::Remove(grant) => client.delete(&grant.path()).await?,
+            SendAsCommand::List(account) => client.get(&format!("{}/send-as", account.path()))?,
+            SendAsCommand::Add(grant) => client.call(Method::PUT, &grant.path())?,
+            SendAsCommand::Remove(grant) => client.delete(&grant.path())?,
         };
         context.output.list(&all.items, &GRANTS)
     }

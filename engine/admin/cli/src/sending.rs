@@ -205,12 +205,12 @@ fn path(account: &AccountArgument) -> String {
 }
 
 impl SenderCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let (change, sentence): (wire::SenderQueueChange, _) = match self {
             SenderCommand::List { domain, held, limit } => {
                 let query = wire::SenderQuery { domain, held, limit: Some(limit) };
-                let page: wire::Page<wire::Sender> = client.get(&with_query("/senders", &query)?).await?;
+                let page: wire::Page<wire::Sender> = client.get(&with_query("/senders", &query)?)?;
                 context.output.list(&page.items, &COLUMNS)?;
                 return if page.more {
                     context.output.line("Further accounts follow; raise --limit.")
@@ -219,41 +219,40 @@ impl SenderCommand {
                 };
             }
             SenderCommand::Show(account) => {
-                return print_sender(context, &client.get(&path(&account)).await?);
+                return print_sender(context, &client.get(&path(&account))?);
             }
             SenderCommand::Limit { account, rates } => {
                 let update = wire::SenderUpdate { limits: rates.by_name(None) };
-                return print_sender(context, &client.patch(&path(&account), &update).await?);
+                return print_sender(context, &client.patch(&path(&account), &update)?);
             }
             SenderCommand::Hold { account, reason } => {
-                let change =
-                    client.put(&format!("{}/hold", path(&account)), &wire::NewHold { reason }).await?;
+                let change = client.put(&format!("{}/hold", path(&account)), &wire::NewHold { reason })?;
                 (change, format!("outgoing mail of {} is held", account.account))
             }
             SenderCommand::Release(account) => {
-                let change = client.delete(&format!("{}/hold", path(&account))).await?;
+                let change = client.delete(&format!("{}/hold", path(&account)))?;
                 (change, format!("outgoing mail of {} is released", account.account))
             }
-            SenderCommand::Purge { account, yes } => return purge(context, &mut client, &account, yes).await,
+            SenderCommand::Purge { account, yes } => return purge(context, &mut client, &account, yes),
         };
         context.output.done(&change, &sentence)?;
         require_all_shards(change.missing_shards)
     }
 }
 
-async fn purge(
+fn purge(
     context: &Context,
     client: &mut Client,
     account: &AccountArgument,
     yes: bool,
 ) -> Result<(), CliError> {
-    let wire::Sender { username, hold, .. } = client.get(&path(account)).await?;
+    let wire::Sender { username, hold, .. } = client.get(&path(account))?;
     if !yes && hold.is_some() {
         confirm::ask(&format!("all queued mail of {username} would be deleted"))?;
     }
     let query = wire::ConfirmQuery { confirm: username.clone() };
     let change: wire::SenderQueueChange =
-        client.call(Method::POST, &with_query(&format!("{}/purge", path(account)), &query)?).await?;
+        client.call(Method::POST, &with_query(&format!("{}/purge", path(account)), &query)?)?;
     let deleted = messages(change.entries);
     let sentence = format!("{deleted} deleted; the hold lasts until `estafette sender release {username}`");
     context.output.done(&change, &sentence)?;
@@ -261,7 +260,7 @@ async fn purge(
 }
 
 impl DomainSending {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let path = format!("/domains/{}/sending", escape(&self.name));
         let update = wire::DomainSendingUpdate {
             language: self.language,
@@ -271,8 +270,8 @@ impl DomainSending {
             limits: self.rates.by_name(self.max_message_size),
         };
         let sending: wire::DomainSending = match update == wire::DomainSendingUpdate::default() {
-            true => client.get(&path).await?,
-            false => client.patch(&path, &update).await?,
+            true => client.get(&path)?,
+            false => client.patch(&path, &update)?,
         };
         context.output.fields(&sending, &DOMAIN_FIELDS)?;
         print_limits(context, &sending.limits, sending.enforced)

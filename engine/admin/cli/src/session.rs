@@ -76,8 +76,8 @@ fn all_responded(unreachable: impl IntoIterator<Item = u64>) -> Result<(), CliEr
 }
 
 impl SessionCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut api = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client()?;
         match self {
             SessionCommand::List { conditions: Conditions { account, domain, client }, options } => {
                 let wire::ListQuery { search, sort, order, .. } = options.query(None);
@@ -93,7 +93,7 @@ impl SessionCommand {
                 };
                 let (mut items, mut unreachable) = (Vec::new(), BTreeSet::new());
                 loop {
-                    let page: wire::SessionPage = api.get(&with_query("/sessions", &query)?).await?;
+                    let page: wire::SessionPage = api.get(&with_query("/sessions", &query)?)?;
                     query.after = page.next;
                     items.extend(page.items);
                     unreachable.extend(page.unreachable_nodes);
@@ -103,9 +103,9 @@ impl SessionCommand {
                     }
                 }
             }
-            SessionCommand::History { account } => crate::sign_in::history(context, api, &account).await,
+            SessionCommand::History { account } => crate::sign_in::history(context, api, &account),
             SessionCommand::Single { account, single } => {
-                crate::sign_in::single_session(context, api, &account, single).await
+                crate::sign_in::single_session(context, api, &account, single)
             }
             SessionCommand::End { id, conditions: Conditions { account, domain, client } } => {
                 let path = match id {
@@ -115,7 +115,7 @@ impl SessionCommand {
                         &wire::EndSessionsQuery { account, domain, client, others: false },
                     )?,
                 };
-                let result: wire::EndedSessions = api.delete(&path).await?;
+                let result: wire::EndedSessions = api.delete(&path)?;
                 context.output.done(&result, &format!("sessions ended: {}", result.ended))?;
                 all_responded(result.unreachable_nodes)
             }

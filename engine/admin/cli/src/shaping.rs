@@ -33,8 +33,8 @@ fn state(site: &wire::QueueDestination) -> String {
     }
 }
 
-pub(super) async fn list(context: &Context) -> Result<(), CliError> {
-    let all: wire::QueueDestinations = context.client().await?.get("/queue/destinations").await?;
+pub(super) fn list(context: &Context) -> Result<(), CliError> {
+    let all: wire::QueueDestinations = context.client()?.get("/queue/destinations")?;
     context.output.list(&all.items, &COLUMNS)?;
     if all.missing_nodes.is_empty() || context.output.is_json() {
         return Ok(());
@@ -43,8 +43,8 @@ pub(super) async fn list(context: &Context) -> Result<(), CliError> {
     context.output.line(&format!("These nodes did not answer: {}", nodes.join(", ")))
 }
 
-pub(super) async fn resume(context: &Context, name: &str) -> Result<(), CliError> {
+pub(super) fn resume(context: &Context, name: &str) -> Result<(), CliError> {
     let path = format!("/queue/destinations/{}/resume", escape(name));
-    let response: wire::Empty = context.client().await?.call(Method::POST, &path).await?;
+    let response: wire::Empty = context.client()?.call(Method::POST, &path)?;
     context.output.done(&response, &format!("{name} is no longer slowed down"))
 }

@@ -53,20 +53,20 @@ impl ScriptArgument {
     }
 }
 
-async fn set_active(
+fn set_active(
     client: &mut Client,
     account: &AccountArgument,
     name: Option<String>,
 ) -> Result<Scripts, CliError> {
-    client.put(&format!("{}/sieve/active", account.path()), &wire::ActiveSieveScript { name }).await
+    client.put(&format!("{}/sieve/active", account.path()), &wire::ActiveSieveScript { name })
 }
 
 impl SieveScriptCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let all: Scripts = match self {
-            Self::List(account) => client.get(&format!("{}/sieve-scripts", account.path())).await?,
+            Self::List(account) => client.get(&format!("{}/sieve-scripts", account.path()))?,
             Self::Get(script) => {
-                let script: wire::SieveScript = client.get(&script.path()).await?;
+                let script: wire::SieveScript = client.get(&script.path())?;
                 if context.output.is_json() {
                     return print_json(&script);
                 }
@@ -77,14 +77,13 @@ impl SieveScriptCommand {
                     .try_for_each(|line| context.output.line(line));
             }
             Self::Put { script, file, activate } => {
-                let all: Scripts = client
-                    .send(Method::PUT, &script.path(), "application/sieve", read(&file)?.into())
-                    .await?;
-                if activate { set_active(client, &script.account, Some(script.name)).await? } else { all }
+                let all: Scripts =
+                    client.send(Method::PUT, &script.path(), "application/sieve", read(&file)?.into())?;
+                if activate { set_active(client, &script.account, Some(script.name))? } else { all }
             }
-            Self::Activate(script) => set_active(client, &script.account, Some(script.name)).await?,
-            Self::Deactivate(account) => set_active(client, &account, None).await?,
-            Self::Delete(script) => client.delete(&script.path()).await?,
+            Self::Activate(script) => set_active(client, &script.account, Some(script.name))?,
+            Self::Deactivate(account) => set_active(client, &account, None)?,
+            Self::Delete(script) => client.delete(&script.path())?,
         };
         context.output.list(&all.items, &SCRIPTS)
     }

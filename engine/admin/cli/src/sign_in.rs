@@ -123,8 +123,8 @@ fn link_name(link: &wire::LinkedAccount) -> String {
 }
 
 impl TokenCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut api = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client()?;
         match self {
             TokenCommand::Create { account, name, expires, read_only, area, domain } => {
                 let now_ms =
@@ -140,17 +140,17 @@ impl TokenCommand {
                     domain,
                     current_password: None,
                 };
-                let created: wire::CreatedApiToken = api.post("/api-tokens", &body).await?;
+                let created: wire::CreatedApiToken = api.post("/api-tokens", &body)?;
                 context
                     .output
                     .done(&created, &format!("token {} created: {}", created.token.id, created.secret))
             }
             TokenCommand::List { account } => {
                 let path = with_query("/api-tokens", &wire::ApiTokenQuery { account })?;
-                context.output.list(&api.get::<wire::Page<wire::ApiToken>>(&path).await?.items, &TOKENS)
+                context.output.list(&api.get::<wire::Page<wire::ApiToken>>(&path)?.items, &TOKENS)
             }
             TokenCommand::Revoke { id } => {
-                let done: wire::Empty = api.delete(&format!("/api-tokens/{}", escape(&id))).await?;
+                let done: wire::Empty = api.delete(&format!("/api-tokens/{}", escape(&id)))?;
                 context.output.done(&done, &format!("token {id} revoked"))
             }
         }
@@ -158,38 +158,37 @@ impl TokenCommand {
 }
 
 impl LinkedAccountCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut api = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client()?;
         let path = |account: &str, rest: &str| format!("/accounts/{}/{rest}", escape(account));
         let password = || password_from_stdin(true).map(Option::unwrap_or_default);
         let links: wire::LinkedAccounts = match self {
-            LinkedAccountCommand::List { account } => api.get(&path(&account, "links")).await?,
+            LinkedAccountCommand::List { account } => api.get(&path(&account, "links"))?,
             LinkedAccountCommand::Add { account, other, code } => {
                 let body = wire::NewLink { username: other, password: password()?, code };
-                api.post(&path(&account, "links"), &body).await?
+                api.post(&path(&account, "links"), &body)?
             }
             LinkedAccountCommand::Remove { account, other } => {
-                api.delete(&path(&account, &format!("links/{}", escape(&other)))).await?
+                api.delete(&path(&account, &format!("links/{}", escape(&other))))?
             }
             LinkedAccountCommand::SharedSignIn { account, remove: true } => {
-                api.delete(&path(&account, "shared-sign-in")).await?
+                api.delete(&path(&account, "shared-sign-in"))?
             }
             LinkedAccountCommand::SharedSignIn { account, remove: false } => {
                 let body = wire::NewSharedSignIn { password: password()?, current_password: None };
-                api.put(&path(&account, "shared-sign-in"), &body).await?
+                api.put(&path(&account, "shared-sign-in"), &body)?
             }
         };
         context.output.fields(&links, &LINKS)
     }
 }
 
-pub(super) async fn history(context: &Context, mut api: Client, account: &str) -> Result<(), CliError> {
-    let page: wire::Page<wire::SignInEntry> =
-        api.get(&format!("/accounts/{}/sign-ins", escape(account))).await?;
+pub(super) fn history(context: &Context, mut api: Client, account: &str) -> Result<(), CliError> {
+    let page: wire::Page<wire::SignInEntry> = api.get(&format!("/accounts/{}/sign-ins", escape(account)))?;
     context.output.list(&page.items, &SIGN_INS)
 }
 
-pub(super) async fn single_session(
+pub(super) fn single_session(
     context: &Context,
     mut api: Client,
     account: &str,
@@ -197,8 +196,8 @@ pub(super) async fn single_session(
 ) -> Result<(), CliError> {
     let path = format!("/accounts/{}/sign-in-settings", escape(account));
     let settings: wire::SignInSettings = match single {
-        Some(single_session) => api.put(&path, &wire::SignInSettings { single_session }).await?,
-        None => api.get(&path).await?,
+        Some(single_session) => api.put(&path, &wire::SignInSettings { single_session })?,
+        None => api.get(&path)?,
     };
     context
         .output

@@ -132,19 +132,19 @@ impl Key {
 }
 
 impl DkimCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let keys: wire::Page<wire::DkimKey> = match self {
-            DkimCommand::List(name) => client.get(&name.path("")).await?,
-            DkimCommand::Check(name) => client.call(Method::POST, &name.path("/check")).await?,
+            DkimCommand::List(name) => client.get(&name.path(""))?,
+            DkimCommand::Check(name) => client.call(Method::POST, &name.path("/check"))?,
             DkimCommand::Rotate { name, algorithm, selector } => {
-                client.post(&name.path("/rotate"), &wire::DkimRotation { algorithm, selector }).await?
+                client.post(&name.path("/rotate"), &wire::DkimRotation { algorithm, selector })?
             }
             DkimCommand::Import { name, file, selector, activate } => {
                 let body = wire::DkimImport { selector, private_key: read(&file)?, activate };
-                client.post(&name.path("/import"), &body).await?
+                client.post(&name.path("/import"), &body)?
             }
-            DkimCommand::Activate(key) => client.call(Method::POST, &key.path("/activate")).await?,
-            DkimCommand::Remove(key) => client.delete(&key.path("")).await?,
+            DkimCommand::Activate(key) => client.call(Method::POST, &key.path("/activate"))?,
+            DkimCommand::Remove(key) => client.delete(&key.path(""))?,
         };
         context.output.list(&keys.items, &KEYS)?;
         if context.output.is_json() {
@@ -171,22 +171,22 @@ fn advice(state: wire::DkimState) -> &'static str {
 }
 
 impl SrsCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let srs: wire::Srs = match self {
-            SrsCommand::Show => client.get("/srs").await?,
+            SrsCommand::Show => client.get("/srs")?,
             SrsCommand::Change { enable, disable, domain } => {
                 let domain = domain.map(|name| (!name.is_empty()).then_some(name));
                 let enabled = (enable || disable).then_some(enable);
-                client.patch("/srs", &wire::SrsUpdate { enabled, domain }).await?
+                client.patch("/srs", &wire::SrsUpdate { enabled, domain })?
             }
             SrsCommand::Import { file } => {
                 let text = read(&file)?;
                 let secrets = text.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
-                client.post("/srs/secrets", &wire::NewSrsSecrets { secrets: Some(secrets) }).await?
+                client.post("/srs/secrets", &wire::NewSrsSecrets { secrets: Some(secrets) })?
             }
-            SrsCommand::Rotate => client.post("/srs/secrets", &wire::NewSrsSecrets::default()).await?,
-            SrsCommand::Prune => client.delete("/srs/secrets/old").await?,
+            SrsCommand::Rotate => client.post("/srs/secrets", &wire::NewSrsSecrets::default())?,
+            SrsCommand::Prune => client.delete("/srs/secrets/old")?,
         };
         context.output.fields(&srs, &SRS)
     }

@@ -33,7 +33,7 @@ pub struct StatsArguments {
 }
 
 impl StatsArguments {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let StatsArguments { account, domain, address, by, since: since_ms, before: before_ms, storage } =
             self;
         let mut query = wire::StatisticsQuery {
@@ -46,11 +46,11 @@ impl StatsArguments {
             storage,
             ..Default::default()
         };
-        let mut client = context.client().await?;
-        let mut found: wire::Statistics = client.get(&with_query("/statistics", &query)?).await?;
+        let mut client = context.client()?;
+        let mut found: wire::Statistics = client.get(&with_query("/statistics", &query)?)?;
         while let Some(next) = found.next.take() {
             query.after = Some(next);
-            let page: wire::Statistics = client.get(&with_query("/statistics", &query)?).await?;
+            let page: wire::Statistics = client.get(&with_query("/statistics", &query)?)?;
             found.items.extend(page.items);
             found.next = page.next;
         }

@@ -65,8 +65,8 @@ fn disk(disk: &wire::DiskSpace) -> String {
     format!("{free} free of {total}; mail is deferred below {reserve}")
 }
 
-pub(super) async fn run(context: &Context) -> Result<(), CliError> {
-    let status: wire::NodeStatus = context.client().await?.get("/status").await?;
+pub(super) fn run(context: &Context) -> Result<(), CliError> {
+    let status: wire::NodeStatus = context.client()?.get("/status")?;
     context.output.fields(&status, &FIELDS)?;
     if !context.output.is_json() {
         context.output.line("")?;

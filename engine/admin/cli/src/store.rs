@@ -13,9 +13,8 @@ pub enum StoreCommand {
 }
 
 impl StoreCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let done: wire::StoreCompaction =
-            context.client().await?.call(Method::POST, "/store/compact").await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let done: wire::StoreCompaction = context.client()?.call(Method::POST, "/store/compact")?;
         let wire::StoreCompaction { deleted_messages, recompressed_messages, .. } = done;
         let [before, after] = [done.bytes_before, done.bytes_after].map(bytes);
         let sentence = format!(

@@ -92,8 +92,8 @@ fn describe(ticket: &wire::Ticket) -> String {
 }
 
 impl TicketCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let print = |ticket: wire::Ticket| match context.output.is_json() {
             true => context.output.done(&ticket, ""),
             false => describe(&ticket).lines().try_for_each(|line| context.output.line(line)),
@@ -105,20 +105,20 @@ impl TicketCommand {
                     (_, Some(account)) => format!("/accounts/{}/tickets", escape(&account)),
                     _ => "/tickets".to_owned(),
                 };
-                let all = client.list(&path, wire::ListQuery { search, ..Default::default() }).await?;
+                let all = client.list(&path, wire::ListQuery { search, ..Default::default() })?;
                 return context.output.list(&all, &COLUMNS);
             }
-            TicketCommand::Show { number } => return print(client.get(&format!("/tickets/{number}")).await?),
+            TicketCommand::Show { number } => return print(client.get(&format!("/tickets/{number}"))?),
             TicketCommand::Open { account, subject, text, category } => {
                 let path = format!("/accounts/{}/tickets", escape(&account));
-                return print(client.post(&path, &wire::NewTicket { subject, category, text }).await?);
+                return print(client.post(&path, &wire::NewTicket { subject, category, text })?);
             }
             TicketCommand::Settings { url, address } => {
-                let mut settings: wire::SupportSettings = client.get("/support").await?;
+                let mut settings: wire::SupportSettings = client.get("/support")?;
                 if url.is_some() || address.is_some() {
                     settings.url = url.or(settings.url).filter(|url| !url.is_empty());
                     settings.address = address.or(settings.address).filter(|address| !address.is_empty());
-                    settings = client.put("/support", &settings).await?;
+                    settings = client.put("/support", &settings)?;
                 }
                 return context.output.fields(&settings, &SETTINGS);
             }
@@ -128,6 +128,6 @@ impl TicketCommand {
             TicketCommand::Escalate(reply) => (reply, Some(TicketAction::Escalate)),
         };
         let comment = wire::NewTicketComment { text: text.unwrap_or_default(), action };
-        print(client.post(&format!("/tickets/{number}/comments"), &comment).await?)
+        print(client.post(&format!("/tickets/{number}/comments"), &comment)?)
     }
 }

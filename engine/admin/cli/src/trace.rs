@@ -88,10 +88,10 @@ pub(crate) fn print_unreachable(context: &Context, shards: &[u32]) -> Result<(),
 }
 
 impl TraceArguments {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let without = self.without.join(", ");
         let further = if self.reverse { "newer" } else { "older" };
-        let page = self.search(context).await?;
+        let page = self.search(context)?;
         if context.output.is_json() {
             return print_json(&page);
         }
@@ -112,8 +112,8 @@ impl TraceArguments {
     }
 
     /// Follows the cursor until the limit is reached or the whole log was searched.
-    async fn search(self, context: &Context) -> Result<wire::TracePage, CliError> {
-        let mut client = context.client().await?;
+    fn search(self, context: &Context) -> Result<wire::TracePage, CliError> {
+        let mut client = context.client()?;
         let limit = usize::try_from(self.limit).unwrap_or(usize::MAX);
         let mut query = wire::TraceQuery {
             search: self.message.unwrap_or_default(),
@@ -134,7 +134,7 @@ impl TraceArguments {
         let mut all = wire::TracePage::default();
         loop {
             query.limit = Some(limit.saturating_sub(all.items.len()));
-            let page: wire::TracePage = client.get(&with_query("/traces", &query)?).await?;
+            let page: wire::TracePage = client.get(&with_query("/traces", &query)?)?;
             all.items.extend(page.items);
             all.unreachable_shards.extend(page.unreachable_shards);
             query.from = page.next;

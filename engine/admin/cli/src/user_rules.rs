@@ -160,32 +160,30 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, CliError> {
 }
 
 impl Bcc {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let address = escape(&self.address);
         let path = format!("/accounts/{address}/addresses/{address}/bcc");
         let who = if self.none { "nobody".to_owned() } else { self.to.join(", ") };
-        let account: wire::AccountDetails = client.put(&path, &wire::Bcc { to: self.to }).await?;
+        let account: wire::AccountDetails = client.put(&path, &wire::Bcc { to: self.to })?;
         context.output.done(&account, &format!("mail for {} is copied to {who}", self.address))
     }
 }
 
 impl AutoReplyCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let all: wire::Page<wire::AutoReply> = match self {
-            AutoReplyCommand::List(account) => {
-                client.get(&format!("{}/auto-replies", account.path())).await?
-            }
+            AutoReplyCommand::List(account) => client.get(&format!("{}/auto-replies", account.path()))?,
             AutoReplyCommand::Set(auto_reply) if auto_reply.preview => {
                 let path = format!("{}/auto-reply-preview", auto_reply.account.path());
-                return context.output.fields(&client.post(&path, &auto_reply.body()?).await?, &PREVIEW);
+                return context.output.fields(&client.post(&path, &auto_reply.body()?)?, &PREVIEW);
             }
             AutoReplyCommand::Set(auto_reply) => {
                 let path = format!("{}/auto-replies/{}", auto_reply.account.path(), escape(&auto_reply.name));
-                client.put(&path, &auto_reply.body()?).await?
+                client.put(&path, &auto_reply.body()?)?
             }
             AutoReplyCommand::Remove { account, name } => {
                 let path = format!("{}/auto-replies/{}", account.path(), escape(&name));
-                client.delete(&path).await?
+                client.delete(&path)?
             }
         };
         context.output.list(&all.items, &AUTO_REPLIES)
@@ -218,19 +216,19 @@ impl AutoReply {
 }
 
 impl Sieve {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let path = format!("{}/sieve", self.account.path());
         let name = &self.account.account;
         if self.none {
-            let script: wire::SieveScript = client.delete(&path).await?;
+            let script: wire::SieveScript = client.delete(&path)?;
             return context.output.done(&script, &format!("Sieve script of {name} removed"));
         }
         if let Some(file) = &self.script {
             let script: wire::SieveScript =
-                client.send(Method::PUT, &path, "application/sieve", read(file)?.into()).await?;
+                client.send(Method::PUT, &path, "application/sieve", read(file)?.into())?;
             return context.output.done(&script, &format!("Sieve script of {name} installed"));
         }
-        let script: wire::SieveScript = client.get(&path).await?;
+        let script: wire::SieveScript = client.get(&path)?;
         if context.output.is_json() {
             return print_json(&script);
         }
@@ -239,18 +237,18 @@ impl Sieve {
 }
 
 impl FileCommand {
-    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let all: wire::Page<wire::Attachment> = match self {
-            FileCommand::List(account) => client.get(&format!("{}/files", account.path())).await?,
+            FileCommand::List(account) => client.get(&format!("{}/files", account.path()))?,
             FileCommand::Add { account, file, media_type } => {
                 let name =
                     file.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
                 let path = format!("{}/files/{}", account.path(), escape(&name));
-                client.send(Method::PUT, &path, &media_type, read(&file)?.into()).await?
+                client.send(Method::PUT, &path, &media_type, read(&file)?.into())?
             }
             FileCommand::Remove { account, name } => {
                 let path = format!("{}/files/{}", account.path(), escape(&name));
-                client.delete(&path).await?
+                client.delete(&path)?
             }
         };
         context.output.list(&all.items, &FILES)

@@ -1,10 +1,10 @@
 //! `estafette cluster`, with the subcommands that run while the node's server does not.
 
-use super::CommandError;
+use super::{CommandError, block_on};
 use crate::config::Config;
 use clap::Subcommand;
 use estafette_api_types::NodeRef;
-use estafette_cli::{CliError, Context, block_on};
+use estafette_cli::{CliError, Context};
 use estafette_controller::JoinToken;
 use std::path::PathBuf;
 

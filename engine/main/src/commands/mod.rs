@@ -161,3 +161,9 @@ fn run(cli: Cli) -> Result<(), CommandError> {
         }
     }
 }
+
+/// Runs a future on a new single-threaded runtime.
+fn block_on<T, E: From<CliError>>(work: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(CliError::Runtime)?.block_on(work)
+}

@@ -1,12 +1,12 @@
 //! `estafette cluster recover`: makes the stopped survivor of a cluster a standalone node.
 
-use super::CommandError;
+use super::{CommandError, block_on};
 use crate::config::Config;
 use crate::descriptors::Descriptors;
 use crate::node::StartError;
 use clap::Args;
 use estafette_cli::output::{print_json, timestamp};
-use estafette_cli::{CliError, Context, block_on};
+use estafette_cli::{CliError, Context};
 use estafette_controller::recovery::{self, RecoveryPlan};
 use estafette_node::MeshNetwork;
 use std::path::PathBuf;

@@ -47,7 +47,7 @@ impl Bound {
     }
 }
 
-/// The services behind the mail listeners. A reload replaces them for new sessions.
+/// The services behind the listeners. A reload replaces those of mail for new sessions.
 pub(crate) struct Protocols {
     pub(crate) api: Arc<estafette_api::Server>,
     inbound: Current<Inbound>,

@@ -1,6 +1,7 @@
 //! Handlers for `/accounts/{account}/mailboxes/acl`. The directory decides who may change a grant.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -11,7 +12,6 @@ use estafette_mailbox::{MailboxName, Refusal};
 use estafette_types::{AccountId, MailboxId, Rights, RightsEdit};
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 type Names = BTreeMap<MailboxId, MailboxName>;
 

@@ -1,6 +1,7 @@
 //! Handlers for `/accounts/{account}/addresses/{address}`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::{Api, ApiError, accounts};
 use axum::Json;
@@ -9,7 +10,6 @@ use estafette_api_types as wire;
 use estafette_directory::{Change, Refusal};
 use estafette_types::{AccountId, Address, LocalPart};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(add, enable, remove))

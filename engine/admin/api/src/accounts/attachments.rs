@@ -3,6 +3,7 @@
 
 use super::mailboxes::{locate, locate_named};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, RawBody};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -17,7 +18,6 @@ use estafette_mailbox::{
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Uid, UidSet};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The maximum length of a file name in characters.
 const NAME_MAX_CHARS: usize = 200;

@@ -4,6 +4,7 @@
 //! each account is one change of the directory, so a repeated request finds its addresses taken.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::login::passwords::{self, Names};
@@ -19,7 +20,6 @@ use estafette_directory::{
 use estafette_types::{Address, Size};
 use std::collections::HashMap;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(preview)).routes(routes!(create))

@@ -5,6 +5,7 @@
 
 use super::purge;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::http::paging::ShortList;
@@ -20,7 +21,6 @@ use estafette_directory::{
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

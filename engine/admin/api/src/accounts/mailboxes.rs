@@ -2,6 +2,7 @@
 
 use crate::accounts::messages;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -10,7 +11,6 @@ use estafette_api_types as wire;
 use estafette_mailbox::{AccountRef, Action, MailboxName, Refusal, Response};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create))

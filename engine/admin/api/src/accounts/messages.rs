@@ -4,8 +4,10 @@
 //! nothing. A batch is applied atomically and in order.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
-use crate::{Api, ApiError, IMPORT_BUDGET_KIB};
+use crate::state::IMPORT_BUDGET_KIB;
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -20,7 +22,6 @@ use http_body_util::{BodyExt, LengthLimitError, Limited};
 use std::time::Duration;
 use tokio::sync::SemaphorePermit;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The amount by which a batch may exceed the maximum size of one message.
 const BATCH_MORE_BYTES: u64 = 8 * 1024 * 1024;

@@ -15,6 +15,7 @@ pub(crate) mod services;
 pub(crate) mod user_rules;
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::login::credentials::Onboarding;
 use crate::login::passwords::Names;
@@ -31,7 +32,6 @@ use estafette_mailstore::AccountActivity;
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(me)).routes(routes!(create)).routes(routes!(show, change, delete))

@@ -2,6 +2,7 @@
 
 use crate::http::authentication::scope::out_of_scope;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::PathParams;
 use crate::{Api, ApiError};
 use axum::Json;
@@ -10,7 +11,6 @@ use estafette_api_types as wire;
 use estafette_directory::{Change, SenderPattern};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(grant, revoke))

@@ -1,6 +1,7 @@
 //! Handlers for the services, the forwarding and the group members of an account.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::{Api, ApiError, accounts};
 use axum::Json;
@@ -8,7 +9,6 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Change, Forwarding, OwnerChange, Services};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

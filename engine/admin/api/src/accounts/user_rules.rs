@@ -3,6 +3,7 @@
 
 use super::addresses::find;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, RawBody};
 use crate::{Api, ApiError, accounts};
@@ -13,7 +14,6 @@ use estafette_delivery::user_rules::auto_reply;
 use estafette_directory::{AutoReplyRule, Change, Directory, Refusal, UserRules};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

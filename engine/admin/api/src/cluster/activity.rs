@@ -7,6 +7,7 @@
 //! postcard.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
 use crate::{Api, ApiError, Services};
 use axum::Json;
@@ -25,7 +26,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::{JoinSet, spawn_blocking};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 const VERSION: u8 = 1;
 const SAMPLE_INTERVAL_MS: u64 = 60_000;

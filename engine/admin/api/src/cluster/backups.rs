@@ -4,6 +4,7 @@
 //! on a repository is a job: the response describes it, and the client polls it until it has ended.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError, ClusterApi};
@@ -15,7 +16,6 @@ use estafette_backup::{Error, Requester, Task};
 use estafette_directory::{Activity, Directory, Refusal};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most characters of a name in an entry of the audit log.
 const AUDITED_CHARS_MAX: usize = 320;

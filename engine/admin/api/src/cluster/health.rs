@@ -1,5 +1,6 @@
 //! The unauthenticated health checks: `/health/live` and `/health/ready`.
 
+use crate::http::endpoint::routes;
 use crate::{Api, ClusterApi};
 use axum::Json;
 use axum::extract::State;
@@ -7,7 +8,6 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_storage::Health;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(live)).routes(routes!(ready))

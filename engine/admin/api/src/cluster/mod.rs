@@ -10,6 +10,7 @@ pub(crate) mod status;
 pub(crate) mod store;
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
@@ -20,7 +21,6 @@ use estafette_directory::{Change, NodeChange, NodeState, Rebalancing};
 use estafette_raft::NodeId;
 use std::time::Duration;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

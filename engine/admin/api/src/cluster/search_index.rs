@@ -1,6 +1,7 @@
 //! Handlers for `/search-index`. Each node derives its own index, so they concern only this node.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
 use crate::{Api, ApiError};
 use axum::Json;
@@ -9,7 +10,6 @@ use estafette_api_types as wire;
 use estafette_directory::Refusal;
 use estafette_mailbox::AccountRef;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(show)).routes(routes!(rebuild))

@@ -2,6 +2,7 @@
 //! migrations. `GET /cluster` reports their progress.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -13,7 +14,6 @@ use estafette_mailbox::AccountRef;
 use estafette_record::format::ClusterFormat;
 use estafette_types::{AccountId, ShardId};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(start)).routes(routes!(abort)).routes(routes!(rebalance))

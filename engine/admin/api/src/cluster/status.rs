@@ -2,6 +2,7 @@
 
 use crate::accounts::messages;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
@@ -11,7 +12,6 @@ use estafette_raft::Status;
 use estafette_spam_checks::bayes::{ACCOUNTS_MIN, HTML_HAM_MIN, READY_MIN};
 use estafette_storage::{Health, now_ms};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(limits)).routes(routes!(status))

@@ -1,13 +1,13 @@
 //! The handler for `/store/compact`, which concerns only this node.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(compact))

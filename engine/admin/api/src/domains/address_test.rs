@@ -4,6 +4,7 @@
 //! caller, so that it reveals no forward that the caller could not read otherwise.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, PathParams, QueryParams};
 use crate::{Api, ApiError};
@@ -12,7 +13,6 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Directory, Resolution, Right, RouteMatch, RouteOutcome, RouteReason, RouteStep};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(test))

@@ -1,6 +1,7 @@
 //! Handlers for `/aliases`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::{Api, ApiError, convert};
 use axum::Json;
@@ -9,7 +10,6 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{AliasId, AliasOptions, Change, Directory, NewAlias, Refusal, Reply, Right};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(create)).routes(routes!(show, change, delete))

@@ -3,6 +3,7 @@
 //! Operators manage all certificates. Domain administrators see and request those of their domains.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::http::paging::ShortList;
 use crate::{Api, ApiError, DomainApi};
@@ -13,7 +14,6 @@ use estafette_acme::Error;
 use estafette_api_types as wire;
 use estafette_types::Domain;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, import)).routes(routes!(delete)).routes(routes!(request))

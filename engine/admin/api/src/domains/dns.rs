@@ -1,6 +1,7 @@
 //! Handlers for `/domains/{domain}/dns`. They describe the server to `estafette-domain-setup`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::PathParams;
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
@@ -14,7 +15,6 @@ use estafette_storage::now_ms;
 use estafette_types::Domain;
 use std::net::IpAddr;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(show)).routes(routes!(check))

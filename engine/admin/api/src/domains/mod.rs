@@ -12,6 +12,7 @@ pub(crate) mod warnings;
 
 use crate::accounts::{self, deleted};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::login::credentials::Onboarding;
@@ -27,7 +28,6 @@ use estafette_directory::{
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

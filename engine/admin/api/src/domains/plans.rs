@@ -1,6 +1,7 @@
 //! Handlers for `/plans`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::http::paging::ShortList;
 use crate::{Api, ApiError, convert};
@@ -12,7 +13,6 @@ use estafette_directory::{
     Change, Directory, HostingChange, PlanFields, PlanId, PlanInfo, PlanSource, Reply,
 };
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(show, change, delete))

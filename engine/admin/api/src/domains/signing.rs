@@ -2,6 +2,7 @@
 //! it has keys of its own.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
@@ -13,7 +14,6 @@ use estafette_directory::{
 use estafette_outbound::signing::{Checked, Error, Keyring};
 use estafette_types::Domain;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

@@ -6,6 +6,7 @@
 
 use crate::domains::dns;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::PathParams;
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
@@ -20,7 +21,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The time in the queue after which a message counts as stuck.
 const STUCK_AFTER_MS: u64 = 60 * 60 * 1_000;

@@ -6,7 +6,7 @@ use super::error::ReceivedBody;
 use crate::ApiError;
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::rejection::{BytesRejection, JsonRejection, PathRejection, QueryRejection};
+use axum::extract::rejection::{BytesRejection, JsonRejection, PathRejection};
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
@@ -14,6 +14,7 @@ use estafette_api_types as wire;
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_directory::{Destination, Directory, PAGE_MAX, Refusal};
 use estafette_types::{Address, LocalPart};
+use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
@@ -26,22 +27,31 @@ pub(crate) struct JsonBody<T>(pub(crate) T);
 impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for JsonBody<T> {
     type Rejection = ApiError;
     async fn from_request(request: Request, _: &S) -> Result<JsonBody<T>, ApiError> {
-        let login = request.extensions().get::<VerifiedLogin>().cloned();
-        let reading = tokio::time::timeout(BODY_TIMEOUT, read_json(request));
-        let body: Result<Json<T>, JsonRejection> = reading.await.map_err(|_| ApiError::IncompleteBody)?;
-        login.iter().try_for_each(VerifiedLogin::confirm)?;
-        Ok(JsonBody(body?.0))
+        Ok(JsonBody(Json::from_bytes(&json_text(request).await?)?.0))
     }
 }
 
-/// Parses a JSON body, and keeps its text so that an error can name its field.
-async fn read_json<T: DeserializeOwned>(request: Request) -> Result<Json<T>, JsonRejection> {
+/// Receives the text of a JSON body, and then checks the login again.
+fn json_text(request: Request) -> BoxFuture<'static, Result<Bytes, ApiError>> {
+    Box::pin(async move {
+        let login = request.extensions().get::<VerifiedLogin>().cloned();
+        let reading = tokio::time::timeout(BODY_TIMEOUT, read_json(request));
+        let text = reading.await.map_err(|_| ApiError::IncompleteBody)?;
+        login.iter().try_for_each(VerifiedLogin::confirm)?;
+        Ok(text?)
+    })
+}
+
+/// Reads a JSON body, and keeps its text so that an error can name its field.
+async fn read_json(request: Request) -> Result<Bytes, JsonRejection> {
     let (parts, body) = request.into_parts();
     let text = Bytes::from_request(Request::from_parts(parts.clone(), body), &()).await?;
     if let Some(received) = parts.extensions.get::<ReceivedBody>() {
         received.set(text.clone());
     }
-    Json::from_request(Request::from_parts(parts, text.into()), &()).await
+    // axum checks the media type only while it extracts a value.
+    let Json(()) = Json::<()>::from_request(Request::from_parts(parts, "null".into()), &()).await?;
+    Ok(text)
 }
 
 /// An uninterpreted request body, such as an uploaded file. `MAX` is the size limit of the route.
@@ -66,9 +76,8 @@ pub(crate) struct QueryParams<T>(pub(crate) T);
 
 impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for QueryParams<T> {
     type Rejection = ApiError;
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<QueryParams<T>, ApiError> {
-        let query: Result<Query<T>, QueryRejection> = Query::from_request_parts(parts, state).await;
-        Ok(QueryParams(query?.0))
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<QueryParams<T>, ApiError> {
+        Ok(QueryParams(Query::try_from_uri(&parts.uri)?.0))
     }
 }
 

@@ -77,7 +77,7 @@ pub(crate) async fn serve_node<S>(stream: S, caller: Option<Caller>, router: Rou
 where
     S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
 {
-    connection(stream, Peer::Node(caller), router).await;
+    connection(Box::new(stream), Peer::Node(caller), router).await;
 }
 
 /// The other end of a connection.
@@ -102,7 +102,7 @@ where
             Ok((stream, peer)) => {
                 let router = router.clone();
                 connections.spawn(async move {
-                    connection(stream, peer, router).await;
+                    connection(Box::new(stream), peer, router).await;
                     drop(permit);
                 });
             }
@@ -114,10 +114,12 @@ where
     }
 }
 
-async fn connection<S>(stream: S, peer: Peer, router: Router)
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
+/// A connection of any kind. hyper's server is large, and is compiled for each type of stream.
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+
+async fn connection(stream: Box<dyn Stream>, peer: Peer, router: Router) {
     let service = service_fn(move |request| handle(request, peer, router.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);

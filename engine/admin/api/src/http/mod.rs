@@ -4,6 +4,7 @@ pub(crate) mod authentication;
 pub(crate) mod caller;
 pub(crate) mod dav;
 pub(crate) mod drain;
+pub(crate) mod endpoint;
 pub(crate) mod error;
 pub(crate) mod extract;
 pub(crate) mod jmap;

@@ -3,6 +3,7 @@
 //! It is assembled from the same routers that serve the requests. This module adds what all
 //! operations share, and corrects the derived schemas where they say less than serde does.
 
+use crate::http::endpoint::routes;
 use crate::{Api, directory_paths, mailbox_paths, node_paths, root_paths};
 use axum::http::header;
 use axum::response::IntoResponse;
@@ -12,7 +13,6 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 const SCHEMA_PREFIX: &str = "#/components/schemas/";
 

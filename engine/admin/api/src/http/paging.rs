@@ -57,26 +57,39 @@ impl<T> ShortList<T> {
         query: &wire::ListQuery,
     ) -> Result<wire::Page<T>, ApiError> {
         let key_of = sort_key(self.sorts, query)?;
-        let default = if query.sort.is_some() { wire::Order::Asc } else { self.order };
-        let descending = query.order.unwrap_or(default) == wire::Order::Desc;
-        let compare = |a: &(Key, Key), b: &(Key, Key)| if descending { b.cmp(a) } else { a.cmp(b) };
         let search = fold(query.search.trim());
-        let mut found: Vec<((Key, Key), T)> = items
-            .into_iter()
-            .filter(|item| search.is_empty() || fold(&(self.text)(item)).contains(&search))
-            .map(|item| ((key_of(&item), (self.id)(&item)), item))
-            .collect();
-        let total = Some(found.len() as u64);
-        if let Some(after) = &query.after {
-            let after = decode_cursor(after)?;
-            found.retain(|(position, _)| compare(position, &after).is_gt());
+        let (mut found, mut positions) = (Vec::new(), Vec::new());
+        for item in items {
+            if search.is_empty() || fold(&(self.text)(&item)).contains(&search) {
+                positions.push(((key_of(&item), (self.id)(&item)), found.len()));
+                found.push(Some(item));
+            }
         }
-        found.sort_by(|(a, _), (b, _)| compare(a, b));
-        let more = found.len() > page_limit(query);
-        found.truncate(page_limit(query));
-        let next = found.last().filter(|_| more).map(|(position, _)| encode_cursor(position));
-        Ok(wire::Page { items: found.into_iter().map(|(_, item)| item).collect(), more, next, total })
+        let wire::Page { items, more, next, total } = select(positions, self.order, query)?;
+        let items = items.iter().filter_map(|index| found.get_mut(*index)?.take()).collect();
+        Ok(wire::Page { items, more, next, total })
     }
+}
+
+/// Sorts the indexes of entries by their sort keys and IDs, and cuts out the requested page.
+fn select(
+    mut found: Vec<((Key, Key), usize)>,
+    order: wire::Order,
+    query: &wire::ListQuery,
+) -> Result<wire::Page<usize>, ApiError> {
+    let default = if query.sort.is_some() { wire::Order::Asc } else { order };
+    let descending = query.order.unwrap_or(default) == wire::Order::Desc;
+    let compare = |a: &(Key, Key), b: &(Key, Key)| if descending { b.cmp(a) } else { a.cmp(b) };
+    let total = Some(found.len() as u64);
+    if let Some(after) = &query.after {
+        let after = decode_cursor(after)?;
+        found.retain(|(position, _)| compare(position, &after).is_gt());
+    }
+    found.sort_by(|(a, _), (b, _)| compare(a, b));
+    let more = found.len() > page_limit(query);
+    found.truncate(page_limit(query));
+    let next = found.last().filter(|_| more).map(|(position, _)| encode_cursor(position));
+    Ok(wire::Page { items: found.into_iter().map(|(_, index)| index).collect(), more, next, total })
 }
 
 /// Looks up the requested sort key. The first is the default.

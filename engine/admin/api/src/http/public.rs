@@ -4,7 +4,7 @@
 //! lower limit of its own, so that web clients cannot use up the sessions or the file descriptors of
 //! mail. Without TLS, no path accepts credentials.
 
-use crate::http::listen::{ACCEPT_BACKOFF, Peer, handle};
+use crate::http::listen::{ACCEPT_BACKOFF, Peer, Stream, handle};
 use crate::{Access, Server, WebProtocols, router};
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -25,7 +25,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -142,7 +142,7 @@ impl PublicServer {
             permits
         };
         if !tls {
-            return exchange(stream, client, self.plain.clone()).await;
+            return exchange(Box::new(stream), client, self.plain.clone()).await;
         }
         match timeout(self.handshake_timeout, Box::pin(self.acceptor.accept(stream))).await {
             // The handshake itself has answered the challenge (RFC 8737 §4).
@@ -171,10 +171,7 @@ async fn read_proxy_header(stream: &mut TcpStream) -> io::Result<Option<SocketAd
     }
 }
 
-async fn exchange<S>(stream: S, client: SocketAddr, router: Router)
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
+async fn exchange(stream: Box<dyn Stream>, client: SocketAddr, router: Router) {
     let service = service_fn(move |request| respond(request, client, router.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);

@@ -8,6 +8,7 @@ mod index;
 pub use index::{Lists, refresh_lists};
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams, page_limit};
 use crate::http::paging::{decode_cursor, encode_cursor, sort_key};
 use crate::{Api, ApiError, accounts, convert};
@@ -22,7 +23,6 @@ use estafette_types::{AccountId, DomainId};
 use index::refresh_if_few;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The number of entries of each kind that a search returns by default.
 const SEARCH_LIMIT: usize = 10;

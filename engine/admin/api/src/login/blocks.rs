@@ -3,6 +3,7 @@
 //! Operators manage all blocks, and domain administrators those of their accounts.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
 use crate::{Api, ApiError};
 use axum::Json;
@@ -15,7 +16,6 @@ use estafette_types::{AccountId, client_network};
 use std::net::IpAddr;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The maximum number of blocks in a response.
 const LISTED_MAX: usize = 10_000;

@@ -2,6 +2,7 @@
 
 use super::passwords::Names;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, QueryParams};
 use crate::http::paging::ShortList;
 use crate::{Api, ApiError, convert};
@@ -12,7 +13,6 @@ use estafette_api_types as wire;
 use estafette_directory::{Change, Refusal, Reply};
 use estafette_types::Username;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create))

@@ -1,6 +1,7 @@
 //! Handlers for administrators, delegates and permissions, and for `/me/access`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::http::paging::ShortList;
@@ -14,7 +15,6 @@ use estafette_directory::{
 };
 use estafette_types::{AccountId, DomainId};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

@@ -7,6 +7,7 @@
 //! postcard.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::http::paging::{Key, decode_cursor, encode_cursor, sort_key};
 use crate::{Api, ApiError, Services};
@@ -28,7 +29,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::{JoinSet, spawn_blocking};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 const VERSION: u8 = 3;
 /// Stands for the node in the [`Id`] of a web session. No node has this number.

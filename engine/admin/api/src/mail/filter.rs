@@ -4,6 +4,7 @@
 mod inheritance;
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams, RawBody};
 use crate::{Api, ApiError, MailApi, convert};
@@ -22,7 +23,6 @@ use estafette_types::Network;
 use inheritance::policy;
 use std::net::{IpAddr, Ipv4Addr};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

@@ -8,6 +8,7 @@ pub(crate) use list::routes as list_routes;
 
 use crate::accounts::mailboxes::locate;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::{Api, ApiError, MailApi};
@@ -24,7 +25,6 @@ use estafette_spam_filter::Report;
 use estafette_storage::now_ms;
 use estafette_types::{Uid, UidSet};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// Only this much of a message is read to find its headers.
 const HEADER_MAX_BYTES: u64 = 64 * 1024;

@@ -8,6 +8,7 @@ mod sorted;
 pub(crate) mod summary;
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -21,7 +22,6 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most entries that are fetched from a shard at once. Each can have 1,000 recipients.
 const FETCHED_ENTRIES_MAX: usize = 250;

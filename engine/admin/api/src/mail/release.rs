@@ -9,6 +9,7 @@ mod page;
 
 use super::quarantine;
 use crate::accounts::mailboxes;
+use crate::http::endpoint::routes;
 use crate::http::proxy::{forward, remote_location};
 use crate::{Api, ApiError, MailApi};
 use axum::Form;
@@ -28,7 +29,6 @@ use page::{Outcome, Texts};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

@@ -2,6 +2,7 @@
 //! hold of each account.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
@@ -16,7 +17,6 @@ use estafette_types::{AccountId, DomainId, Size};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

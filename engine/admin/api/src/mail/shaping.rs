@@ -1,6 +1,7 @@
 //! Handlers for `/queue/destinations`, the state of traffic shaping.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::PathParams;
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
@@ -8,7 +9,6 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_outbound::SiteReport;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(resume))

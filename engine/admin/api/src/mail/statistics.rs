@@ -1,6 +1,7 @@
 //! The handler for `/statistics`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
 use crate::http::paging::ShortList;
 use crate::mail::message_log::{flush, numbers, viewer};
@@ -16,7 +17,6 @@ use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The number of days that are summed by default, including the last.
 const DAYS_DEFAULT: u32 = 30;

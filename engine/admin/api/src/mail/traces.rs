@@ -1,6 +1,7 @@
 //! The handler for `/traces`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
 use crate::mail::message_log::{convert, flush, numbers, viewer};
 use crate::{Api, ApiError, MailApi};
@@ -13,7 +14,6 @@ use estafette_message_log::{Filter, Position, QueueId, Scope, Search, Viewer};
 use estafette_spam_checks::stages::is_stage;
 use estafette_storage::now_ms;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The default and the maximum number of traces in a response.
 const LIMIT_DEFAULT: usize = 100;

@@ -1,7 +1,7 @@
 //! `estafette filter explain`: shows the verdict on a message and the result of each stage.
 
 use crate::client::with_query;
-use crate::{CliError, Context, block_on, paths};
+use crate::{CliError, Context, paths};
 use clap::Args;
 use estafette_api_types as wire;
 use hyper::Method;
@@ -34,13 +34,11 @@ impl ExplainArguments {
         let message = paths::read(&self.file)?;
         let query = wire::ExplainQuery { domain: self.domain.clone(), without: self.without.join(",") };
         let path = with_query("/filter/explain", &query)?;
-        let explanation = block_on(async {
-            match context.client().await {
-                Ok(mut client) => client.send(Method::POST, &path, "message/rfc822", message.into()).await,
-                Err(error) if self.domain.is_some() => Err(error),
-                Err(_) => scan_offline(&message),
-            }
-        })?;
+        let explanation = match context.client() {
+            Ok(mut client) => client.send(Method::POST, &path, "message/rfc822", message.into()),
+            Err(error) if self.domain.is_some() => Err(error),
+            Err(_) => scan_offline(&message),
+        }?;
         context
             .output
             .done(&explanation, &format!("{}: {}", explanation.verdict.as_str(), explanation.reason))?;

@@ -8,7 +8,7 @@ pub use explain::ExplainArguments;
 pub(crate) use explain::{print_advice, print_stage};
 
 use crate::client::escape;
-use crate::{CliError, Context, block_on};
+use crate::{CliError, Context};
 use clap::Subcommand;
 use estafette_api_types as wire;
 
@@ -37,21 +37,19 @@ impl FilterCommand {
     /// # Errors
     /// Fails if an argument is invalid, or if the server is unreachable or rejects the request.
     pub fn run(self, context: &Context) -> Result<(), CliError> {
-        block_on(async {
-            match self {
-                FilterCommand::Policy(arguments) => arguments.run(context).await,
-                FilterCommand::Quarantine(command) => command.run(context).await,
-                FilterCommand::Reset { account, .. } => reset(context, account).await,
-            }
-        })
+        match self {
+            FilterCommand::Policy(arguments) => arguments.run(context),
+            FilterCommand::Quarantine(command) => command.run(context),
+            FilterCommand::Reset { account, .. } => reset(context, account),
+        }
     }
 }
 
-async fn reset(context: &Context, account: Option<String>) -> Result<(), CliError> {
+fn reset(context: &Context, account: Option<String>) -> Result<(), CliError> {
     let (owner, what) = match account {
         Some(account) => (format!("/accounts/{}", escape(&account)), account),
         None => (String::new(), "the shared Bayes classifier".to_owned()),
     };
-    let response: wire::Empty = context.client().await?.delete(&format!("{owner}/filter/training")).await?;
+    let response: wire::Empty = context.client()?.delete(&format!("{owner}/filter/training"))?;
     context.output.done(&response, &format!("the training data of {what} was deleted"))
 }

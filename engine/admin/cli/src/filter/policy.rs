@@ -162,13 +162,13 @@ impl PolicyArguments {
         })
     }
 
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         let (path, checks, update) = (self.path(), self.checks, self.into_update()?);
         let policy: wire::FilterPolicy = if update == wire::FilterPolicyUpdate::default() {
-            client.get(&path).await?
+            client.get(&path)?
         } else {
-            client.patch(&path, &update).await?
+            client.patch(&path, &update)?
         };
         if checks {
             return context.output.list(&policy.checks, &CHECKS);

@@ -89,8 +89,8 @@ impl MessageName {
 }
 
 impl QuarantineCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, output) = (context.client().await?, context.output);
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let (mut client, output) = (context.client()?, context.output);
         match self {
             QuarantineCommand::List { account, domain, search, reverse } => {
                 let path = match domain {
@@ -100,31 +100,31 @@ impl QuarantineCommand {
                 let order = reverse.then_some(wire::Order::Asc);
                 let query =
                     wire::ListQuery { search: search.unwrap_or_default(), order, ..Default::default() };
-                output.list(&client.list(&path, query).await?, &COLUMNS)
+                output.list(&client.list(&path, query)?, &COLUMNS)
             }
             QuarantineCommand::Count { domain } => {
                 let path = format!("/domains/{}/quarantine/accounts", escape(&domain));
-                output.list(&client.list(&path, wire::ListQuery::default()).await?, &COUNTS)
+                output.list(&client.list(&path, wire::ListQuery::default())?, &COUNTS)
             }
             QuarantineCommand::Show(message) => {
-                let preview: wire::QuarantinePreview = client.get(&message.path()).await?;
+                let preview: wire::QuarantinePreview = client.get(&message.path())?;
                 output.fields(&preview, &PREVIEW)?;
                 [""].into_iter().chain(preview.text.lines()).try_for_each(|line| output.line(line))
             }
             QuarantineCommand::Release { message, allow } => {
                 let path = with_query(&format!("{}/release", message.path()), &wire::ReleaseQuery { allow })?;
-                let response: wire::ListedSender = client.call(Method::POST, &path).await?;
+                let response: wire::ListedSender = client.call(Method::POST, &path)?;
                 let listed = response.sender.as_ref().map(|sender| format!(", and {sender} allowlisted"));
                 output
                     .done(&response, &format!("message released to the inbox{}", listed.unwrap_or_default()))
             }
             QuarantineCommand::Block(message) => {
                 let path = format!("{}/block", message.path());
-                let response: wire::ListedSender = client.call(Method::POST, &path).await?;
+                let response: wire::ListedSender = client.call(Method::POST, &path)?;
                 output.done(&response, &format!("{} denylisted", optional(response.sender.as_ref())))
             }
             QuarantineCommand::Delete(message) => {
-                let response: wire::Empty = client.delete(&message.path()).await?;
+                let response: wire::Empty = client.delete(&message.path())?;
                 output.done(&response, "message deleted")
             }
         }

@@ -168,18 +168,18 @@ struct Pass<'a> {
 }
 
 impl DovecotArguments {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let failed = |source| CliError::File { path: self.path.clone(), source };
         let root = self.path.canonicalize().map_err(failed)?;
         let reason = "not a Maildir: name the directory that has 'cur' and 'new'";
         let tree = Tree::of_maildirs(&root, &Naming { base: None, keep_names: true }).map_err(failed)?;
         let tree = tree.ok_or_else(|| CliError::Source { path: self.path.clone(), reason })?;
-        let mut client = context.client().await?;
-        let limits = super::limits(&mut client).await?;
+        let mut client = context.client()?;
+        let limits = super::limits(&mut client)?;
         let path = format!("/accounts/{}/messages/mirror", escape(&self.account));
         let (request, summary, bar) = (wire::MirrorRequest::default(), Summary::default(), super::bar());
         let mut pass = Pass { arguments: &self, client, limits, path, request, summary, bar };
-        let outcome = pass.copy_tree(&root, &tree).await;
+        let outcome = pass.copy_tree(&root, &tree);
         pass.bar.finish_and_clear();
         let Summary { added, flagged, expunged, renumbered, problems, notes } = &pass.summary;
         for (label, remarks) in [("note", notes), ("skipped", problems)] {
@@ -198,10 +198,10 @@ impl DovecotArguments {
 
 impl Pass<'_> {
     /// Applies a step until it is complete. The result has the sum of the changes.
-    async fn step(&mut self, request: wire::MirrorRequest) -> Result<wire::MirrorResult, CliError> {
+    fn step(&mut self, request: wire::MirrorRequest) -> Result<wire::MirrorResult, CliError> {
         let mut changed = 0;
         loop {
-            let done: wire::MirrorResult = self.client.post(&self.path, &request).await?;
+            let done: wire::MirrorResult = self.client.post(&self.path, &request)?;
             changed += done.changed;
             if !done.more {
                 return Ok(wire::MirrorResult { changed, ..done });
@@ -213,7 +213,7 @@ impl Pass<'_> {
         wire::MirrorRequest { step, ..self.request.clone() }
     }
 
-    async fn copy_tree(&mut self, root: &Path, tree: &Tree) -> Result<(), CliError> {
+    fn copy_tree(&mut self, root: &Path, tree: &Tree) -> Result<(), CliError> {
         for (path, found) in &tree.remarks {
             let list = if found.is_loss() { &mut self.summary.problems } else { &mut self.summary.notes };
             list.push(remark(path, found));
@@ -234,10 +234,10 @@ impl Pass<'_> {
         let removes = !self.arguments.keep_deleted && self.summary.problems.is_empty();
         for source in unopened.into_iter().chain([self.request.source.clone()]).filter(|_| removes) {
             let list = wire::MirrorRequest { source, ..self.request(MirrorStep::List) };
-            for folder in self.step(list).await?.folders {
+            for folder in self.step(list)?.folders {
                 if folders.iter().all(|(_, key, _)| *key != folder) {
                     let request = wire::MirrorRequest { folder, ..self.request(MirrorStep::Remove) };
-                    self.summary.expunged += u64::from(self.step(request).await?.changed);
+                    self.summary.expunged += u64::from(self.step(request)?.changed);
                 }
             }
         }
@@ -255,7 +255,7 @@ impl Pass<'_> {
                 subscribed: folder.subscribed,
                 ..self.request(MirrorStep::Open)
             };
-            if let Err(error) = self.copy_folder(folder, open).await {
+            if let Err(error) = self.copy_folder(folder, open) {
                 let reason = format!("{error}; the import stopped here, so run it again for the rest");
                 self.summary.problems.push(remark(&folder.path, reason));
                 return Err(error);
@@ -264,8 +264,8 @@ impl Pass<'_> {
         Ok(())
     }
 
-    async fn copy_folder(&mut self, folder: &Folder, open: wire::MirrorRequest) -> Result<(), CliError> {
-        let opened = self.step(open).await?;
+    fn copy_folder(&mut self, folder: &Folder, open: wire::MirrorRequest) -> Result<(), CliError> {
+        let opened = self.step(open)?;
         self.request.pass = opened.pass;
         let listing = match Listing::read(&folder.path, !opened.new) {
             Ok(listing) if folder_key(folder, listing.header.as_ref()) == self.request.folder => {
@@ -282,28 +282,26 @@ impl Pass<'_> {
             let reason = "the UIDs are not kept, because the mailbox was not empty or was imported before";
             self.summary.notes.push(remark(&folder.path, reason));
         }
-        let missing =
-            if opened.new { (0..listing.files.len()).collect() } else { self.compare(&listing).await? };
-        let deferred = self.send(folder, &listing, missing, true).await?;
+        let missing = if opened.new { (0..listing.files.len()).collect() } else { self.compare(&listing)? };
+        let deferred = self.send(folder, &listing, missing, true)?;
         let uid_next = listing.header.as_ref().map_or(1, |header| header.uid_next.value());
-        let closed = self.step(wire::MirrorRequest { uid_next, ..self.request(MirrorStep::Close) }).await?;
+        let closed = self.step(wire::MirrorRequest { uid_next, ..self.request(MirrorStep::Close) })?;
         self.summary.renumbered += u64::from(closed.changed) + deferred.len() as u64;
-        self.send(folder, &listing, deferred, false).await?;
+        self.send(folder, &listing, deferred, false)?;
         if !self.arguments.keep_deleted && !opened.new {
-            self.summary.expunged += u64::from(self.step(self.request(MirrorStep::Sweep)).await?.changed);
+            self.summary.expunged += u64::from(self.step(self.request(MirrorStep::Sweep))?.changed);
         }
         Ok(())
     }
 
     /// Carries changed flags over, and returns the positions of the files that the server lacks.
-    async fn compare(&mut self, listing: &Listing) -> Result<Vec<usize>, CliError> {
+    fn compare(&mut self, listing: &Listing) -> Result<Vec<usize>, CliError> {
         let mut missing = Vec::new();
         for (start, files) in (0..).step_by(COMPARED_MAX).zip(listing.files.chunks(COMPARED_MAX)) {
             let entry =
                 |file| wire::MirrorEntry { id: message_key(file), flags: file.flags(&listing.keywords) };
             let messages = files.iter().map(entry).collect();
-            let done =
-                self.step(wire::MirrorRequest { messages, ..self.request(MirrorStep::Compare) }).await?;
+            let done = self.step(wire::MirrorRequest { messages, ..self.request(MirrorStep::Compare) })?;
             self.summary.flagged += u64::from(done.changed);
             missing.extend(done.pending.into_iter().map(|position| start + position as usize));
         }
@@ -311,7 +309,7 @@ impl Pass<'_> {
     }
 
     /// Sends files, and returns the positions of those whose UIDs were taken.
-    async fn send(
+    fn send(
         &mut self,
         folder: &Folder,
         listing: &Arc<Listing>,
@@ -327,18 +325,18 @@ impl Pass<'_> {
         let (folder, listing, limits) = (folder.path.clone(), Arc::clone(listing), self.limits);
         let reader = Reader { folder, listing, limits, with_uids, uidl_format };
         let (sender, mut batches) = mpsc::channel(super::BATCHES_AHEAD);
-        let reading = tokio::task::spawn_blocking(move || reader.run(positions, &sender));
-        while let Some(Batch { positions, parts, problems }) = batches.recv().await {
+        let reading = std::thread::spawn(move || reader.run(positions, &sender));
+        while let Some(Batch { positions, parts, problems }) = batches.blocking_recv() {
             self.summary.problems.extend(problems);
             if !parts.is_empty() {
                 let done: wire::MirrorResult =
-                    self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(&parts)).await?;
+                    self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(&parts))?;
                 self.summary.added += u64::from(done.changed);
                 deferred.extend(done.pending.iter().filter_map(|at| positions.get(*at as usize)));
                 self.bar.inc(parts.len() as u64);
             }
         }
-        reading.await.ok().flatten().ok_or(CliError::InvalidResponse)?;
+        reading.join().ok().flatten().ok_or(CliError::InvalidResponse)?;
         Ok(deferred)
     }
 }

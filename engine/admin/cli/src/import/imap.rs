@@ -112,21 +112,21 @@ fn job_path(account: &AccountArgument) -> String {
     format!("{}/imap-import", account.path())
 }
 
-async fn jobs(client: &mut Client, domain: Option<String>) -> Result<Vec<wire::ImapImport>, CliError> {
+fn jobs(client: &mut Client, domain: Option<String>) -> Result<Vec<wire::ImapImport>, CliError> {
     let path = with_query("/imap-imports", &wire::ImapImportQuery { domain })?;
-    Ok(client.get::<wire::Page<_>>(&path).await?.items)
+    Ok(client.get::<wire::Page<_>>(&path)?.items)
 }
 
 impl JobCommand {
-    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let paused = |paused| wire::ImapImportUpdate { paused };
         let job: wire::ImapImport = match self {
-            JobCommand::List { domain } => return context.output.list(&jobs(client, domain).await?, &JOBS),
-            JobCommand::Show(account) => client.get(&job_path(&account)).await?,
-            JobCommand::Pause(account) => client.patch(&job_path(&account), &paused(true)).await?,
-            JobCommand::Resume(account) => client.patch(&job_path(&account), &paused(false)).await?,
+            JobCommand::List { domain } => return context.output.list(&jobs(client, domain)?, &JOBS),
+            JobCommand::Show(account) => client.get(&job_path(&account))?,
+            JobCommand::Pause(account) => client.patch(&job_path(&account), &paused(true))?,
+            JobCommand::Resume(account) => client.patch(&job_path(&account), &paused(false))?,
             JobCommand::Cancel(account) => {
-                let done: wire::Empty = client.delete(&job_path(&account)).await?;
+                let done: wire::Empty = client.delete(&job_path(&account))?;
                 return context.output.done(&done, "the job was removed");
             }
         };
@@ -140,10 +140,10 @@ impl JobCommand {
 }
 
 impl ImapArguments {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
         if let Some(command) = self.command {
-            return command.run(context, &mut client).await;
+            return command.run(context, &mut client);
         }
         let request = wire::NewImapImports {
             host: self.host.unwrap_or_default(),
@@ -161,10 +161,10 @@ impl ImapArguments {
             keep_deleted: self.keep_deleted,
             test: self.test,
         };
-        let rows = client.post::<wire::Page<wire::ImapImportStart>>("/imap-imports", &request).await?.items;
+        let rows = client.post::<wire::Page<wire::ImapImportStart>>("/imap-imports", &request)?.items;
         let (mut failed, all) = (rows.iter().filter(|row| row.error.is_some()).count(), rows.len());
         if self.wait && failed == 0 {
-            let ended = wait(&mut client, rows).await?;
+            let ended = wait(&mut client, rows)?;
             failed = all - ended.iter().filter(|job| job.state == wire::ImapImportState::Done).count();
             context.output.list(&ended, &JOBS)?;
         } else {
@@ -181,22 +181,19 @@ impl ImapArguments {
 }
 
 /// Waits for the jobs one after the other, and shows the progress of each.
-async fn wait(
-    client: &mut Client,
-    rows: Vec<wire::ImapImportStart>,
-) -> Result<Vec<wire::ImapImport>, CliError> {
+fn wait(client: &mut Client, rows: Vec<wire::ImapImportStart>) -> Result<Vec<wire::ImapImport>, CliError> {
     let (bar, mut ended) = (super::bar(), Vec::new());
     for row in rows {
         let path = job_path(&AccountArgument { account: row.account });
         ended.push(loop {
-            let job: wire::ImapImport = client.get(&path).await?;
+            let job: wire::ImapImport = client.get(&path)?;
             if matches!(job.state, wire::ImapImportState::Done | wire::ImapImportState::Failed) {
                 break job;
             }
             bar.set_length(job.total);
             bar.set_position(job.done);
             bar.set_message(job.address);
-            tokio::time::sleep(POLL_INTERVAL).await;
+            std::thread::sleep(POLL_INTERVAL);
         });
     }
     bar.finish_and_clear();

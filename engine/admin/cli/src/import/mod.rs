@@ -100,7 +100,7 @@ pub enum QuotingChoice {
 }
 
 impl ImportCommand {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         match self {
             ImportCommand::Mbox { arguments, quoting, ignore_labels } => {
                 let quoting = match quoting {
@@ -109,33 +109,33 @@ impl ImportCommand {
                     QuotingChoice::Mboxo => Quoting::Mboxo,
                     QuotingChoice::None => Quoting::None,
                 };
-                arguments.run(context, Format::Mbox { quoting, use_labels: !ignore_labels }).await
+                arguments.run(context, Format::Mbox { quoting, use_labels: !ignore_labels })
             }
-            ImportCommand::Maildir(arguments) => arguments.run(context, Format::Maildir).await,
-            ImportCommand::Dovecot(arguments) => arguments.run(context).await,
-            ImportCommand::Imap(arguments) => arguments.run(context).await,
-            ImportCommand::Passwd(arguments) => arguments.run(context).await,
-            ImportCommand::Virtual(arguments) => arguments.import_virtual(context).await,
-            ImportCommand::Sieve(arguments) => arguments.run(context).await,
+            ImportCommand::Maildir(arguments) => arguments.run(context, Format::Maildir),
+            ImportCommand::Dovecot(arguments) => arguments.run(context),
+            ImportCommand::Imap(arguments) => arguments.run(context),
+            ImportCommand::Passwd(arguments) => arguments.run(context),
+            ImportCommand::Virtual(arguments) => arguments.import_virtual(context),
+            ImportCommand::Sieve(arguments) => arguments.run(context),
         }
     }
 }
 
 impl ImportArguments {
-    async fn run(self, context: &Context, format: Format) -> Result<(), CliError> {
+    fn run(self, context: &Context, format: Format) -> Result<(), CliError> {
         let base = self.mailbox.as_deref().map(MailboxName::parse).transpose();
         let base = base.map_err(|error| CliError::argument("--mailbox", error))?;
         let naming = Naming { base, keep_names: self.keep_names };
-        let mut client = context.client().await?;
-        let limits = limits(&mut client).await?;
-        let mut sender = Sender::new(&mut client, &self.account, naming.maps_special_names()).await?;
+        let mut client = context.client()?;
+        let limits = limits(&mut client)?;
+        let mut sender = Sender::new(&mut client, &self.account, naming.maps_special_names())?;
         let source = Source { path: self.path, format, naming };
         let (events, mut incoming) = mpsc::channel(BATCHES_AHEAD);
-        let reader = tokio::task::spawn_blocking(move || read::read(&source, limits, &events));
+        let reader = std::thread::spawn(move || read::read(&source, limits, &events));
         let bar = bar();
         let mut outcome = Ok(());
         while outcome.is_ok()
-            && let Some(event) = incoming.recv().await
+            && let Some(event) = incoming.blocking_recv()
         {
             match event {
                 Event::Total { amount, bytes } => {
@@ -144,9 +144,9 @@ impl ImportArguments {
                 }
                 Event::Skipped { what, reason } => sender.summary.skip(what, reason),
                 Event::Note { what, reason } => sender.summary.note(what, reason),
-                Event::Mailbox { mailbox, subscribe } => outcome = sender.create(&mailbox, subscribe).await,
+                Event::Mailbox { mailbox, subscribe } => outcome = sender.create(&mailbox, subscribe),
                 Event::Batch { batch, position } => {
-                    outcome = sender.send(batch).await;
+                    outcome = sender.send(batch);
                     bar.set_position(position);
                     bar.set_message(format!("{} imported", sender.summary.imported));
                 }
@@ -155,7 +155,7 @@ impl ImportArguments {
         drop(incoming);
         bar.finish_and_clear();
         // The reader fails only before its first message.
-        reader.await.unwrap_or(Err(CliError::InvalidResponse))?;
+        reader.join().unwrap_or(Err(CliError::InvalidResponse))?;
         let summary = sender.summary;
         summary.print(context)?;
         outcome?;
@@ -163,8 +163,8 @@ impl ImportArguments {
     }
 }
 
-async fn limits(client: &mut Client) -> Result<Limits, CliError> {
-    let limits: wire::Limits = client.get("/limits").await?;
+fn limits(client: &mut Client) -> Result<Limits, CliError> {
+    let limits: wire::Limits = client.get("/limits")?;
     let size = |bytes| usize::try_from(bytes).unwrap_or(usize::MAX);
     Ok(Limits {
         message_bytes: size(limits.message_max_bytes),

@@ -1,4 +1,4 @@
-//! Packs messages into batches, and passes these and all other events to the sending task.
+//! Packs messages into batches, and passes these and all other events to the sending thread.
 //!
 //! Each mailbox has at most one open batch, so its messages keep their order. Several batches are
 //! open at once because Google Takeout mixes the messages of all mailboxes.
@@ -37,7 +37,7 @@ pub(super) enum Event {
     Batch { batch: Batch, position: u64 },
 }
 
-/// The sending task has stopped, so reading must end.
+/// The sending thread has stopped, so reading must end.
 pub(super) struct Stopped;
 
 /// The messages that wait for one mailbox.

@@ -73,13 +73,13 @@ pub(super) struct Sender<'a> {
 impl<'a> Sender<'a> {
     /// With `follow_special_use`, mail for `Sent` goes to the mailbox with the attribute `\Sent`,
     /// whatever the user has called it, and likewise for the other attributes.
-    pub(super) async fn new(
+    pub(super) fn new(
         client: &'a mut Client,
         account: &str,
         follow_special_use: bool,
     ) -> Result<Sender<'a>, CliError> {
         let path = format!("/accounts/{}", escape(account));
-        let list: wire::MailboxList = client.get(&format!("{path}/mailboxes")).await?;
+        let list: wire::MailboxList = client.get(&format!("{path}/mailboxes"))?;
         let names = |mailbox: &wire::Mailbox| {
             let default = mailbox.special_use.as_ref().filter(|_| follow_special_use)?.strip_prefix('\\')?;
             MailboxName::parse(default).ok().zip(MailboxName::parse(&mailbox.name).ok())
@@ -96,9 +96,9 @@ impl<'a> Sender<'a> {
     }
 
     /// Creates a mailbox, unless it exists.
-    pub(super) async fn create(&mut self, mailbox: &MailboxName, subscribe: bool) -> Result<(), CliError> {
+    pub(super) fn create(&mut self, mailbox: &MailboxName, subscribe: bool) -> Result<(), CliError> {
         let request = wire::NewMailbox { name: self.target(mailbox), subscribe };
-        match self.client.post::<wire::CreatedMailbox>(&format!("{}/mailboxes", self.path), &request).await {
+        match self.client.post::<wire::CreatedMailbox>(&format!("{}/mailboxes", self.path), &request) {
             Ok(_) => Ok(()),
             Err(error) => Err(self.stop(format!("the mailbox {}", request.name), error)),
         }
@@ -112,8 +112,8 @@ impl<'a> Sender<'a> {
 
     /// Sends a batch. If the server rejects it, its messages are retried one by one to isolate the
     /// cause. Fails only with an error that would also affect the following messages.
-    pub(super) async fn send(&mut self, batch: Batch) -> Result<(), CliError> {
-        let refused = match self.post(&batch.mailbox, &batch.parts).await {
+    pub(super) fn send(&mut self, batch: Batch) -> Result<(), CliError> {
+        let refused = match self.post(&batch.mailbox, &batch.parts) {
             Err(error @ CliError::Refused { .. }) => error,
             Err(error) => {
                 let first = batch.parts.first().map(|part| part.place.clone());
@@ -125,7 +125,7 @@ impl<'a> Sender<'a> {
             return self.skip_or_fail(refused, part);
         }
         for part in &batch.parts {
-            if let Err(error) = self.post(&batch.mailbox, std::slice::from_ref(part)).await {
+            if let Err(error) = self.post(&batch.mailbox, std::slice::from_ref(part)) {
                 self.skip_or_fail(error, part)?;
             }
         }
@@ -143,11 +143,11 @@ impl<'a> Sender<'a> {
         }
     }
 
-    async fn post(&mut self, mailbox: &MailboxName, parts: &[Part]) -> Result<(), CliError> {
+    fn post(&mut self, mailbox: &MailboxName, parts: &[Part]) -> Result<(), CliError> {
         let query = wire::BatchQuery { mailbox: self.target(mailbox) };
         let path = with_query(&format!("{}/messages/batch", self.path), &query)?;
         let response: wire::ImportedBatch =
-            self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(parts)).await?;
+            self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(parts))?;
         let of_mailbox = self.summary.mailboxes.entry(query.mailbox).or_insert(0);
         for item in response.items {
             if item.duplicate {

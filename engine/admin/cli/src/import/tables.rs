@@ -97,26 +97,26 @@ struct Session {
 }
 
 impl Session {
-    async fn open(context: &Context, dry_run: bool) -> Result<Session, CliError> {
-        Ok(Session { client: context.client().await?, dry_run, outcomes: Vec::new() })
+    fn open(context: &Context, dry_run: bool) -> Result<Session, CliError> {
+        Ok(Session { client: context.client()?, dry_run, outcomes: Vec::new() })
     }
 
-    async fn find<T: DeserializeOwned>(&mut self, kind: &str, name: &str) -> Result<Option<T>, CliError> {
-        match self.client.get(&format!("/{kind}/{}", escape(name))).await {
+    fn find<T: DeserializeOwned>(&mut self, kind: &str, name: &str) -> Result<Option<T>, CliError> {
+        match self.client.get(&format!("/{kind}/{}", escape(name))) {
             Err(CliError::Refused { code, .. }) if code.starts_with("unknown-") => Ok(None),
             found => found.map(Some),
         }
     }
 
-    async fn require_domain(&mut self, name: &str) -> Result<(), CliError> {
-        let found = self.find::<IgnoredAny>("domains", name).await?;
+    fn require_domain(&mut self, name: &str) -> Result<(), CliError> {
+        let found = self.find::<IgnoredAny>("domains", name)?;
         found.map(drop).ok_or_else(|| problem(format!("the domain {name} does not exist; create it first")))
     }
 
-    async fn change(&mut self, method: Method, path: &str, body: &impl Serialize) -> Result<(), CliError> {
+    fn change(&mut self, method: Method, path: &str, body: &impl Serialize) -> Result<(), CliError> {
         if !self.dry_run {
             let body = serde_json::to_vec(body).map_err(problem)?;
-            self.client.send::<IgnoredAny>(method, path, "application/json", body.into()).await?;
+            self.client.send::<IgnoredAny>(method, path, "application/json", body.into())?;
         }
         Ok(())
     }
@@ -158,8 +158,8 @@ impl TableArguments {
         Address::parse(&text).map_err(|error| problem(format!("'{text}': {error}")))
     }
 
-    pub(super) async fn import_virtual(self, context: &Context) -> Result<(), CliError> {
-        let (text, mut session) = (read_text(&self.file)?, Session::open(context, self.dry_run).await?);
+    pub(super) fn import_virtual(self, context: &Context) -> Result<(), CliError> {
+        let (text, mut session) = (read_text(&self.file)?, Session::open(context, self.dry_run)?);
         let (mut entries, mut seen) = (postfix::table(&text), HashSet::new());
         // A catch-all may name an alias of the same file.
         entries.sort_by_key(|entry| entry.key.starts_with('@'));
@@ -168,88 +168,81 @@ impl TableArguments {
                 _ if !seen.insert(entry.key.to_lowercase()) => {
                     Ok("nothing: an earlier line has this key".to_owned())
                 }
-                Some(domain) => self.domain_entry(&mut session, domain, &entry.values).await,
-                None => self.address_entry(&mut session, &entry).await,
+                Some(domain) => self.domain_entry(&mut session, domain, &entry.values),
+                None => self.address_entry(&mut session, &entry),
             };
             session.record(entry.key, result)?;
         }
         session.finish(context)
     }
 
-    async fn address_entry(&self, session: &mut Session, entry: &TableEntry<'_>) -> Result<String, CliError> {
+    fn address_entry(&self, session: &mut Session, entry: &TableEntry<'_>) -> Result<String, CliError> {
         let is_word = !entry.key.contains('@') && entry.key.contains('.');
-        if is_word
-            && (self.domain.is_none() || session.find::<IgnoredAny>("domains", entry.key).await?.is_some())
-        {
-            return session.require_domain(entry.key).await.map(|()| "nothing: the domain exists".to_owned());
+        if is_word && (self.domain.is_none() || session.find::<IgnoredAny>("domains", entry.key)?.is_some()) {
+            return session.require_domain(entry.key).map(|()| "nothing: the domain exists".to_owned());
         }
         let key = self.address(entry.key)?;
-        session.require_domain(key.domain.as_str()).await?;
+        session.require_domain(key.domain.as_str())?;
         let address = key.to_string();
         let to = entry.values.iter().map(|value| self.address(value).map(|to| to.to_string()));
         let mut to = to.collect::<Result<Vec<_>, _>>()?;
         let count = to.len();
         to.retain(|to| !to.eq_ignore_ascii_case(&address));
         let (keep_copy, list) = (to.len() < count, to.join(", "));
-        if session.find::<IgnoredAny>("accounts", &address).await?.is_some() {
+        if session.find::<IgnoredAny>("accounts", &address)?.is_some() {
             if to.is_empty() {
                 return Ok("nothing: the account exists".to_owned());
             }
             let path = format!("/accounts/{}/forward", escape(&address));
-            session.change(Method::PUT, &path, &wire::Forward { to, keep_copy, enabled: true }).await?;
+            session.change(Method::PUT, &path, &wire::Forward { to, keep_copy, enabled: true })?;
             return Ok(format!("forward to {list}{}", if keep_copy { ", and keep a copy" } else { "" }));
         }
         if keep_copy || to.is_empty() {
             return Err(problem("the entry needs an account with this address; import the accounts first"));
         }
-        if session.find::<IgnoredAny>("aliases", &address).await?.is_some() {
+        if session.find::<IgnoredAny>("aliases", &address)?.is_some() {
             let update = wire::AliasUpdate { destinations: Some(to), ..wire::AliasUpdate::default() };
-            session.change(Method::PATCH, &format!("/aliases/{}", escape(&address)), &update).await?;
+            session.change(Method::PATCH, &format!("/aliases/{}", escape(&address)), &update)?;
             return Ok(format!("set the alias to {list}"));
         }
         let alias = wire::NewAlias { address, destinations: to, options: wire::AliasOptions::default() };
-        session.change(Method::POST, "/aliases", &alias).await?;
+        session.change(Method::POST, "/aliases", &alias)?;
         Ok(format!("create an alias to {list}"))
     }
 
-    async fn domain_entry(
-        &self,
-        session: &mut Session,
-        domain: &str,
-        to: &[&str],
-    ) -> Result<String, CliError> {
+    fn domain_entry(&self, session: &mut Session, domain: &str, to: &[&str]) -> Result<String, CliError> {
         let [to] = to else { return Err(problem("a catch-all has one destination; make an alias of them")) };
         if let Some(target) = to.strip_prefix('@') {
             let name = |found: Option<wire::DomainDetails>| found.map(|details| details.domain.name);
-            session.require_domain(target).await?;
-            let wanted = name(session.find("domains", target).await?);
-            match name(session.find("domains", domain).await?) {
+            session.require_domain(target)?;
+            let wanted = name(session.find("domains", target)?);
+            match name(session.find("domains", domain)?) {
                 None => {}
                 found if found == wanted => return Ok("nothing: the domain alias exists".to_owned()),
                 Some(_) => return Err(problem("the name belongs to another domain")),
             }
             let path = format!("/domains/{}/aliases/{}", escape(target), escape(domain));
-            session.change(Method::PUT, &path, &wire::Empty {}).await?;
+            session.change(Method::PUT, &path, &wire::Empty {})?;
             return Ok(format!("make it a domain alias of {target}"));
         }
-        session.require_domain(domain).await?;
+        session.require_domain(domain)?;
         let to = self.address(to)?;
-        if session.find::<IgnoredAny>("domains", to.domain.as_str()).await?.is_none() {
+        if session.find::<IgnoredAny>("domains", to.domain.as_str())?.is_none() {
             return Err(problem("a catch-all must be an account or an alias here; make an alias for it"));
         }
         let (path, to) = (format!("/domains/{}/catch-all", escape(domain)), to.to_string());
-        session.change(Method::PUT, &path, &wire::CatchAll { to: to.clone() }).await?;
+        session.change(Method::PUT, &path, &wire::CatchAll { to: to.clone() })?;
         Ok(format!("set the catch-all to {to}"))
     }
 }
 
 impl PasswdArguments {
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let text = read_text(&self.table.file)?;
-        let (mut session, mut seen) = (Session::open(context, self.table.dry_run).await?, HashSet::new());
+        let (mut session, mut seen) = (Session::open(context, self.table.dry_run)?, HashSet::new());
         for entry in text.lines().filter_map(PasswdEntry::parse) {
             let result = match seen.insert(entry.user.to_lowercase()) {
-                true => self.import(&mut session, &entry).await,
+                true => self.import(&mut session, &entry),
                 false => Ok("nothing: an earlier line has this user".to_owned()),
             };
             session.record(entry.user, result)?;
@@ -257,8 +250,8 @@ impl PasswdArguments {
         session.finish(context)
     }
 
-    async fn create(session: &mut Session, address: &str, entry: &PasswdEntry<'_>) -> Result<(), CliError> {
-        let alias = session.find::<wire::Alias>("aliases", address).await?;
+    fn create(session: &mut Session, address: &str, entry: &PasswdEntry<'_>) -> Result<(), CliError> {
+        let alias = session.find::<wire::Alias>("aliases", address)?;
         if alias.is_some_and(|alias| !alias.options.deliver_locally) {
             return Err(problem("an alias has this address; let it deliver locally, or delete it"));
         }
@@ -273,23 +266,23 @@ impl PasswdArguments {
             role: None,
             onboarding: None,
         };
-        session.change(Method::POST, "/accounts", &account).await
+        session.change(Method::POST, "/accounts", &account)
     }
 
-    async fn import(&self, session: &mut Session, entry: &PasswdEntry<'_>) -> Result<String, CliError> {
+    fn import(&self, session: &mut Session, entry: &PasswdEntry<'_>) -> Result<String, CliError> {
         let address = self.table.address(entry.user)?;
-        session.require_domain(address.domain.as_str()).await?;
+        session.require_domain(address.domain.as_str())?;
         let (address, mut actions) = (address.to_string(), Vec::new());
         let path = format!("/accounts/{}", escape(&address));
-        let is_new = session.find::<IgnoredAny>("accounts", &address).await?.is_none();
+        let is_new = session.find::<IgnoredAny>("accounts", &address)?.is_none();
         if is_new {
-            Self::create(session, &address, entry).await?;
+            Self::create(session, &address, entry)?;
             actions.push("create the account");
         }
         // This comes before the password, so that the account is never open.
         if entry.is_disabled {
             let update = wire::AccountUpdate { disabled: Some(true), ..wire::AccountUpdate::default() };
-            session.change(Method::PATCH, &path, &update).await?;
+            session.change(Method::PATCH, &path, &update)?;
             actions.push("disable it");
         }
         let hash = match entry.password {
@@ -302,11 +295,10 @@ impl PasswdArguments {
             session
                 .client
                 .post("/import-checks", &check)
-                .await
                 .map(|wire::Empty {}| wire::PasswordImportOutcome::Set)
         } else {
             let request = wire::PasswordImport { hash, replace: self.replace, dry_run: session.dry_run };
-            let imported = session.client.put(&format!("{path}/password/hash"), &request).await;
+            let imported = session.client.put(&format!("{path}/password/hash"), &request);
             imported.map(|wire::ImportedPassword { outcome }| outcome)
         };
         actions.push(match outcome {
@@ -346,33 +338,35 @@ impl SieveArguments {
         Ok(scripts)
     }
 
-    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let scripts = self.scripts().map_err(|source| CliError::File { path: self.path.clone(), source })?;
         let (account, mut session) =
-            (format!("/accounts/{}", escape(&self.account)), Session::open(context, self.dry_run).await?);
-        session.client.get::<IgnoredAny>(&account).await?;
+            (format!("/accounts/{}", escape(&self.account)), Session::open(context, self.dry_run)?);
+        session.client.get::<IgnoredAny>(&account)?;
         for (path, is_active) in scripts {
             let name =
                 path.file_stem().unwrap_or_default().to_string_lossy().trim_start_matches('.').to_owned();
-            let store = async {
+            let mut store = || {
                 let script = read_text(&path)?;
                 if self.dry_run {
                     let check = wire::ImportCheck { hash: None, script: Some(script) };
-                    session.client.post::<IgnoredAny>("/import-checks", &check).await?;
+                    session.client.post::<IgnoredAny>("/import-checks", &check)?;
                 } else {
                     let path = format!("{account}/sieve-scripts/{}", escape(&name));
-                    session
-                        .client
-                        .send::<IgnoredAny>(Method::PUT, &path, "application/sieve", script.into())
-                        .await?;
+                    session.client.send::<IgnoredAny>(
+                        Method::PUT,
+                        &path,
+                        "application/sieve",
+                        script.into(),
+                    )?;
                 }
                 if is_active {
                     let active = wire::ActiveSieveScript { name: Some(name.clone()) };
-                    session.change(Method::PUT, &format!("{account}/sieve/active"), &active).await?;
+                    session.change(Method::PUT, &format!("{account}/sieve/active"), &active)?;
                 }
                 Ok::<_, CliError>(if is_active { "store and activate" } else { "store" }.to_owned())
             };
-            let result = store.await;
+            let result = store();
             session.record(&name, result)?;
         }
         session.finish(context)

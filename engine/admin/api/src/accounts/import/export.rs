@@ -1,6 +1,7 @@
 //! The handler for `/accounts/{account}/messages/export`.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::http::proxy;
@@ -17,7 +18,6 @@ use parking_lot::Mutex;
 use std::io;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most exports that a node runs at once. Each holds a thread and a snapshot of the store.
 const EXPORTS_MAX: usize = 8;

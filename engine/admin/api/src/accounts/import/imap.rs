@@ -3,6 +3,7 @@
 //! A login is tested only if the directory would accept its job. No response contains a password.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError, MailApi};
@@ -19,7 +20,6 @@ use futures_util::StreamExt;
 use std::net::IpAddr;
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most accounts whose logins one request tests.
 const TESTED_MAX: usize = 50;

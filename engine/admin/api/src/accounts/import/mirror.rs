@@ -4,6 +4,7 @@
 
 use crate::accounts::messages;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -15,7 +16,6 @@ use estafette_mailbox::{MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep
 use estafette_types::{AccountId, Uid, UidValidity};
 use std::num::NonZeroU32;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(step)).routes(routes!(add))

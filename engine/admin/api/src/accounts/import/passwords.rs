@@ -4,6 +4,7 @@
 
 use crate::accounts::own_account;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -12,7 +13,6 @@ use estafette_api_types as wire;
 use estafette_directory::Change;
 use estafette_directory::password::{PasswordHash, check_imported};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(set)).routes(routes!(check))

@@ -1,6 +1,7 @@
 //! Handlers that rename a domain, and move an account to another domain. Both are for operators.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::{Api, ApiError, accounts, domains};
 use axum::Json;
@@ -8,7 +9,6 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::Change;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(rename)).routes(routes!(move_account))

@@ -2,6 +2,7 @@
 
 use super::commit;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::http::paging::ShortList;
@@ -17,7 +18,6 @@ use estafette_storage::now_ms;
 use std::sync::Arc;
 use std::time::Duration;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The interval at which the leader of the control group looks for expired aliases.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);

@@ -8,6 +8,7 @@
 use super::messages::{self, execute};
 use super::rules::parse_rule;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::http::paging::{decode_cursor, encode_cursor};
@@ -28,7 +29,6 @@ use estafette_types::{MailboxId, Uid, UidSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most messages that one request examines.
 const MESSAGES_MAX: u32 = 1000;

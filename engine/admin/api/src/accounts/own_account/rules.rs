@@ -5,6 +5,7 @@
 
 use super::{checked_script, commit};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError};
@@ -20,7 +21,6 @@ use estafette_sieve::rules::{self, Actions, Comparison, Condition, Field, Invali
 use estafette_sieve::{Fault, Script};
 use estafette_types::{AccountId, Address};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(show, replace)).routes(routes!(replace_script))

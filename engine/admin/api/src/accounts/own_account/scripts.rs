@@ -3,6 +3,7 @@
 use super::commit;
 use super::rules::parse_script;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams, RawBody};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -11,7 +12,6 @@ use estafette_api_types as wire;
 use estafette_directory::{OwnerChange, OwnerRefusal, Refusal, ScriptChange};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(show, store, delete)).routes(routes!(activate))

@@ -2,6 +2,7 @@
 
 use super::commit;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError};
@@ -11,7 +12,6 @@ use estafette_api_types as wire;
 use estafette_directory::{Destination, Language, OwnerChange, Preferences, Refusal, SendingLimit, Theme};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The areas of the IANA time zone database.
 const ZONE_AREAS: [&str; 11] = [

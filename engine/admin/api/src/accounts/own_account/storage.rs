@@ -2,6 +2,7 @@
 
 use super::messages::{self, execute};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::{Api, ApiError};
@@ -15,7 +16,6 @@ use estafette_spam_checks::Message;
 use estafette_types::Uid;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The number of messages in the list of the largest.
 const LARGEST_MAX: usize = 50;

@@ -19,6 +19,7 @@ mod queue;
 mod tests;
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::{Access, Api, ApiError, ClusterApi, Services};
 use axum::extract::{FromRequestParts, State};
 use axum::http::header;
@@ -31,7 +32,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::task::JoinSet;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The interval at which gauges are sampled, and histogram samples are folded into their buckets.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);

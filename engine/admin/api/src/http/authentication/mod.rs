@@ -19,6 +19,7 @@ use estafette_auth::{Outcome, Purpose, Stage, TokenHash, WebSession, revocation}
 use estafette_directory::{Account, Actor, Directory, Origin};
 use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_types::{AccountId, DomainId};
+use futures_util::future::BoxFuture;
 use scope::Route;
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -101,6 +102,13 @@ impl VerifiedLogin {
 impl FromRequestParts<Api> for Caller {
     type Rejection = ApiError;
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Caller, ApiError> {
+        authenticate(parts, api).await
+    }
+}
+
+/// Identifies the caller. The future is boxed, because almost every handler contains it.
+fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<Caller, ApiError>> {
+    Box::pin(async move {
         // The proxy middleware or another node has authenticated the request already.
         if let Some(caller) = parts.extensions.get::<Caller>() {
             return Ok(*caller);
@@ -130,7 +138,7 @@ impl FromRequestParts<Api> for Caller {
         };
         parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
         Ok(Caller { actor: Actor::Account(account), origin: Origin::Client(from), credential })
-    }
+    })
 }
 
 type Authenticated = (AccountId, Credential, Proof);

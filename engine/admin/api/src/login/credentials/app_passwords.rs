@@ -1,6 +1,7 @@
 //! Handlers for the app passwords of an account.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::http::paging::ShortList;
 use crate::{Api, ApiError};
@@ -13,7 +14,6 @@ use estafette_directory::{
     AppPassword, AppProtocol, CredentialEdit, CredentialRefusal, Refusal, ScramSecret,
 };
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 7] = [
     (AppProtocol::Imap, wire::AppProtocol::Imap),

@@ -5,6 +5,7 @@
 
 use super::{LISTENER, client, login_name, status, wrong_code};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::login::passwords::Names;
@@ -23,7 +24,6 @@ use estafette_types::{Address, Username};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The client's address, which is absent on the control socket.
 type Remote = Option<Extension<ConnectInfo<SocketAddr>>>;

@@ -17,6 +17,7 @@ pub(crate) use welcome::Onboarding;
 
 use crate::http::authentication::Credential;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::PathParams;
 use crate::{Api, ApiError};
@@ -32,7 +33,6 @@ use estafette_types::AccountId;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The name under which wrong codes appear in metrics and in the log.
 const LISTENER: &str = "web";

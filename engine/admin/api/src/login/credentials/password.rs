@@ -2,6 +2,7 @@
 
 use super::status;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::login::passwords::{Names, NewPassword};
@@ -12,7 +13,6 @@ use axum::http::HeaderMap;
 use estafette_api_types as wire;
 use estafette_directory::{Account, Change, CredentialChange, CredentialEdit, ScramChange};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(set, change, remove)).routes(routes!(delete_scram_verifiers))

@@ -2,6 +2,7 @@
 
 use super::{login_name, status, wrong_code};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError, convert};
 use axum::Json;
@@ -11,7 +12,6 @@ use estafette_api_types as wire;
 use estafette_auth::{secrets, totp};
 use estafette_directory::{Change, CredentialChange, CredentialEdit};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()

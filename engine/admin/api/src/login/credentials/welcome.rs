@@ -6,6 +6,7 @@
 use super::links::check_recipient;
 use super::{login_name, status};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::{Api, ApiError};
@@ -19,7 +20,6 @@ use estafette_directory::{Account, CredentialEdit, LinkPurpose, Refusal, Role};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 type Values = Vec<(&'static str, String)>;
 

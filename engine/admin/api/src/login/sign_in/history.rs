@@ -1,6 +1,7 @@
 //! Handlers for the sign-in history and the session settings of an account.
 
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -9,7 +10,6 @@ use estafette_api_types as wire;
 use estafette_directory::{Change, SignInChange};
 use estafette_mailbox::{SignIn, SignInProtocol, SignInResult};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(show_settings, set_settings))

@@ -3,6 +3,7 @@
 use super::{SHARED_SUFFIX, address, check_code, check_password};
 use crate::http::authentication::{duty, incomplete};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::login::passwords::Names;
@@ -15,7 +16,6 @@ use estafette_directory::{Account, AccountLink, Change, Directory, Refusal, Sign
 use estafette_types::AccountId;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 type Links = Result<Json<wire::LinkedAccounts>, ApiError>;
 

@@ -5,6 +5,7 @@
 use super::{SHARED_SUFFIX, address, blocked, check_code, check_password};
 use crate::http::authentication::{self, cookie, find_session, incomplete, session_ended, token};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::JsonBody;
 use crate::{Access, Api, ApiError};
@@ -22,7 +23,6 @@ use estafette_types::{AccountId, Username};
 use std::net::IpAddr;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// A session keeps this many characters of the `User-Agent` header.
 const USER_AGENT_MAX_CHARS: usize = 200;

@@ -2,6 +2,7 @@
 
 use crate::http::authentication::token;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError};
@@ -14,7 +15,6 @@ use estafette_directory::{ApiToken, Change, Directory, Refusal, SignInChange, To
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The maximum number of tokens in a response.
 const LISTED_MAX: usize = 10_000;

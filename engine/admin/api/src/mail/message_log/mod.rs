@@ -11,7 +11,6 @@ use estafette_directory::{Directory, Permission, Refusal, Right};
 use estafette_message_log::Viewer;
 use estafette_types::ShardId;
 use std::collections::BTreeSet;
-
 use std::time::Duration;
 
 /// How long a request waits for this node's pending events.

@@ -5,6 +5,7 @@
 
 use super::describe;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::http::paging::{ShortList, decode_cursor, encode_cursor};
 use crate::{Api, ApiError, MailApi};
@@ -16,7 +17,6 @@ use estafette_mailstore::{Error, Gathered, QuarantineCount, QuarantineOrder, Qua
 use estafette_spam_checks::Message;
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The default and the maximum number of messages on a page.
 const LIMIT_MAX: usize = 1000;

@@ -2,6 +2,7 @@
 
 use super::Walk;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
@@ -10,7 +11,6 @@ use estafette_queue::{EntryInfo, RecipientInfo};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The number of recipients after which no further entries are fetched.
 const RECIPIENTS_MAX: usize = 20_000;

@@ -2,6 +2,7 @@
 
 use super::{Scope, Selection, cursor, messages};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::mail::quarantine::describe::{attachments, line, text};
 use crate::{Api, ApiError};
@@ -16,7 +17,6 @@ use estafette_spam_checks::Message;
 use estafette_storage::Direction;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most messages that one request tests against its filters.
 const FILTERED_MAX: usize = 2000;

@@ -10,6 +10,7 @@ mod restore;
 use super::messages::{self, execute};
 use crate::http::authentication::Credential;
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams};
 use crate::{Api, ApiError};
@@ -25,7 +26,6 @@ use estafette_mailbox::{
 use estafette_storage::{Direction, Store, now_ms};
 use std::ops::RangeInclusive;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most messages that a request can name.
 const IDS_MAX: usize = 1000;

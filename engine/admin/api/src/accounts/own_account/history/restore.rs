@@ -2,6 +2,7 @@
 
 use super::{Scope, commit, cursor, messages};
 use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -14,7 +15,6 @@ use estafette_mailbox::{
 use estafette_storage::{Direction, Store};
 use estafette_types::EmailId;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The most messages that one request restores.
 const RESTORED_MAX: usize = 2048;
