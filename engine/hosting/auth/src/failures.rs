@@ -53,6 +53,10 @@ pub(crate) enum FailureCommand {
     #[n(2)] Add { #[n(0)] id: BatchId, #[n(1)] window_ms: u64, #[n(2)] failures: Failures },
 }
 
+estafette_record::cluster_formats!(unchecked FailureCommand {
+    FORMAT_FIRST: [Reset, UseCode, Add],
+});
+
 impl FailureCommand {
     pub(crate) fn encode(&self) -> Vec<u8> {
         estafette_record::encode_after(&[COMMAND], self)

@@ -39,6 +39,10 @@ pub(crate) enum Command {
     #[n(1)] Forget { #[n(0)] account: AccountId, #[n(1)] domain: Option<DomainId> },
 }
 
+estafette_record::cluster_formats!(unchecked Command {
+    FORMAT_FIRST: [Add, Forget],
+});
+
 impl Command {
     pub(crate) fn encode(&self) -> Vec<u8> {
         encode_after(&[COMMAND], self)

@@ -3,13 +3,13 @@
 //! A restored account has forgotten the identifiers that it assigned after the backup, but clients
 //! remember them. [`reopen`] therefore moves every counter past the values that may have been used.
 
-use crate::command::referenced_blob;
 use crate::documents::{self, Keys};
 use crate::error::Error;
 use crate::key::{ACCOUNT_HEAD, AccountRef, Kind, MailboxRef, Parsed, after};
 use crate::log::{Change, LogRow};
 use crate::read;
 use crate::rows::{AccountRow, AccountState, DATA_TYPES, LogHead, MailboxRow};
+use crate::tables::referenced_blob;
 use estafette_storage::{BlobHash, Family, Transaction};
 use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
 use std::num::NonZeroU32;

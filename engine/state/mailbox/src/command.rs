@@ -7,11 +7,11 @@
 use crate::edit::{Edit, Edited};
 use crate::email::ThreadLinks;
 use crate::flags::Flags;
-use crate::history::{self, Deleted, HistoryAction, HistoryOutcome, Retention};
+use crate::history::{HistoryAction, HistoryOutcome, Retention};
 use crate::key::Kind;
 use crate::log::DataType;
-use crate::objects::Object;
-use crate::rows::{Delivered, MessageRow, MigrationId, SpecialUse};
+use crate::rows::{Delivered, MigrationId, SpecialUse};
+use crate::tables::referenced_blob;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, NewBlob};
 use estafette_types::MailboxName;
@@ -369,6 +369,15 @@ pub enum Action {
     #[n(30)] Mirror(#[n(0)] Box<crate::Mirror>),
 }
 
+estafette_record::cluster_formats!(unchecked Action {
+    FORMAT_FIRST: [
+        Ensure, Deliver, Append, Import, Copy, Move, Store, Expunge, Create, Delete, Rename, Subscribe,
+        SetSpecialUse, DeleteAccount, Purge, Install, Seal, Unseal, Adopt, Clear, Withdraw, AutoReply,
+        ClaimRecent, RecordSignIns, Replace, SetAnnotations, Edit, RecordDuplicates, Documents, History,
+        Mirror,
+    ],
+});
+
 /// Identifies one auto-reply. All fields are hashes.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
@@ -408,16 +417,6 @@ impl MigratedRow {
     /// Returns the hash and size of the blob that the row refers to, if any.
     pub fn blob(&self) -> Option<(BlobHash, u64)> {
         referenced_blob(Kind::of(*self.tail.get(MAILBOX_BYTES)?)?, self.value.as_deref()?).flatten()
-    }
-}
-
-/// Finds the blob that a row keeps alive. The outer `None` means that the row is corrupt.
-pub(crate) fn referenced_blob(kind: Kind, value: &[u8]) -> Option<Option<(BlobHash, u64)>> {
-    match kind {
-        Kind::Message => MessageRow::decode(value).map(|row| Some((row.blob, row.size))),
-        Kind::Object => Object::decode(value).map(|object| object.blob.map(|blob| (blob.hash, blob.size))),
-        Kind::DeletedEmail => history::decode::<Deleted>(value).map(|deleted| deleted.blob()),
-        _ => Some(None),
     }
 }
 

@@ -115,6 +115,10 @@ pub enum DocumentEdit {
     },
 }
 
+estafette_record::cluster_formats!(unchecked DocumentEdit {
+    FORMAT_FIRST: [PutCollection, DeleteCollection, Put, Delete],
+});
+
 /// The kinds of rows within a collection. The numbers are on disk.
 #[derive(Clone, Copy)]
 #[repr(u8)]

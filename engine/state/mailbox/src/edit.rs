@@ -113,6 +113,13 @@ pub enum Edit {
     },
 }
 
+estafette_record::cluster_formats!(unchecked Edit {
+    FORMAT_FIRST: [
+        CreateEmail, UpdateEmail, DestroyEmail, CreateMailbox, UpdateMailbox, DestroyMailbox, PutObject,
+        DestroyObject,
+    ],
+});
+
 impl Edit {
     /// The relative cost of applying the edit; 1 for an email.
     pub fn weight(&self) -> usize {

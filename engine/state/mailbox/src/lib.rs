@@ -60,6 +60,7 @@ pub mod read;
 mod rows;
 mod sign_ins;
 mod structure;
+mod tables;
 mod transfer;
 mod uid_maps;
 mod view;

@@ -74,6 +74,10 @@ pub enum MirrorStep {
     #[n(6)] Remove,
 }
 
+estafette_record::cluster_formats!(unchecked MirrorStep {
+    FORMAT_FIRST: [List, Open, Compare, Add, Close, Sweep, Remove],
+});
+
 /// A folder of the source.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]

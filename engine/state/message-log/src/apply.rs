@@ -31,6 +31,10 @@ pub enum Command {
     #[n(4)] Storage(#[n(0)] u32, #[n(1)] Vec<(Party, u64)>),
 }
 
+estafette_record::cluster_formats!(unchecked Command {
+    FORMAT_FIRST: [Record, ExpireRecords, ExpireCounters, Forget, Storage],
+});
+
 impl Command {
     /// The bytes in the Raft log.
     pub fn encode(&self) -> Vec<u8> {

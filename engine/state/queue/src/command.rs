@@ -129,6 +129,13 @@ pub enum Command {
     #[n(13)] Batch(#[cbor(n(0), with = "as_bytes")] Vec<Vec<u8>>),
 }
 
+estafette_record::cluster_formats!(unchecked Command {
+    FORMAT_FIRST: [
+        Enqueue, Attempted, DsnSent, RetryNow, Remove, Lease, Release, Transcribe, Delayed, Hold, Unhold,
+        Reroute, Cancel, Batch,
+    ],
+});
+
 /// The result of a delivery attempt for one recipient.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]

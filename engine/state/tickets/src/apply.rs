@@ -40,6 +40,10 @@ pub enum Command {
     #[n(3)] Forget(#[n(0)] AccountId),
 }
 
+estafette_record::cluster_formats!(unchecked Command {
+    FORMAT_FIRST: [Open, Comment, Configure, Forget],
+});
+
 /// The result of a command.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]

@@ -107,6 +107,10 @@ pub(super) enum Command {
     #[n(4)] ForgetSignIns(#[n(0)] AccountId),
 }
 
+estafette_record::cluster_formats!(unchecked Command {
+    FORMAT_FIRST: [Open, Touch, End, RecordSignIns, ForgetSignIns],
+});
+
 impl Command {
     pub(super) fn encode(&self) -> Bytes {
         estafette_record::encode_after(&[PREFIX], self).into()

@@ -82,6 +82,10 @@ pub(crate) enum Command {
     #[n(5)] Expire { #[n(0)] domain: u64, #[n(1)] before_ms: u64 },
 }
 
+estafette_record::cluster_formats!(unchecked Command {
+    FORMAT_FIRST: [Count, Close, Sent, Drop, Store, Expire],
+});
+
 /// A truncated hash, or a random value.
 pub(crate) type Id = [u8; 16];
 

@@ -83,6 +83,13 @@ pub enum Event {
     #[n(15)] ImplicitHam(#[n(0)] Box<ImplicitHam>),
 }
 
+estafette_record::cluster_formats!(unchecked Event {
+    FORMAT_FIRST: [
+        Tried, Passed, SpamtrapHit, MailSent, Domain, Reported, Reset, Quarantined, ChallengeSent,
+        Released, ClawbackDone, ComplaintWithdrawn, Segment, Counted, Complained, ImplicitHam,
+    ],
+});
+
 /// The settings that affect the state. Each batch carries them, so all nodes apply the same values.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

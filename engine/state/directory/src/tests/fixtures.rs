@@ -1,7 +1,7 @@
 //! Format fixtures: the encodings of rows, commands and responses.
 //!
 //! A failure here means that an encoding changed. If the rules of `estafette_record` allow the change,
-//! run the tests with `ESTAFETTE_UPDATE_FIXTURES=1` and review the difference.
+//! run the tests with `ESTAFETTE_WRITE_FIXTURES=1` and review the difference.
 
 mod administration;
 
@@ -23,24 +23,14 @@ use crate::policy::sending::{
 use crate::refusal::LimitKind;
 use crate::store::tables::{Record, RecordName};
 use crate::{Applied, AutoReplyRule, Settings, SieveScript, UserRules};
+use estafette_fixture::variants;
 use estafette_raft::NodeId;
 use estafette_types::Username;
 use std::collections::HashSet;
 use std::mem::discriminant;
 
 fn same(made: &[String], file: &str) {
-    let (made, path) = (made.join("\n") + "\n", format!("src/tests/fixtures/{file}.hex"));
-    if std::env::var_os("ESTAFETTE_UPDATE_FIXTURES").is_some() {
-        std::fs::write(&path, &made).unwrap();
-    }
-    assert!(made == std::fs::read_to_string(&path).unwrap(), "{path} has changed; it is now:\n{made}");
-}
-
-/// Counts an enum's variants: the numbers that its decoder knows.
-fn variants<T: estafette_record::Record>() -> usize {
-    let is_unknown =
-        |bytes: &[u8]| minicbor::decode::<T>(bytes).is_err_and(|error| error.is_unknown_variant());
-    (0..=u8::MAX).filter(|&number| !is_unknown(&[0x18, number]) && !is_unknown(&[0x81, 0x18, number])).count()
+    estafette_fixture::check(&format!("src/tests/fixtures/{file}.hex"), made);
 }
 
 fn username(text: &str) -> Username {

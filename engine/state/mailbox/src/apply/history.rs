@@ -10,13 +10,12 @@ use crate::email::ThreadLinks;
 use crate::flags::{Flags, SystemFlags};
 use crate::history::{
     Deleted, Entry, HISTORY_ITEMS_MAX, Head, HistoryAction, HistoryOutcome, Kept, Queue, Record, Resolved,
-    Retention, Version, decode, encode, resolve,
+    Retention, Version, encode, resolve,
 };
-use crate::key::{AccountRef, Kind, after};
+use crate::key::Kind;
 use crate::log::Change;
-use crate::read::{self, damaged};
+use crate::read;
 use crate::rows::{MessageRow, NameRow};
-use estafette_storage::{Family, Transaction};
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidSet};
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 
@@ -335,21 +334,4 @@ impl Applier<'_> {
 
 fn check_items(count: usize) -> Result<(), Abort> {
     if count > HISTORY_ITEMS_MAX { Err(Refusal::TooMuch.into()) } else { Ok(()) }
-}
-
-/// Removes up to `limit` deleted emails of an account that is being purged, and returns their number.
-/// If there were fewer, the rest of the history is removed too.
-pub(super) fn purge(tx: &mut Transaction, at: AccountRef, limit: usize) -> Result<usize, Abort> {
-    let range = at.history().kind_range(Kind::DeletedEmail);
-    let rows = read::scan(&*tx, range.clone())?.take(limit).collect::<Result<Vec<_>, _>>()?;
-    for row in &rows {
-        let deleted: Deleted = decode(&row.value).ok_or_else(|| damaged(Kind::DeletedEmail, &row.key))?;
-        deleted.blob().into_iter().for_each(|(blob, _)| tx.add_blob_ref(blob, at.shard.0, -1));
-    }
-    if rows.len() < limit {
-        tx.delete_range(Family::Row, at.history().range());
-    } else if let Some(last) = rows.last() {
-        tx.delete_range(Family::Row, range.start..after(last.key.to_vec()));
-    }
-    Ok(rows.len())
 }

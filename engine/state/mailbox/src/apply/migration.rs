@@ -11,13 +11,11 @@
 //! - Blob references are updated together with their rows, so they are exact at every step.
 
 use super::{Abort, purge};
-use crate::command::{
-    Context, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, MigratedRow, Refusal, Response, referenced_blob,
-};
+use crate::command::{Context, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, MigratedRow, Refusal, Response};
 use crate::key::{AccountRef, Kind, Parsed};
-use crate::objects::ObjectKind;
 use crate::read::{self, damaged};
 use crate::rows::{AccountRow, AccountState, MigrationId};
+use crate::tables::referenced_blob;
 use crate::watch::Notification;
 use estafette_storage::{Family, Read, Transaction};
 
@@ -87,15 +85,10 @@ fn install_one(at: AccountRef, moved: &MigratedRow, tx: &mut Transaction) -> Res
     if parsed.kind == Kind::Account || !parsed.kind.belongs_in(parsed.at.mailbox) {
         return Err(Refusal::BadRow.into());
     }
-    if matches!(parsed.kind, Kind::Message | Kind::Object | Kind::DeletedEmail) {
-        let is_valid = match parsed.kind {
-            Kind::Message => parsed.uid().is_some(),
-            Kind::DeletedEmail => parsed.long().is_some(),
-            _ => ObjectKind::parse(parsed.tail).is_some(),
-        };
+    if let Some(blob) = parsed.kind.blob() {
         let decode =
             |value: &[u8]| referenced_blob(parsed.kind, value).map(|blob| blob.map(|(hash, _)| hash));
-        if !is_valid {
+        if !(blob.is_valid_key)(&parsed) {
             return Err(Refusal::BadRow.into());
         }
         let before = match tx.read(Family::Row, &key)? {

@@ -1,12 +1,12 @@
 //! Removes deleted mailboxes and accounts in bounded steps. Blob references are released message by
 //! message, and rows are removed by range deletions.
 
-use super::{Abort, Applier, history};
+use super::{Abort, Applier};
 use crate::command::{COMMAND_MESSAGES_MAX, Context, Response};
-use crate::key::{AccountRef, HISTORY, Kind, MailboxRef, after, parse};
-use crate::objects::ObjectKind;
+use crate::key::{AccountRef, Kind, MailboxRef, after, parse};
 use crate::read::{self, Message};
 use crate::rows::{AccountRow, AccountState};
+use crate::tables::referenced_blob;
 use crate::watch::Notification;
 use estafette_storage::{Family, Transaction};
 use estafette_types::{MailboxId, Uid};
@@ -25,6 +25,26 @@ fn remove_messages(tx: &mut Transaction, at: MailboxRef, limit: usize) -> Result
         tx.delete_range(Family::Row, at.key(Kind::Message, &[])..after(at.message(last.uid)));
     }
     Ok(messages)
+}
+
+/// Releases the blobs of up to `limit` rows under one mailbox ID, and returns the number of these rows.
+/// If it reaches the limit, the rows are removed. Otherwise the caller removes them with the rest.
+fn release_blobs(tx: &mut Transaction, at: MailboxRef, limit: usize) -> Result<usize, Abort> {
+    let (mut count, mut released) = (0, Vec::new());
+    for kind in Kind::with_blobs(at.mailbox) {
+        let rows =
+            read::scan(&*tx, at.kind_range(kind))?.take(limit - count).collect::<Result<Vec<_>, _>>()?;
+        for row in &rows {
+            let blob = referenced_blob(kind, &row.value).ok_or_else(|| read::damaged(kind, &row.key))?;
+            blob.into_iter().for_each(|(hash, _)| tx.add_blob_ref(hash, at.shard.0, -1));
+        }
+        released.extend(rows.last().map(|last| at.key(kind, &[])..[&last.key[..], &[0]].concat()));
+        count += rows.len();
+    }
+    if count == limit {
+        released.into_iter().for_each(|range| tx.delete_range(Family::Row, range));
+    }
+    Ok(count)
 }
 
 impl Applier<'_> {
@@ -103,12 +123,9 @@ pub(super) fn remove(
     row: AccountRow,
     tx: &mut Transaction,
 ) -> Result<Response, Abort> {
-    for kind in ObjectKind::ALL {
-        for blob in read::objects(&*tx, at, kind)?.into_iter().filter_map(|(_, object)| object.blob) {
-            tx.add_blob_ref(blob.hash, at.shard.0, -1);
-        }
-    }
-    tx.delete_range(Family::Row, at.key(Kind::Name, &[])..at.key(Kind::Mailbox, &[]));
+    let own = at.mailbox(MailboxId(0));
+    release_blobs(tx, own, usize::MAX)?;
+    tx.delete_range(Family::Row, at.kind_range(Kind::Account).end..own.range().end);
     account(at, AccountRow { state, bytes: 0, messages: 0, mailboxes: 0, installed: 0, ..row }, tx)
 }
 
@@ -120,10 +137,10 @@ pub(super) fn account(at: AccountRef, row: AccountRow, tx: &mut Transaction) -> 
             break false;
         };
         let mailbox = parse(&next.key)?.at;
-        let removed = match mailbox.mailbox {
-            HISTORY => history::purge(tx, at, limit)?,
-            _ => remove_messages(tx, mailbox, limit)?.len(),
-        };
+        let removed = release_blobs(tx, mailbox, limit)?;
+        if removed < limit {
+            tx.delete_range(Family::Row, mailbox.range());
+        }
         match limit.checked_sub(removed + 1) {
             Some(left) => limit = left,
             None => break true,

@@ -71,6 +71,10 @@ pub enum HistoryAction {
     },
 }
 
+estafette_record::cluster_formats!(unchecked HistoryAction {
+    FORMAT_FIRST: [Expire, Erase, EraseAll, Restore],
+});
+
 /// The result of a [`HistoryAction`].
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]

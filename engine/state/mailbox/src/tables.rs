@@ -1,0 +1,198 @@
+//! The kinds of rows (decision 077). The account that a key names owns the row, so snapshots, backups,
+//! shard moves and purges work on key ranges. They take the rest from these declarations.
+//!
+//! Invariants:
+//! - The numbers are on disk: never change or reuse one.
+//! - The first kind of a section has its lowest number.
+
+use crate::history::{self, Deleted};
+use crate::key::{HISTORY, INDEX, Parsed};
+use crate::objects::{Object, ObjectKind};
+use crate::rows::MessageRow;
+use estafette_storage::BlobHash;
+use estafette_types::MailboxId;
+
+/// A part of an account's key range.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Section {
+    /// The rows under mailbox 0.
+    Account,
+    /// The rows of one mailbox.
+    Mailbox,
+    /// The rows under [`INDEX`]. A shard move finds the changed ones through the change log; see
+    /// `transfer/index.rs`.
+    Index,
+    /// The rows under [`HISTORY`].
+    History,
+}
+
+/// The hash and size of the blob that a row keeps alive, if it has one.
+type Blob = Option<(BlobHash, u64)>;
+
+/// How the rows of a kind refer to blobs.
+pub(crate) struct BlobReference {
+    /// Whether readers find a row with this key, and can therefore release its blob.
+    pub(crate) is_valid_key: fn(&Parsed<'_>) -> bool,
+    /// Returns `None` if the value is corrupt.
+    read: fn(&[u8]) -> Option<Blob>,
+}
+
+const MESSAGE: BlobReference = BlobReference {
+    is_valid_key: |key| key.uid().is_some(),
+    read: |value| MessageRow::decode(value).map(|row| Some((row.blob, row.size))),
+};
+const OBJECT: BlobReference = BlobReference {
+    is_valid_key: |key| ObjectKind::parse(key.tail).is_some(),
+    read: |value| Object::decode(value).map(|object| object.blob.map(|blob| (blob.hash, blob.size))),
+};
+const DELETED_EMAIL: BlobReference = BlobReference {
+    is_valid_key: |key| key.long().is_some(),
+    read: |value| history::decode::<Deleted>(value).map(|deleted| deleted.blob()),
+};
+
+macro_rules! tables {
+    ($($section:ident {
+        $($(#[$doc:meta])* $number:literal $kind:ident: $name:literal, blob: $blob:expr;)*
+    })*) => {
+        /// The kind of a row.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[repr(u8)]
+        pub(crate) enum Kind {
+            $($($(#[$doc])* $kind = $number,)*)*
+        }
+
+        impl Kind {
+            const ALL: &[Kind] = &[$($(Kind::$kind,)*)*];
+
+            pub(crate) fn of(byte: u8) -> Option<Kind> {
+                match byte {
+                    $($($number => Some(Kind::$kind),)*)*
+                    _ => None,
+                }
+            }
+
+            /// The name in error messages.
+            pub(crate) fn name(self) -> &'static str {
+                match self { $($(Kind::$kind => $name,)*)* }
+            }
+
+            pub(crate) fn blob(self) -> Option<BlobReference> {
+                match self { $($(Kind::$kind => $blob,)*)* }
+            }
+
+            fn section(self) -> Section {
+                match self { $($(Kind::$kind)|* => Section::$section,)* }
+            }
+        }
+    };
+}
+
+tables! {
+    Account {
+        /// Counters and usage of an account.
+        1 Account: "account", blob: None;
+        /// Name of a mailbox → its number.
+        2 Name: "mailbox name", blob: None;
+        /// A subscribed name.
+        3 Subscription: "subscription", blob: None;
+        /// The deduplication record of a delivery.
+        4 Delivery: "delivery", blob: None;
+        /// A deleted mailbox whose messages are not all removed yet.
+        5 Purging: "deleted mailbox", blob: None;
+        /// The stored response to a request ID.
+        6 Request: "request", blob: None;
+        /// The addresses that got an auto-reply.
+        7 AutoReply: "auto-reply", blob: None;
+        /// The sign-in history.
+        8 SignIns: "sign-in history", blob: None;
+        /// Mailbox and entry name → the value of an annotation.
+        9 Annotation: "annotation", blob: None;
+        /// Kind and ID → a stored object.
+        10 Object: "object", blob: Some(OBJECT);
+        /// Name → a collection of documents.
+        11 Collection: "collection", blob: None;
+        /// The documents of a collection, with their indexes.
+        12 Document: "document", blob: None;
+        /// The state of a folder or a message that was copied from another server.
+        14 Mirror: "import state", blob: None;
+        /// Some of the IDs that the Sieve test `duplicate` has seen.
+        15 Duplicates: "duplicate list", blob: None;
+    }
+    Mailbox {
+        /// Counters of a mailbox.
+        16 Mailbox: "mailbox", blob: None;
+        /// Keywords of a mailbox.
+        17 Keywords: "keyword", blob: None;
+        /// Which UIDs of a block exist.
+        18 Block: "UID block", blob: None;
+        /// A message.
+        19 Message: "message", blob: Some(MESSAGE);
+        /// ModSeq and UID of a message changed since its arrival.
+        20 Change: "change", blob: None;
+        /// ModSeq → UIDs expunged by it.
+        21 Expunged: "expunge", blob: None;
+        /// A message with `\Deleted`.
+        22 Deleted: "\\Deleted", blob: None;
+        /// Date and ID of a visible email → its thread.
+        23 Received: "date index", blob: None;
+        /// UID → the POP3 unique ID that the message had on another server.
+        24 UniqueId: "POP3 unique ID", blob: None;
+    }
+    Index {
+        /// An email and its copies.
+        32 Email: "email", blob: None;
+        /// The emails of a thread.
+        33 Thread: "thread", blob: None;
+        /// A hash of message ID and subject → a thread.
+        34 Link: "thread link", blob: None;
+        /// The number of a change → that change and those just before it.
+        35 Log: "change log", blob: None;
+    }
+    History {
+        /// Counters of the history.
+        48 History: "history", blob: None;
+        /// Queue and sequence number → records of the history, in the order in which they expire.
+        49 HistoryQueue: "history queue", blob: None;
+        /// Mailbox, UID and sequence number → a former state of a message.
+        50 Version: "message version", blob: None;
+        /// An email that has lost its last copy.
+        51 DeletedEmail: "deleted email", blob: Some(DELETED_EMAIL);
+    }
+}
+
+impl Kind {
+    /// Whether rows of this kind may have this mailbox ID in their key.
+    pub(crate) fn belongs_in(self, mailbox: MailboxId) -> bool {
+        let section = match mailbox {
+            MailboxId(0) => Section::Account,
+            INDEX => Section::Index,
+            HISTORY => Section::History,
+            _ => Section::Mailbox,
+        };
+        self.section() == section
+    }
+
+    /// The kinds under a mailbox ID whose rows can keep a blob alive.
+    pub(crate) fn with_blobs(mailbox: MailboxId) -> impl Iterator<Item = Kind> {
+        Kind::ALL.iter().copied().filter(move |kind| kind.belongs_in(mailbox) && kind.blob().is_some())
+    }
+}
+
+/// Finds the blob that a row keeps alive. `None` means that the row is corrupt.
+pub(crate) fn referenced_blob(kind: Kind, value: &[u8]) -> Option<Blob> {
+    kind.blob().map_or(Some(None), |blob| (blob.read)(value))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shard_moves_and_purges_cover_every_kind() {
+        let kinds = |mailbox| Kind::ALL.iter().copied().filter(move |kind| kind.belongs_in(mailbox));
+        let first = [MailboxId(0), MailboxId(1), HISTORY].map(|mailbox| kinds(mailbox).min().unwrap());
+        assert_eq!(first, [Kind::Account, Kind::Mailbox, Kind::History]);
+        assert!(kinds(INDEX).eq([Kind::Email, Kind::Thread, Kind::Link, Kind::Log]), "see transfer/index.rs");
+        assert!(Kind::with_blobs(MailboxId(1)).eq([Kind::Message]), "see `purge_mailbox`");
+    }
+}
