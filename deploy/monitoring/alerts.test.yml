@@ -255,6 +255,28 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_job_consecutive_failures{job="estafette", instance="a", name="blob-scrub"}'
+        values: 0+1x30
+      - series: 'estafette_job_consecutive_failures{job="estafette", instance="a", name="placement"}'
+        values: 0+9x10 0x20
+      - series: 'estafette_job_panics_total{job="estafette", instance="a", name="queue-sender"}'
+        values: 0 0 1 2 3x30
+    alert_rule_test:
+      - {alertname: EstafetteJobFailing, eval_time: 17m, exp_alerts: []}
+      - alertname: EstafetteJobFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, name: blob-scrub}
+            exp_annotations:
+              summary: The background job blob-scrub on a keeps failing.
+              runbook_url: docs/guides/monitoring.md#estafettejobfailing
+          - exp_labels: {severity: warning, job: estafette, instance: a, name: queue-sender}
+            exp_annotations:
+              summary: The background job queue-sender on a keeps failing.
+              runbook_url: docs/guides/monitoring.md#estafettejobfailing
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_storage_disk_free_bytes{job="estafette", instance="a"}'
         values: 200x15 120x40
       - series: 'estafette_storage_disk_min_free_bytes{job="estafette", instance="a"}'

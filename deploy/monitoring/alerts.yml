@@ -156,6 +156,15 @@ groups:
           summary: '{{ $labels.instance }} rejected its settings file.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettereloadfailed'
 
+      - alert: EstafetteJobFailing
+        expr: estafette_job_consecutive_failures >= 3 or increase(estafette_job_panics_total[1h]) >= 3
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The background job {{ $labels.name }} on {{ $labels.instance }} keeps failing.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettejobfailing'
+
       - alert: EstafetteDiskSpaceLow
         expr: |
           estafette_storage_disk_free_bytes

@@ -6,7 +6,8 @@
 use estafette_storage::Store;
 
 /// The work did not finish, because it panicked or the runtime is shutting down.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("the work on a blocking thread did not finish; see the log")]
 pub struct Cancelled;
 
 /// Runs `work` on a blocking thread, or in place if `store` belongs to a simulation.

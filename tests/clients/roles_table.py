@@ -283,6 +283,7 @@ TABLE = [
     ("POST /backups/browse", "operator", {}),
     ("POST /backups/restore", "operator", {}),
     ("GET /backups/jobs/{=1-0}", "operator"),
+    ("GET /status/jobs", "operator"),
     ("GET /search-index", "operator"),
     ("POST /search-index/rebuild", "operator"),
     ("POST /store/compact", "operator"),

@@ -151,6 +151,8 @@ TESTS = {
     "test_jmap_access.py::test_what_ends_an_imap_session_ends_jmap": "full three_nodes any_driver",
     "test_large_domain.py": "full any_driver",
     "test_large.py": "full serial",
+    "test_jobs.py": "default any_driver",
+    "test_jobs.py::test_a_job_follows_the_leader": "full cluster",
     "test_limits.py": "default three_nodes any_driver",
     "test_limits.py::test_counts_and_holds_survive_a_restart": "full three_nodes any_driver",
     "test_limits.py::test_ordinary_use_is_not_held": "full three_nodes any_driver",

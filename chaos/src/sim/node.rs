@@ -9,6 +9,7 @@ use bytes::Bytes;
 use estafette_controller::ClusterController;
 use estafette_directory::DirectoryMachine;
 use estafette_mailstore::{MailStore, QueueClient};
+use estafette_node::job::Jobs;
 use estafette_node::{FIRST_NODE, Peers};
 use estafette_raft::{
     Context, Error, Group, GroupClient, GroupId, Machine, MachineError, Node, NodeId, Timeouts,
@@ -23,7 +24,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 
 /// The clients' response timeout.
 const PATIENCE: Duration = Duration::from_secs(8);
@@ -50,8 +50,8 @@ pub(super) struct Live {
     pub(super) raft: Arc<Node>,
     pub(super) mail: Arc<MailStore>,
     pub(super) queue: QueueClient,
-    /// The background tasks of the services.
-    tasks: Mutex<JoinSet<()>>,
+    /// The background jobs of the services.
+    jobs: Mutex<Jobs>,
     dead: watch::Sender<bool>,
     running: watch::Sender<bool>,
     /// The longest pause between two syncs, in microseconds.
@@ -91,9 +91,8 @@ impl Live {
             dead.subscribe(),
             Arc::clone(&plan.disks),
         ));
-        let mut tasks = JoinSet::new();
-        let mail = match start_services(plan, life, folder, store.clone(), endpoint, &mut tasks).await {
-            Ok(mail) => mail,
+        let (mail, jobs) = match start_services(plan, life, folder, store.clone(), endpoint).await {
+            Ok(started) => started,
             Err(error) => {
                 network.leave(id);
                 turning.abort();
@@ -101,8 +100,8 @@ impl Live {
             }
         };
         let (raft, queue) = (Arc::clone(mail.peers().raft()), QueueClient::new(mail.shards().clone()));
-        let (folder, tasks) = (folder.to_owned(), Mutex::new(tasks));
-        Ok(Live { id, life, folder, store, raft, mail, queue, tasks, dead, running, sync_us_max })
+        let (folder, jobs) = (folder.to_owned(), Mutex::new(jobs));
+        Ok(Live { id, life, folder, store, raft, mail, queue, jobs, dead, running, sync_us_max })
     }
 
     pub(super) fn peers(&self) -> &Peers {
@@ -144,7 +143,7 @@ impl Live {
     /// Marks the node as crashed, so that it no longer communicates.
     pub(super) fn die(&self) {
         self.dead.send_replace(true);
-        self.tasks.lock().abort_all();
+        self.jobs.lock().abort_all();
         // Resume the remaining tasks so that they can finish.
         self.running.send_replace(true);
     }
@@ -170,15 +169,14 @@ fn store_settings() -> estafette_storage::Settings {
     }
 }
 
-/// Opens the groups and starts the controllers in `tasks`.
+/// Opens the groups and starts the controllers.
 async fn start_services(
     plan: &Plan,
     life: u32,
     folder: &Path,
     store: Store,
     endpoint: Arc<Endpoint>,
-    tasks: &mut JoinSet<()>,
-) -> Result<Arc<MailStore>, estafette_controller::Error> {
+) -> Result<(Arc<MailStore>, Jobs), estafette_controller::Error> {
     let (id, settings) = (NodeId(endpoint.id), plan.raft_settings(&folder.join("snapshots")));
     let raft = Arc::new(Node::connected(store.clone(), id, Arc::clone(&endpoint) as _, settings)?);
     endpoint.network.join(&endpoint, &raft);
@@ -198,9 +196,10 @@ async fn start_services(
     };
     let controller = ClusterController::new(settings, Arc::clone(&mail));
     controller.open_shards().await?;
-    peers.start(tasks);
-    controller.start(tasks);
-    Ok(mail)
+    let mut jobs = mail.job_runner();
+    peers.start(&mut jobs);
+    controller.start(&mut jobs);
+    Ok((mail, jobs))
 }
 
 async fn open_group(

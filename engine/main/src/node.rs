@@ -1,6 +1,6 @@
 //! The lifecycle of a node.
 //!
-//! Startup order: data directory, store, groups and services, initial contents, listeners, background tasks.
+//! Startup order: data directory, store, groups and services, initial contents, listeners, background jobs.
 //! Shutdown order: drain the sessions, wait for other nodes that are stopping too, transfer leadership,
 //! stop the groups, close the store.
 
@@ -14,7 +14,9 @@ use crate::services::Services;
 use crate::signals::Signals;
 use crate::{background, services};
 use estafette_controller::{ConnectionCounts, Shutdown, StoreFailure, is_dispensable};
+use estafette_node::job::Jobs;
 use estafette_node::{FIRST_NODE, MeshNetwork, NodeIdentity};
+use estafette_outbound::Sender;
 use estafette_reactor::{Io, Threads, tls};
 use estafette_storage::Store;
 use std::path::{Path, PathBuf};
@@ -120,8 +122,7 @@ pub(crate) struct Node {
     drain_timeout: Duration,
     bound: Bound,
     stop: watch::Sender<bool>,
-    tasks: tokio::task::JoinSet<()>,
-    sender: tokio::task::JoinHandle<()>,
+    jobs: Jobs,
     reloader: Option<Reloader>,
 }
 
@@ -186,20 +187,21 @@ impl Node {
         let (files, authority) = certificates(&config, &services.hostname, data)?;
         let certificates = tls::Certificates::load(files)?;
         let (stop, stopping) = watch::channel(false);
-        let mut tasks = tokio::task::JoinSet::new();
+        let mut jobs = services.mail.job_runner();
         services.certificates.attach(&certificates);
         let mut session_settings = config.sessions.clone();
         session_settings.max = session_settings.max.min(limits.sessions);
         let sessions = session_settings.share(threads, stopping.clone());
-        ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut tasks);
+        ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut jobs);
         let protocols = Protocols::new(&services, &config);
         startup.end().await;
         let bound =
-            listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks)?;
-        services.certificates.start_renewal(&mut tasks);
+            listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut jobs)?;
+        services.certificates.start_renewal(&mut jobs);
         let api = protocols.api.services();
-        let sender = background::start(&services, api, &config, data, Arc::clone(&certificates), &mut tasks)?;
-        let (queue, sender) = (sender.handle(), tokio::spawn(sender.run(stopping)));
+        let sender = background::start(&services, api, &config, data, Arc::clone(&certificates), &mut jobs)?;
+        let queue = sender.handle();
+        sender.start(stopping, &mut jobs);
         let shutdown = Shutdown::new(Arc::clone(peers));
         let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
         ready.setup_link = estafette_api::first_setup_link(api).await;
@@ -213,17 +215,14 @@ impl Node {
             certificates,
             queue,
         });
-        Ok((
-            Node { services, network, shutdown, data, drain_timeout, bound, stop, tasks, sender, reloader },
-            ready,
-        ))
+        Ok((Node { services, network, shutdown, data, drain_timeout, bound, stop, jobs, reloader }, ready))
     }
 
     /// Runs until a signal arrives, the node is removed from the cluster, or its store fails while
     /// other nodes can take over. Then shuts down.
     pub(crate) async fn run(mut self, mut signals: Signals, source: Source) -> Result<(), StartError> {
         if let Some((reloader, hangup)) = self.reloader.take().zip(signals.hangup.take()) {
-            self.tasks.spawn(reloader.run(source, hangup));
+            reloader.start(source, hangup, &mut self.jobs);
         }
         let failure = self.wait_for_stop(&mut signals).await;
         tracing::info!("shutting down; draining sessions");
@@ -235,12 +234,12 @@ impl Node {
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.sign_ins.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.limiter.flush()).await;
         // The sender applies its own shutdown timeout.
-        let _ = self.sender.await;
+        self.services.peers.jobs().wait_for_run(Sender::JOB).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.antispam.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.reports.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.mail.shards().flush_log()).await;
         self.shutdown.wait_for_others(self.drain_timeout + SHUTDOWN_SKEW).await;
-        self.tasks.shutdown().await;
+        self.jobs.shutdown().await;
         self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;
         self.network.shutdown().await;
         self.services.peers.raft().shutdown().await;

@@ -9,6 +9,7 @@ use crate::logging::{self, LogHandle};
 use crate::node::{StartError, certificates};
 use crate::services::Services;
 use estafette_auth::Settings;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_outbound::SenderHandle;
 use estafette_reactor::tls::Certificates;
 use std::path::PathBuf;
@@ -34,17 +35,26 @@ pub(crate) struct Reloader {
 }
 
 impl Reloader {
-    /// Reloads after each signal, until the task is aborted.
-    pub(crate) async fn run(mut self, source: Source, mut hangup: Signal) {
-        let successful = metrics::gauge!("estafette_config_last_reload_successful");
-        successful.set(1);
-        while hangup.recv().await.is_some() {
-            let result = tokio::task::block_in_place(|| self.reload(&source));
-            successful.set(u8::from(result.is_ok()));
-            match result {
-                Ok(()) => tracing::info!("settings and certificates reloaded"),
-                Err(error) => tracing::error!(%error, "cannot reload the settings; keeping the old ones"),
+    /// Starts reloading after each signal.
+    pub(crate) fn start(self, source: Source, hangup: Signal, jobs: &mut Jobs) {
+        // The settings in effect and the signal must outlive a panic, so they are not the job's state.
+        let shared = Arc::new(tokio::sync::Mutex::new((self, source, hangup)));
+        metrics::gauge!("estafette_config_last_reload_successful").set(1);
+        jobs.add(Job::continuous("settings-reload"), &shared, |shared| async move {
+            let (reloader, source, hangup) = &mut *shared.lock().await;
+            while hangup.recv().await.is_some() {
+                reloader.reload_and_report(source);
             }
+            Ok(Done)
+        });
+    }
+
+    fn reload_and_report(&mut self, source: &Source) {
+        let result = tokio::task::block_in_place(|| self.reload(source));
+        metrics::gauge!("estafette_config_last_reload_successful").set(u8::from(result.is_ok()));
+        match result {
+            Ok(()) => tracing::info!("settings and certificates reloaded"),
+            Err(error) => tracing::error!(%error, "cannot reload the settings; keeping the old ones"),
         }
     }
 

@@ -12,10 +12,10 @@
 //! ```no_run
 //! use estafette_api::{Server, serve_local};
 //! use std::{path::Path, sync::Arc};
-//! use tokio::task::JoinSet;
+//! use estafette_node::job::Jobs;
 //!
-//! fn start(server: &Arc<Server>, tasks: &mut JoinSet<()>) -> std::io::Result<()> {
-//!     serve_local(server, Path::new("/var/lib/estafette"), tasks)
+//! fn start(server: &Arc<Server>, jobs: &mut Jobs) -> std::io::Result<()> {
+//!     serve_local(server, Path::new("/var/lib/estafette"), jobs)
 //! }
 //! ```
 
@@ -36,6 +36,7 @@ mod tickets;
 #[cfg(test)]
 mod tests;
 
+pub use accounts::own_account::expire_disposables;
 pub use cluster::monitoring::{recorder, sample_metrics};
 pub use convert::explanation;
 pub use domains::overcommit::watch_overcommitted;
@@ -211,6 +212,7 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(mail::queue::summary::routes())
         .merge(cluster::activity::routes())
         .merge(cluster::search_index::routes())
+        .merge(cluster::jobs::routes())
         .merge(cluster::store::routes())
         .merge(login::sessions::routes())
         .merge(mail::shaping::routes())

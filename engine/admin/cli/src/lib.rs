@@ -37,6 +37,7 @@ mod export;
 mod filter;
 mod history;
 mod import;
+mod job;
 mod lists;
 mod login_block;
 mod mailbox;
@@ -130,6 +131,9 @@ pub enum Command {
     /// Show and rebuild this node's index for searches in mailboxes
     #[command(subcommand)]
     SearchIndex(search_index::SearchIndexCommand),
+    /// Show the background jobs of this node
+    #[command(subcommand)]
+    Job(job::JobCommand),
     /// Maintain the store of this node
     #[command(subcommand)]
     Store(store::StoreCommand),
@@ -198,6 +202,7 @@ impl Command {
             Command::Mailbox(command) => command.run(context),
             Command::History(command) => command.run(context),
             Command::SearchIndex(command) => command.run(context),
+            Command::Job(command) => command.run(context),
             Command::Store(command) => command.run(context),
             Command::Queue(command) => command.run(context),
             Command::Srs(command) => command.run(context),

@@ -9,6 +9,7 @@
 
 use bytes::Bytes;
 use estafette_mesh::BoxFuture;
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_node::{Peers, RequestHandler, Service};
 use estafette_raft::{Channel, NodeId};
 use estafette_reactor::ConnectionLimiter;
@@ -18,8 +19,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 
 const VERSION: u8 = 1;
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -83,37 +83,35 @@ pub struct ConnectionCounts {
 
 impl ConnectionCounts {
     /// Starts sending the counts of `limiter`, and adds those of the other nodes to it.
-    pub fn start(peers: Arc<Peers>, limiter: ConnectionLimiter, tasks: &mut JoinSet<()>) {
+    pub fn start(peers: Arc<Peers>, limiter: ConnectionLimiter, jobs: &mut Jobs) {
         let counts = Arc::new(ConnectionCounts { peers, limiter, reports: Reports::default() });
         counts.peers.network().handlers().register(Service::ConnectionCounts, &counts);
-        tasks.spawn(broadcast(counts));
+        let job = Job::every("connection-counts", REPORT_INTERVAL).at_once();
+        jobs.add_with_state(job, &counts, |counts, was_busy| Box::pin(broadcast(counts, was_busy)));
     }
 }
 
-async fn broadcast(counts: Arc<ConnectionCounts>) {
+/// Sends one report. `was_busy` says whether the previous one had any addresses.
+async fn broadcast(counts: Arc<ConnectionCounts>, was_busy: &mut bool) -> JobResult {
     let ConnectionCounts { peers, limiter, reports } = &*counts;
-    let (mut was_empty, mut turns) = (true, tokio::time::interval(REPORT_INTERVAL));
-    turns.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        turns.tick().await;
-        let others = peers.connected();
-        reports.keep(&others);
-        reports.update(limiter, Instant::now());
-        let from = report_threshold(limiter.limits().sessions_per_address, others.len() + 1);
-        let busiest = if others.is_empty() { Vec::new() } else { limiter.busiest(from, ADDRESSES_MAX) };
-        // An empty report is sent only once. A node that misses it lets the previous one expire.
-        if busiest.is_empty() && was_empty {
-            continue;
-        }
-        was_empty = busiest.is_empty();
-        let counts = encode(busiest);
-        let send = |node| {
-            peers.network().call(node, Service::ConnectionCounts, Channel::Entries, vec![counts.clone()])
-        };
-        let received = others.iter().map(|node| tokio::time::timeout(SEND_TIMEOUT, send(*node)));
-        // A lost report is replaced by the next one.
-        join_all(received).await;
+    let began = Instant::now();
+    let others = peers.connected();
+    reports.keep(&others);
+    reports.update(limiter, Instant::now());
+    let from = report_threshold(limiter.limits().sessions_per_address, others.len() + 1);
+    let busiest = if others.is_empty() { Vec::new() } else { limiter.busiest(from, ADDRESSES_MAX) };
+    // An empty report is sent only once. A node that misses it lets the previous one expire.
+    if busiest.is_empty() && !*was_busy {
+        return Ok(Done);
     }
+    *was_busy = !busiest.is_empty();
+    let counts = encode(busiest);
+    let send =
+        |node| peers.network().call(node, Service::ConnectionCounts, Channel::Entries, vec![counts.clone()]);
+    let received = others.iter().map(|node| tokio::time::timeout(SEND_TIMEOUT, send(*node)));
+    // A lost report is replaced by the next one.
+    join_all(received).await;
+    Ok(Pause(REPORT_INTERVAL.saturating_sub(began.elapsed())))
 }
 
 impl RequestHandler for ConnectionCounts {

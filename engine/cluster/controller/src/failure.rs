@@ -7,6 +7,7 @@
 //! reject the mail of all nodes.
 
 use estafette_mailstore::MailStore;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Group, NodeId};
 use estafette_storage::{Health, Store};
 use futures_util::future::join_all;
@@ -64,17 +65,19 @@ impl StoreFailure {
     }
 }
 
-/// Transfers all leaderships whenever the disk is full.
-pub(crate) async fn yield_leadership_when_full(mail: Arc<MailStore>) {
-    loop {
-        tokio::time::sleep(DISK_CHECK_INTERVAL).await;
-        if mail.peers().is_joined() && mail.store().health() == Health::Full {
-            tokio::join!(
-                mail.peers().raft().transfer_leadership(TRANSFER_TIMEOUT),
-                tokio::time::sleep(TRANSFER_TIMEOUT)
-            );
-        }
+pub(crate) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
+    jobs.add(Job::every("disk-check", DISK_CHECK_INTERVAL), mail, yield_leadership_when_full);
+}
+
+/// Transfers all leaderships if the disk is full.
+async fn yield_leadership_when_full(mail: Arc<MailStore>) -> JobResult {
+    if mail.peers().is_joined() && mail.store().health() == Health::Full {
+        tokio::join!(
+            mail.peers().raft().transfer_leadership(TRANSFER_TIMEOUT),
+            tokio::time::sleep(TRANSFER_TIMEOUT)
+        );
     }
+    Ok(Done)
 }
 
 /// Whether every group of this node has a quorum of running voters without it.

@@ -10,6 +10,7 @@
 
 use crate::{ClusterController, Error};
 use estafette_directory::{Migration, NodeState};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{GroupId, NodeId};
 use estafette_types::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -122,30 +123,33 @@ fn looks_removed(cluster: &ClusterController) -> bool {
         && peers.iter().filter(|(node, _)| **node != own).all(|(_, peer)| refused(peer))
 }
 
+pub(crate) fn start(cluster: &Arc<ClusterController>, jobs: &mut Jobs) {
+    let job = Job::every("shard-replicas", POLL_INTERVAL);
+    jobs.add_with_state(job, cluster, |cluster, state| Box::pin(follow(cluster, state)));
+}
+
 /// Keeps the local replicas and the mesh's node list in step with the directory.
-pub(crate) async fn follow(cluster: Arc<ClusterController>) {
-    let mut removed_since: Option<Instant> = None;
-    let mut before = Placement::default();
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        match removed_since {
-            _ if !cluster.peers.is_joined() || !looks_removed(&cluster) => removed_since = None,
-            None => removed_since = Some(Instant::now()),
-            Some(since) if since.elapsed() > REMOVED_FOR => {
-                cluster.removed.store(true, Ordering::Relaxed);
-            }
-            Some(_) => {}
+async fn follow(
+    cluster: Arc<ClusterController>,
+    (removed_since, before): &mut (Option<Instant>, Placement),
+) -> JobResult {
+    match *removed_since {
+        _ if !cluster.peers.is_joined() || !looks_removed(&cluster) => *removed_since = None,
+        None => *removed_since = Some(Instant::now()),
+        Some(since) if since.elapsed() > REMOVED_FOR => {
+            cluster.removed.store(true, Ordering::Relaxed);
         }
-        cluster.peers.sync_nodes();
-        if let Err(error) = sync_replicas(&cluster).await {
-            tracing::error!(%error, "cannot open or close a shard replica");
-        }
-        let now = placement_state(&cluster);
-        if now != before {
-            cluster.mail.notify_remote_watchers();
-            before = now;
-        }
+        Some(_) => {}
     }
+    cluster.peers.sync_nodes();
+    let synced = sync_replicas(&cluster).await;
+    let now = placement_state(&cluster);
+    if now != *before {
+        cluster.mail.notify_remote_watchers();
+        *before = now;
+    }
+    synced.map_err(|error| format!("cannot open or close a shard replica: {error}"))?;
+    Ok(Done)
 }
 
 /// The state whose change shows that an account may have left this node: the local shards, the

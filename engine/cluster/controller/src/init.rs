@@ -5,11 +5,11 @@
 use crate::{Error, JoinToken};
 use estafette_directory::{Actor, AuthorityKey, Change, NewCluster, NodeChange, Origin, View};
 use estafette_mesh::{Authority, ClusterId, NodeKey, NodeName};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_node::{CERTIFICATE_LIFE, FIRST_NODE, MeshNetwork, Network, NodeIdentity, Peers, Settings};
 use estafette_raft::NodeId;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
 
 /// The default lifetime of a join token, in milliseconds.
 pub const TOKEN_VALID_MS: u64 = 24 * 3600 * 1000;
@@ -55,16 +55,11 @@ impl Membership {
     }
 
     /// Starts accepting join requests, activating formats and renewing the certificate.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         self.network.handlers().register_join(self);
-        tasks.spawn(crate::upgrade::run(Arc::clone(&self.peers)));
-        let membership = Arc::clone(self);
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(RENEWAL_CHECK_INTERVAL).await;
-                membership.renew_certificate();
-            }
-        });
+        crate::upgrade::start(&self.peers, jobs);
+        let job = Job::every("mesh-certificate-renewal", RENEWAL_CHECK_INTERVAL);
+        jobs.add(job, self, |membership| async move { membership.renew_certificate() });
     }
 
     /// Connects to the other nodes, if this node belongs to a cluster.
@@ -73,7 +68,9 @@ impl Membership {
     /// As [`MeshNetwork::connect`].
     pub async fn connect(&self) -> Result<(), Error> {
         // The certificate may have expired while the node was down.
-        self.renew_certificate();
+        if let Err(error) = self.renew_certificate() {
+            tracing::error!(%error, "cannot renew the mesh certificate");
+        }
         self.network.connect(self.peers.raft()).await?;
         self.peers.sync_nodes();
         Ok(())
@@ -156,15 +153,12 @@ impl Membership {
         Ok(JoinToken { cluster: id.0, fingerprint: authority.fingerprint(), secret, addresses })
     }
 
-    fn renew_certificate(&self) {
-        if !self.network.needs_renewal() {
-            return;
+    fn renew_certificate(&self) -> JobResult {
+        if self.network.needs_renewal() {
+            self.network.renew(&authority_of(self.peers.directory())?.1)?;
+            tracing::info!("mesh certificate renewed");
         }
-        let authority = authority_of(self.peers.directory());
-        match authority.and_then(|(_, authority)| Ok(self.network.renew(&authority)?)) {
-            Ok(()) => tracing::info!("mesh certificate renewed"),
-            Err(error) => tracing::error!(%error, "cannot renew the mesh certificate"),
-        }
+        Ok(Done)
     }
 }
 

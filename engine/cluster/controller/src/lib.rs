@@ -19,8 +19,8 @@
 //! # fn example(mail: std::sync::Arc<estafette_mailstore::MailStore>) {
 //! let settings =
 //!     Settings { shards_per_node: 2, repair_bytes_per_second: 32 << 20, scrub_bytes_per_second: 0 };
-//! let mut tasks = tokio::task::JoinSet::new();
-//! ClusterController::new(settings, mail).start(&mut tasks);
+//! let mut jobs = mail.job_runner();
+//! ClusterController::new(settings, mail).start(&mut jobs);
 //! # }
 //! ```
 #![forbid(unsafe_code)]
@@ -57,12 +57,12 @@ pub use upgrade::activate_format;
 
 use estafette_mailstore::MailStore;
 use estafette_node::Peers;
+use estafette_node::job::Jobs;
 use estafette_types::{AccountId, ShardId};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use tokio::task::JoinSet;
 
 /// The settings that the controllers use.
 #[derive(Clone, Copy, Debug)]
@@ -101,23 +101,21 @@ impl ClusterController {
         })
     }
 
-    /// Starts all controllers. They run until `tasks` is aborted.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        tasks.spawn(groups::follow(Arc::clone(self)));
-        tasks.spawn(reconciler::run(Arc::clone(self)));
-        self.start_migrations(tasks);
-        tasks.spawn(migration::automatic::run(Arc::clone(&self.peers)));
-        tasks.spawn(orphans::run(Arc::clone(&self.mail)));
-        tasks.spawn(purges::run(Arc::clone(&self.mail)));
-        tasks.spawn(repair::fetch_missing(Arc::clone(&self.mail), self.settings.repair_bytes_per_second));
-        tasks.spawn(repair::replace_damaged(Arc::clone(&self.mail)));
-        tasks.spawn(repair::scrub(self.mail.store().clone(), self.settings.scrub_bytes_per_second));
-        tasks.spawn(failure::yield_leadership_when_full(Arc::clone(&self.mail)));
+    /// Starts the jobs of all controllers.
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        groups::start(self, jobs);
+        reconciler::start(self, jobs);
+        self.start_migrations(jobs);
+        migration::automatic::start(&self.peers, jobs);
+        orphans::start(&self.mail, jobs);
+        purges::start(&self.mail, jobs);
+        repair::start(&self.mail, self.settings, jobs);
+        failure::start(&self.mail, jobs);
     }
 
     /// Starts only the migration scheduler.
-    pub fn start_migrations(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        tasks.spawn(migration::scheduler::run(Arc::clone(self)));
+    pub fn start_migrations(self: &Arc<Self>, jobs: &mut Jobs) {
+        migration::scheduler::start(self, jobs);
     }
 
     /// Whether this node has been removed from the cluster.

@@ -10,70 +10,46 @@
 use estafette_mailbox::AccountState;
 use estafette_mailbox::read::{FoundAccount, next_account};
 use estafette_mailstore::{Error, MailStore};
-use estafette_raft::blocking;
-use estafette_types::{AccountId, ShardId};
-use std::collections::BTreeMap;
+use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
+use estafette_raft::{NodeId, blocking};
+use estafette_types::ShardId;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
 
 /// The interval between checks of the leaderships.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval between the starts of two scans of a shard.
 const SCAN_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Scans the shards that this node leads, one at a time.
-pub(crate) async fn run(mail: Arc<MailStore>) {
-    let mut scanned: BTreeMap<ShardId, Instant> = BTreeMap::new();
-    let mut control_leader = None;
-    loop {
-        let leader = mail.peers().control().group().status().leader;
-        if leader.is_some() && control_leader != leader {
-            (control_leader, scanned) = (leader, BTreeMap::new());
-        }
-        let leads = |shard: &ShardId| mail.shards().group(*shard).is_ok_and(|group| group.is_leader());
-        let led: Vec<ShardId> = mail.shards().all().into_iter().filter(leads).collect();
-        scanned.retain(|shard, _| led.contains(shard));
-        for shard in led {
-            if scanned.get(&shard).is_none_or(|at| at.elapsed() >= SCAN_INTERVAL) {
-                scanned.insert(shard, Instant::now());
-                scan(&mail, shard).await;
-            }
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+pub(crate) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
+    let job = Job::every("orphan-cleanup", POLL_INTERVAL).at_once();
+    jobs.add_per_shard(job, mail, |mail, shard, state| Box::pin(scan(mail, shard, state)));
 }
 
-/// Checks every account of a shard once.
-async fn scan(mail: &MailStore, shard: ShardId) {
+/// Checks every account of a shard once, if that is due.
+async fn scan(
+    mail: Arc<MailStore>,
+    shard: ShardId,
+    (control_leader, due): &mut (Option<NodeId>, Due<Option<NodeId>>),
+) -> JobResult {
+    *control_leader = mail.peers().control().group().status().leader.or(*control_leader);
+    if !due.begin(*control_leader, SCAN_INTERVAL) {
+        return Ok(NotDue);
+    }
     // The barrier keeps the scan from missing recent accounts. Without a leader, the local rows are
     // scanned.
     let _ = mail.shards().read_barrier(shard).await;
-    let mut after = None;
+    let (mut after, mut result) = (None, Ok(Done));
     loop {
-        match next(mail, shard, after).await {
-            Ok(Some(found)) => {
-                after = Some(found.at.account);
-                if let Err(error) = clean_up(mail, found).await {
-                    tracing::warn!(account = found.at.account.0, %error, "orphan cleanup failed for an account");
-                }
-            }
-            Ok(None) => return,
-            Err(error) => {
-                return tracing::error!(shard = shard.0, %error, "orphan cleanup cannot list the accounts of a shard");
-            }
+        let store = mail.store().clone();
+        let Some(found) = blocking(mail.store(), move || next_account(&store, shard, after)).await?? else {
+            return result;
+        };
+        after = Some(found.at.account);
+        if let Err(error) = clean_up(&mail, found).await {
+            result = Err(format!("account {}: {error}", found.at.account).into());
         }
     }
-}
-
-async fn next(
-    mail: &MailStore,
-    shard: ShardId,
-    after: Option<AccountId>,
-) -> Result<Option<FoundAccount>, estafette_mailbox::Error> {
-    let store = mail.store().clone();
-    // The task fails only by a panic, which has been logged.
-    blocking(mail.store(), move || next_account(&store, shard, after)).await.unwrap_or(Ok(None))
 }
 
 async fn clean_up(mail: &MailStore, found: FoundAccount) -> Result<(), Error> {

@@ -13,6 +13,7 @@ use crate::ClusterController;
 use estafette_directory::{
     Change, ClusterNode, NodeChange, NodeState, Step, next_step, plan_placement, shards_wanted,
 };
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_raft::{GroupId, NodeId};
 use estafette_types::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -85,19 +86,20 @@ impl State {
 }
 
 /// Reconciles whenever this node leads the control group.
-pub(crate) async fn run(cluster: Arc<ClusterController>) {
-    let mut reconciler = State::default();
-    let mut moved = false;
-    loop {
-        tokio::time::sleep(if moved { BUSY_INTERVAL } else { IDLE_INTERVAL }).await;
-        let is_cluster = cluster.peers.directory().read().cluster().is_some();
-        if !is_cluster || !cluster.peers.control().group().status().is_leader {
-            reconciler = State::default();
-            moved = false;
-            continue;
-        }
-        moved = round(&cluster, &mut reconciler).await;
+pub(crate) fn start(cluster: &Arc<ClusterController>, jobs: &mut Jobs) {
+    let job = Job::every("placement", IDLE_INTERVAL).on_control_leader();
+    jobs.add_with_state(job, cluster, |cluster, reconciler| Box::pin(run(cluster, reconciler)));
+}
+
+async fn run(cluster: Arc<ClusterController>, reconciler: &mut State) -> JobResult {
+    let is_cluster = cluster.peers.directory().read().cluster().is_some();
+    if is_cluster && round(&cluster, reconciler).await {
+        return Ok(Pause(BUSY_INTERVAL));
     }
+    reconciler
+        .errors
+        .first_key_value()
+        .map_or(Ok(Done), |(task, error)| Err(format!("{task}: {error}").into()))
 }
 
 /// Checks all nodes and groups, and makes at most one change per group. Returns whether it made

@@ -5,10 +5,12 @@
 //! blob is verified by its hash. The scrub reads all blobs continuously, so that corruption is
 //! found while another node still has a good copy.
 
+use crate::Settings;
 use crate::throttle::Throttle;
 use estafette_mailstore::{HEDGE_DELAY, MailStore};
+use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue, Pause};
 use estafette_raft::{NodeId, blocking};
-use estafette_storage::{BlobHash, NewBlob, Store};
+use estafette_storage::{BlobHash, NewBlob, Scrub, Store};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use std::collections::BTreeSet;
@@ -34,45 +36,44 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 /// The backoff of the scrub after an error.
 const SCRUB_BACKOFF: Duration = Duration::from_secs(60);
 
-/// Fetches missing blobs at up to `bytes_per_second`.
-pub(crate) async fn fetch_missing(mail: Arc<MailStore>, bytes_per_second: u64) {
-    let throttle = Throttle::new(bytes_per_second);
-    let mut after = None;
-    let mut backoff = BACKOFF;
-    loop {
-        if !mail.peers().is_joined() {
-            tokio::time::sleep(IDLE_INTERVAL).await;
-            continue;
-        }
-        let store = mail.store().clone();
-        let found = blocking(mail.store(), move || store.missing(after, BATCH_BLOBS)).await;
-        let missing = match found {
-            Ok(Ok(missing)) => next_batch(missing),
-            Ok(Err(error)) => {
-                tracing::error!(%error, "cannot list missing blobs");
-                Vec::new()
-            }
-            Err(_) => return,
-        };
-        #[cfg(feature = "planted")]
-        if missing.is_empty() && estafette_storage::planted::is("repair-never-rewinds") {
-            tokio::time::sleep(IDLE_INTERVAL).await;
-            continue;
-        }
-        after = missing.last().copied();
-        if missing.is_empty() {
-            tokio::time::sleep(IDLE_INTERVAL).await;
-            continue;
-        }
-        let count = missing.len();
-        if fetch(&mail, missing, &throttle).await {
-            backoff = BACKOFF;
-            continue;
-        }
-        tracing::warn!(count, "no reachable node has the missing blobs; will retry");
-        tokio::time::sleep(backoff).await;
-        backoff = (backoff * 2).min(BACKOFF_MAX);
+pub(crate) fn start(mail: &Arc<MailStore>, settings: Settings, jobs: &mut Jobs) {
+    let job = Job::every("blob-fetch", IDLE_INTERVAL).at_once().backoff(BACKOFF, BACKOFF_MAX);
+    let throttle = Arc::new(Throttle::new(settings.repair_bytes_per_second));
+    jobs.add_with_state(job, mail, move |mail, after| {
+        Box::pin(fetch_missing(mail, Arc::clone(&throttle), after))
+    });
+    jobs.add(Job::every("blob-repair", IDLE_INTERVAL).backoff(BACKOFF, BACKOFF_MAX), mail, replace_damaged);
+    if let rate @ 1.. = settings.scrub_bytes_per_second {
+        let job = Job::every("blob-scrub", SCRUB_INTERVAL).backoff(SCRUB_BACKOFF, SCRUB_BACKOFF);
+        jobs.add_with_state(job, mail.store(), move |store, position| Box::pin(scrub(store, rate, position)));
     }
+}
+
+/// Fetches one batch of the missing blobs that follow `after`.
+async fn fetch_missing(
+    mail: Arc<MailStore>,
+    throttle: Arc<Throttle>,
+    after: &mut Option<BlobHash>,
+) -> JobResult {
+    if !mail.peers().is_joined() {
+        return Ok(Done);
+    }
+    let (store, from) = (mail.store().clone(), after.take());
+    let missing = next_batch(blocking(mail.store(), move || store.missing(from, BATCH_BLOBS)).await??);
+    *after = missing.last().copied();
+    #[cfg(feature = "planted")]
+    if missing.is_empty() && estafette_storage::planted::is("repair-never-rewinds") {
+        *after = from;
+    }
+    if missing.is_empty() {
+        // The end of the list says nothing about the blobs that failed before it.
+        return Ok(if from.is_some() { NotDue } else { Done });
+    }
+    let count = missing.len();
+    if !fetch(&mail, missing, &throttle).await {
+        return Err(format!("no reachable node has the missing blobs ({count} tried)").into());
+    }
+    Ok(Pause(Duration::ZERO))
 }
 
 /// The first of the missing blobs that fit one write.
@@ -142,17 +143,13 @@ async fn fetch_small_from(
 }
 
 /// Replaces the blobs that reads or the scrub have found corrupt.
-pub(crate) async fn replace_damaged(mail: Arc<MailStore>) {
-    let mut backoff = IDLE_INTERVAL;
-    loop {
-        tokio::time::sleep(backoff).await;
-        let damaged = mail.store().damaged(BATCH_BLOBS);
-        let mut repaired = damaged.is_empty();
-        for (hash, reason) in damaged {
-            repaired |= repair_one(&mail, hash, &reason).await;
-        }
-        backoff = if repaired { IDLE_INTERVAL } else { (backoff * 2).min(BACKOFF_MAX) };
+async fn replace_damaged(mail: Arc<MailStore>) -> JobResult {
+    let damaged = mail.store().damaged(BATCH_BLOBS);
+    let mut repaired = damaged.is_empty();
+    for (hash, reason) in damaged {
+        repaired |= repair_one(&mail, hash, &reason).await;
     }
+    if repaired { Ok(Done) } else { Err("no corrupt blob could be repaired; the log names them".into()) }
 }
 
 async fn repair_one(mail: &Arc<MailStore>, hash: BlobHash, reason: &str) -> bool {
@@ -171,34 +168,20 @@ async fn repair_one(mail: &Arc<MailStore>, hash: BlobHash, reason: &str) -> bool
     }
 }
 
-/// Verifies all blobs in a cycle, at `rate` bytes per second.
-pub(crate) async fn scrub(store: Store, rate: u64) {
-    if rate == 0 {
-        return;
-    }
-    // A random start lets a node that restarts often still reach all of its blobs.
-    let mut start = [0; 32];
-    let mut scrub = Some(store.scrub(getrandom::fill(&mut start).ok().map(|()| BlobHash(start))));
-    loop {
-        tokio::time::sleep(SCRUB_INTERVAL).await;
-        let Some(mut now) = scrub.take() else { return };
-        let stepped = blocking(&store, move || (now.step(rate), now)).await;
-        let Ok((step, now)) = stepped else { return };
-        let ended = match step {
-            Ok(step) => {
-                metrics::counter!("estafette_storage_scrubbed_bytes_total").increment(step.bytes);
-                step.ended
-            }
-            // The error may be transient, so the scrub resumes at the same position.
-            Err(error) => {
-                metrics::counter!("estafette_storage_scrub_errors_total").increment(1);
-                tracing::warn!(%error, "scrub failed; will retry");
-                tokio::time::sleep(SCRUB_BACKOFF).await;
-                false
-            }
-        };
-        scrub = Some(if ended { store.scrub(None) } else { now });
-    }
+/// Verifies the next `rate` bytes in the cycle through all blobs.
+async fn scrub(store: Store, rate: u64, position: &mut Option<Scrub>) -> JobResult {
+    let mut scrub = position.take().unwrap_or_else(|| {
+        // A random start lets a node that restarts often still reach all of its blobs.
+        let mut start = [0; 32];
+        store.scrub(getrandom::fill(&mut start).ok().map(|()| BlobHash(start)))
+    });
+    let (step, scrub) = blocking(&store, move || (scrub.step(rate), scrub)).await?;
+    // An error may be transient, so the scrub resumes at the same position.
+    *position = Some(if step.as_ref().is_ok_and(|step| step.ended) { store.scrub(None) } else { scrub });
+    let step =
+        step.inspect_err(|_| metrics::counter!("estafette_storage_scrub_errors_total").increment(1))?;
+    metrics::counter!("estafette_storage_scrubbed_bytes_total").increment(step.bytes);
+    Ok(Done)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 use crate::Error;
 use estafette_directory::{Change, FORMAT_NEWEST};
 use estafette_node::Peers;
+use estafette_node::job::{Done, Job, Jobs};
 use futures_util::future::join_all;
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,13 +34,9 @@ pub async fn activate_format(peers: &Peers) -> Result<(), Error> {
 }
 
 /// Activates formats whenever this node leads the control group.
-pub(crate) async fn run(peers: Arc<Peers>) {
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if peers.control().group().is_leader()
-            && let Err(error) = activate_format(&peers).await
-        {
-            tracing::warn!(%error, "cannot activate the cluster format; will retry");
-        }
-    }
+pub(crate) fn start(peers: &Arc<Peers>, jobs: &mut Jobs) {
+    jobs.add(Job::every("format-activation", POLL_INTERVAL).on_control_leader(), peers, |peers| async move {
+        activate_format(&peers).await?;
+        Ok(Done)
+    });
 }

@@ -6,12 +6,11 @@
 use crate::session::blocking;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, AccountState, Action, HistoryAction, HistoryOutcome, Response, read};
+use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
 use estafette_storage::now_ms;
 use estafette_types::ShardId;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
 
 /// The interval between checks of the leaderships.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -21,32 +20,28 @@ const SCAN_INTERVAL: Duration = Duration::from_secs(3600);
 const BATCHES_MAX: usize = 1024;
 
 impl MailStore {
-    /// Drops what has outlived `storage.history_retention`, until the task is aborted.
-    pub async fn expire_histories(self: Arc<Self>) {
+    pub(crate) fn start_history_expiry(self: &Arc<Self>, jobs: &mut Jobs) {
+        let job = Job::every("history-expiry", POLL_INTERVAL);
+        jobs.add_per_shard(job, self, |mail, shard, due| Box::pin(mail.expire_if_due(shard, due)));
+    }
+
+    /// Drops what has outlived `storage.history_retention`.
+    async fn expire_if_due(self: Arc<Self>, shard: ShardId, due: &mut Due) -> JobResult {
         let retention = self.locator().history_retention();
-        let interval = if retention.is_zero() { SCAN_INTERVAL } else { retention.min(SCAN_INTERVAL) };
-        let mut scanned: BTreeMap<ShardId, Instant> = BTreeMap::new();
-        loop {
-            tokio::time::sleep(POLL_INTERVAL).await;
-            for shard in self.shards.all() {
-                if self.leads(shard) && scanned.get(&shard).is_none_or(|at| at.elapsed() >= interval) {
-                    scanned.insert(shard, Instant::now());
-                    if let Err(error) = self.expire_shard(shard).await {
-                        tracing::warn!(%shard, %error, "cannot expire deleted mail, will retry");
-                    }
-                }
-            }
+        if !due.begin((), if retention.is_zero() { SCAN_INTERVAL } else { retention.min(SCAN_INTERVAL) }) {
+            return Ok(NotDue);
+        }
+        match self.expire_shard(shard).await? {
+            0 => Ok(Done),
+            failed => Err(format!("cannot expire the deleted mail of {failed} accounts; see the log").into()),
         }
     }
 
-    pub(crate) fn leads(&self, shard: ShardId) -> bool {
-        self.shards.group(shard).is_ok_and(|group| group.is_leader())
-    }
-
-    pub(crate) async fn expire_shard(&self, shard: ShardId) -> Result<(), Error> {
+    /// Returns the number of accounts that failed.
+    pub(crate) async fn expire_shard(&self, shard: ShardId) -> Result<u64, Error> {
         self.shards.read_barrier(shard).await?;
-        let mut after = None;
-        while self.leads(shard) {
+        let (mut after, mut failed) = (None, 0);
+        while self.shards.leads(shard) {
             let store = self.store.clone();
             let Some(found) = blocking(move || Ok(read::next_account(&store, shard, after)?)).await? else {
                 break;
@@ -56,9 +51,10 @@ impl MailStore {
                 && let Err(error) = self.expire_account(found.at).await
             {
                 tracing::warn!(account = found.at.account.0, %error, "cannot expire deleted mail, will retry");
+                failed += 1;
             }
         }
-        Ok(())
+        Ok(failed)
     }
 
     async fn expire_account(&self, at: AccountRef) -> Result<(), Error> {

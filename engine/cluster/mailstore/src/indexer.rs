@@ -1,12 +1,13 @@
-//! The background task that maintains the search index of all local accounts.
+//! The job that maintains the search index of all local accounts.
 //!
 //! Accounts wait in one queue and get one step at a time, so a large one does not hold up the others.
 //! An account is queued when it changes, when a search finds its index behind or damaged, and by an
-//! hourly sweep. This task is the only writer of the index.
+//! hourly sweep. This job is the only writer of the index.
 
 use crate::session::blocking;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Topic, read};
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_raft::GroupId;
 use estafette_search_index::{Limits, Reader, Review, Writer, next_indexed};
 use estafette_storage::now_ms;
@@ -18,6 +19,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
+use tokio::task::spawn_blocking;
 
 /// The interval between sweeps. They find the changes that came in Raft snapshots, the deleted mail
 /// whose words are due for removal, and the indexes of accounts that have left.
@@ -50,7 +52,7 @@ pub struct IndexStatus {
 pub(crate) struct Indexer {
     is_enabled: bool,
     queue: Mutex<Queue>,
-    wake: Notify,
+    wake: Arc<Notify>,
     /// Whether an account has changed since the current turn began.
     has_changes: AtomicBool,
 }
@@ -114,36 +116,36 @@ impl Indexer {
 }
 
 impl MailStore {
-    /// Maintains the search index until the task is aborted. If the index is disabled, it deletes it.
-    pub async fn run_indexer(self: Arc<Self>) {
-        let indexer = Arc::clone(&self.indexer);
-        let _watch = indexer.is_enabled.then(|| self.watch_all_accounts(Arc::clone(&indexer) as _));
-        let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-        let pause_ratio = (CORES_PER_INDEXER / cores as f64 - 1.0).max(0.0);
-        let mut next_sweep = tokio::time::Instant::now();
-        loop {
-            let mail = Arc::clone(&self);
-            let result = if tokio::time::Instant::now() >= next_sweep {
-                next_sweep = tokio::time::Instant::now() + SWEEP_INTERVAL;
-                blocking(move || mail.sweep_index()).await
-            } else if indexer.pending() == 0 {
-                let _ = tokio::time::timeout_at(next_sweep, indexer.wake.notified()).await;
-                Ok(())
-            } else {
-                indexer.has_changes.store(false, Ordering::Relaxed);
-                let began = Instant::now();
-                let turn = blocking(move || mail.index_until(began + TURN)).await;
-                // A failed step has not released its account.
-                indexer.queue.lock().current = None;
-                let ratio = if indexer.has_changes.load(Ordering::Relaxed) { pause_ratio } else { 0.0 };
-                let least = if matches!(turn, Ok(true)) { Duration::ZERO } else { GATHER_DELAY };
-                tokio::time::sleep(began.elapsed().mul_f64(ratio).max(least)).await;
-                turn.map(drop)
-            };
-            if let Err(error) = result {
-                tracing::warn!(%error, "cannot update the search index; searches scan what it lacks");
-            }
+    /// Starts maintaining the search index. If the index is disabled, the sweep deletes it.
+    pub(crate) fn start_indexer(self: &Arc<Self>, jobs: &mut Jobs) {
+        if self.indexer.is_enabled {
+            jobs.keep(Arc::new(self.watch_all_accounts(Arc::clone(&self.indexer) as _)));
+            let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
+            let pause_ratio = (CORES_PER_INDEXER / cores as f64 - 1.0).max(0.0);
+            let job = Job::on_wakeup("search-index", &self.indexer.wake).backoff(GATHER_DELAY, GATHER_DELAY);
+            jobs.add(job, self, move |mail| mail.index_turn(pause_ratio));
         }
+        jobs.add(Job::every("search-index-sweep", SWEEP_INTERVAL).at_once(), self, |mail| async move {
+            spawn_blocking(move || mail.sweep_index()).await??;
+            Ok(Done)
+        });
+    }
+
+    /// Works on the queue for one turn. While accounts change, a pause of `pause_ratio` turns follows.
+    async fn index_turn(self: Arc<Self>, pause_ratio: f64) -> JobResult {
+        let (indexer, began) = (Arc::clone(&self.indexer), Instant::now());
+        if indexer.pending() == 0 {
+            return Ok(Done);
+        }
+        indexer.has_changes.store(false, Ordering::Relaxed);
+        let turn = spawn_blocking(move || self.index_until(began + TURN)).await;
+        // A failed step has not released its account.
+        indexer.queue.lock().current = None;
+        // The next turn finds out whether accounts are left.
+        indexer.wake.notify_one();
+        let ratio = if indexer.has_changes.load(Ordering::Relaxed) { pause_ratio } else { 0.0 };
+        let least = if turn?? { Duration::ZERO } else { GATHER_DELAY };
+        Ok(Pause(began.elapsed().mul_f64(ratio).max(least)))
     }
 
     /// Schedules a rebuild of the index of one account, or of all local accounts, and returns their

@@ -4,7 +4,7 @@
 //! [`AccountSession`] adds what a logged-in client needs: folders, append, fetch, flags, copy,
 //! expunge, search and change notifications. [`MaildropSession`] is the POP3 view of an INBOX.
 //! [`MailStore::read_account`], [`MailStore::edit`] and [`MailStore::watch_account`] serve JMAP.
-//! [`MailStore::run_indexer`] maintains the search index, and [`MailStore::expire_histories`] drops
+//! [`MailStore::start`] starts the jobs that maintain the search index, and that drop
 //! deleted mail.
 //! [`Spool`] streams a large message to disk, and [`QueueClient`] adds to the outbound queue.
 //! [`Recorder`] and [`MailStore::search_log`] write and read the message log.
@@ -32,6 +32,7 @@ mod blob_fetch;
 mod error;
 mod history;
 mod indexer;
+mod jobs;
 mod line_endings;
 mod locator;
 mod maildrop;

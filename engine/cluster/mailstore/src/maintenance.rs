@@ -8,6 +8,7 @@
 use crate::{Error, MailStore};
 use estafette_directory::{FORMAT_RECOMPRESSION, Removed};
 use estafette_mailbox::{AccountRef, Action};
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_storage::{Store, now_ms};
 use futures_util::StreamExt;
 use std::sync::Arc;
@@ -88,32 +89,27 @@ impl MailStore {
         Ok(done.await.ok().and_then(Result::ok).unwrap_or(Err(estafette_storage::Error::Closed))?)
     }
 
-    /// Deletes unreferenced blobs after their grace period, except while `is_paused`. Never returns.
-    pub async fn run_garbage_collection(
-        self: Arc<Self>,
-        is_paused: impl Fn() -> bool + Clone + Send + 'static,
+    /// Starts deleting unreferenced blobs after their grace period, except while `is_paused`, and
+    /// recompressing the blobs that are older than `storage.recompress_after`.
+    pub(crate) fn start_blob_maintenance(
+        self: &Arc<Self>,
+        is_paused: Arc<dyn Fn() -> bool + Send + Sync>,
+        jobs: &mut Jobs,
     ) {
-        loop {
-            tokio::time::sleep(GC_INTERVAL).await;
-            let is_paused = is_paused.clone();
-            let run = self.in_background(move |store, stop| {
+        let job = Job::every("blob-garbage-collection", GC_INTERVAL);
+        jobs.add(job, &(Arc::clone(self), is_paused), |(mail, is_paused)| async move {
+            let run = mail.in_background(move |store, stop| {
                 collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed))
             });
-            if let Err(error) = run.await {
-                tracing::warn!(%error, "garbage collection of blobs failed");
-            }
-        }
-    }
-
-    /// Recompresses the blobs that are older than `storage.recompress_after`, until the task is aborted.
-    pub async fn run_recompression(self: Arc<Self>) {
+            run.await?;
+            Ok(Done)
+        });
         let Some(age) = self.recompress_after else { return };
-        loop {
-            tokio::time::sleep(age.clamp(RECOMPRESS_PAUSE_MIN, RECOMPRESS_PAUSE_MAX)).await;
-            if let Err(error) = self.recompress(age).await {
-                tracing::warn!(%error, "recompression of blobs failed");
-            }
-        }
+        let job = Job::every("blob-recompression", age.clamp(RECOMPRESS_PAUSE_MIN, RECOMPRESS_PAUSE_MAX));
+        jobs.add(job, self, move |mail| async move {
+            mail.recompress(age).await?;
+            Ok(Done)
+        });
     }
 
     async fn recompress(&self, age: Duration) -> Result<u64, Error> {
@@ -138,7 +134,7 @@ impl MailStore {
     /// [`Error::Storage`] if the store fails, or has too little free space for the work.
     pub async fn compact(&self, is_paused: impl Fn() -> bool + Send + 'static) -> Result<Compacted, Error> {
         let bytes_before = self.store.disk_bytes();
-        for shard in self.shards.all().into_iter().filter(|shard| self.leads(*shard)) {
+        for shard in self.shards.led() {
             self.expire_shard(shard).await?;
         }
         let collect = self.in_background(move |store, stop| {

@@ -315,6 +315,16 @@ impl Shards {
         self.known.read().local.keys().copied().collect()
     }
 
+    /// Whether the shard is local, and this node believes that it leads it.
+    pub fn leads(&self, shard: ShardId) -> bool {
+        self.group(shard).is_ok_and(|group| group.is_leader())
+    }
+
+    /// The local shards that this node leads.
+    pub fn led(&self) -> Vec<ShardId> {
+        self.all().into_iter().filter(|shard| self.leads(*shard)).collect()
+    }
+
     /// The local shards and the remote shards whose replicas are known.
     pub(crate) fn all_known(&self) -> Vec<ShardId> {
         let known = self.known.read();

@@ -123,7 +123,7 @@ impl MailStore {
     /// Lists the accounts of the shards that this node leads. This scans the directory.
     #[crate::boxed]
     pub async fn led_accounts(&self) -> Vec<AccountRef> {
-        let led: Vec<_> = self.shards.all().into_iter().filter(|shard| self.leads(*shard)).collect();
+        let led = self.shards.led();
         let directory = self.directory().clone();
         let scan = move || {
             directory.scan_accounts(|account| {

@@ -1,6 +1,7 @@
 //! Reads and changes support tickets, which all lie in the first shard (decision 051).
 
 use crate::{Error, MailStore};
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_tickets::{Answer, Command, Query, Response};
 use estafette_types::{AccountId, ShardId};
 use std::sync::Arc;
@@ -32,20 +33,16 @@ impl MailStore {
         self.query_tickets(self.ticket_shard()?, query).await
     }
 
-    /// Deletes the tickets of accounts that cannot be restored any more, until the task is aborted.
-    pub async fn clean_up_tickets(self: Arc<Self>) {
-        loop {
-            tokio::time::sleep(CLEANUP_INTERVAL).await;
-            let group = self.ticket_shard().and_then(|shard| self.shards().group(shard));
-            if group.is_ok_and(|group| group.status().leader == Some(self.peers().id()))
-                && let Err(error) = self.forget_purged_authors().await
-            {
-                tracing::warn!(%error, "cannot delete the tickets of purged accounts");
+    pub(crate) fn start_ticket_cleanup(self: &Arc<Self>, jobs: &mut Jobs) {
+        jobs.add(Job::every("ticket-cleanup", CLEANUP_INTERVAL).on_shard_leader(), self, |mail| async move {
+            if mail.shards().leads(mail.ticket_shard()?) {
+                mail.forget_purged_authors().await?;
             }
-        }
+            Ok(Done)
+        });
     }
 
-    /// Makes one pass of [`MailStore::clean_up_tickets`].
+    /// Deletes the tickets of accounts that cannot be restored any more.
     ///
     /// # Errors
     /// As [`MailStore::tickets`] and [`MailStore::change_ticket`].

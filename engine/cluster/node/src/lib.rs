@@ -18,6 +18,7 @@
 mod error;
 mod format;
 mod identity;
+pub mod job;
 mod network;
 mod quorum;
 mod settings;
@@ -38,12 +39,12 @@ use estafette_mesh::BoxFuture;
 use estafette_raft::{Channel, GroupClient, GroupId, Node as RaftNode, NodeId, Proposal, Retry, Status};
 use estafette_types::ShardId;
 use futures_util::future::join_all;
+use job::{Done, Job, JobResult, Jobs};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 /// The id of a standalone node, and of the node that initializes a cluster.
@@ -71,6 +72,7 @@ pub struct Peers {
     format: Arc<format::OfferedFormat>,
     /// Round-robin counter for [`Peers::replicas_of`].
     next_replica: AtomicUsize,
+    jobs: job::Registry,
 }
 
 impl Peers {
@@ -93,6 +95,7 @@ impl Peers {
             stale_reads_for,
             format,
             next_replica,
+            jobs: job::Registry::default(),
         })
     }
 
@@ -103,18 +106,20 @@ impl Peers {
     }
 
     /// Starts the quorum monitor and the reconnection loop, and serves directory barriers.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         self.network.handlers().register(Service::DirectoryBarrier, self);
         self.network.handlers().register(Service::Format, &self.format);
-        tasks.spawn(Arc::clone(self).reconnect());
-        let directory = self.directory.clone();
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(TRIM_INTERVAL).await;
-                directory.trim();
-            }
+        jobs.add(Job::every("peer-reconnect", RECONNECT_INTERVAL), self, Peers::reconnect);
+        jobs.add(Job::every("directory-trim", TRIM_INTERVAL), &self.directory, |directory| async move {
+            directory.trim();
+            Ok(Done)
         });
-        tasks.spawn(quorum::monitor(Arc::clone(self)));
+        quorum::start(self, jobs);
+    }
+
+    /// The status of this node's background jobs.
+    pub fn jobs(&self) -> &job::Registry {
+        &self.jobs
     }
 
     /// This node.
@@ -249,12 +254,10 @@ impl Peers {
 
     /// Calls unreachable nodes. A new node sends nothing by itself, and the reconciler adds only
     /// connected nodes to groups.
-    async fn reconnect(self: Arc<Self>) {
-        loop {
-            tokio::time::sleep(RECONNECT_INTERVAL).await;
-            let unreachable = self.network.nodes().into_iter().filter(|node| !self.reaches(*node));
-            join_all(unreachable.map(|node| self.raft.has_all_blobs(node))).await;
-        }
+    async fn reconnect(self: Arc<Self>) -> JobResult {
+        let unreachable = self.network.nodes().into_iter().filter(|node| !self.reaches(*node));
+        join_all(unreachable.map(|node| self.raft.has_all_blobs(node))).await;
+        Ok(Done)
     }
 }
 

@@ -4,6 +4,7 @@
 //! must last some seconds. Safety does not depend on this module: nothing commits without a quorum.
 
 use crate::Peers;
+use crate::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Group, GroupId, Status};
 use estafette_types::ShardId;
 use std::sync::Arc;
@@ -104,19 +105,22 @@ impl Peers {
     }
 }
 
-pub(crate) async fn monitor(peers: Arc<Peers>) {
-    let mut failed = 0_u32;
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        peers.check_groups();
-        failed = if peers.is_joined() && peers.has_no_quorum() { failed.saturating_add(1) } else { 0 };
-        let is_lost = failed >= FAILED_CHECKS;
-        match (peers.quorum_lost.swap(is_lost, Ordering::Relaxed), is_lost) {
-            (false, true) => {
-                tracing::warn!("quorum lost: deferring mail and rejecting changes")
-            }
-            (true, false) => tracing::info!("quorum restored"),
-            _ => {}
+pub(crate) fn start(peers: &Arc<Peers>, jobs: &mut Jobs) {
+    let job = Job::every("quorum-check", CHECK_INTERVAL);
+    jobs.add_with_state(job, peers, |peers, failed| Box::pin(check(peers, failed)));
+}
+
+/// `failed` counts the consecutive checks without a quorum.
+async fn check(peers: Arc<Peers>, failed: &mut u32) -> JobResult {
+    peers.check_groups();
+    *failed = if peers.is_joined() && peers.has_no_quorum() { failed.saturating_add(1) } else { 0 };
+    let is_lost = *failed >= FAILED_CHECKS;
+    match (peers.quorum_lost.swap(is_lost, Ordering::Relaxed), is_lost) {
+        (false, true) => {
+            tracing::warn!("quorum lost: deferring mail and rejecting changes")
         }
+        (true, false) => tracing::info!("quorum restored"),
+        _ => {}
     }
+    Ok(Done)
 }

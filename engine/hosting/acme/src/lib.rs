@@ -31,11 +31,11 @@ use axum::routing::get;
 use estafette_directory::View;
 use estafette_egress::Net;
 use estafette_node::Peers;
+use estafette_node::job::Jobs;
 use estafette_reactor::tls::Certificates;
 use source::Source;
 use std::sync::{Arc, OnceLock};
 use std::time::{SystemTime, UNIX_EPOCH};
-use tokio::task::JoinSet;
 
 /// Why a request about certificates failed.
 #[derive(Debug, thiserror::Error)]
@@ -90,10 +90,10 @@ impl CertificateService {
         let _ = self.files.set(Arc::clone(files));
     }
 
-    /// Starts the renewal task. The listeners must be bound, because the CA connects to them at
+    /// Starts the renewal job. The listeners must be bound, because the CA connects to them at
     /// once, and a failed validation is not tried again for minutes.
-    pub fn start_renewal(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        tasks.spawn(renewal::run(Arc::clone(self)));
+    pub fn start_renewal(self: &Arc<Self>, jobs: &mut Jobs) {
+        renewal::start(self, jobs);
     }
 
     /// Builds the router that answers `http-01` challenges (RFC 8555 §8.3).

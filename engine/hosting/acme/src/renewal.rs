@@ -1,4 +1,4 @@
-//! The background task. On every node it records the node's host names and updates the metrics. On
+//! The renewal job. On every node it records the node's host names and updates the metrics. On
 //! the leader of the control group it also orders the certificates that are due.
 //!
 //! A round checks a bounded number of names in DNS and places a bounded number of orders, most
@@ -9,17 +9,18 @@ use crate::schedule::{Budget, MINUTE_MS, Problem, RESERVED_ORDERS, dns_interval_
 use crate::survey::{Host, Survey, record_metrics};
 use crate::{CertificateService, now_ms};
 use estafette_directory::{CertificateChange, Change, IssuanceCause, NodeNames, StoredCertificate};
+use estafette_node::job::{Job, JobResult, Jobs, NotDue, Pause};
 use futures_util::future::join_all;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The interval at which the task looks for changes of the directory and of the leader.
+/// The interval at which the job looks for changes of the directory and of the leader.
 const TICK: Duration = Duration::from_millis(500);
 /// The longest time between two surveys.
 const SURVEY_INTERVAL_MS: u64 = 30 * 1000;
-/// The task rests for at least this multiple of the time that a survey took.
+/// The job rests for at least this multiple of the time that a survey took.
 const REST_FACTOR: u32 = 20;
 /// The most orders in one round, which run concurrently.
 const ORDERS_MAX: usize = 8;
@@ -45,26 +46,38 @@ struct Renewer {
     paused_until_ms: u64,
 }
 
-pub(crate) async fn run(service: Arc<CertificateService>) {
-    let (mut renewer, mut seen, mut next_ms) = (Renewer::default(), None, 0);
-    loop {
-        let peers = &service.peers;
-        let leads = service.settings.enabled && peers.control().group().status().is_leader;
-        let (current, mut rest) = (Some((peers.directory().revision(), leads, peers.is_joined())), TICK);
-        if current != seen || now_ms() >= next_ms {
-            (seen, next_ms) = (current, now_ms() + SURVEY_INTERVAL_MS);
-            record_names(&service).await;
-            service.source.evict();
-            let (started, surveyor) = (Instant::now(), Arc::clone(&service));
-            let survey = tokio::task::spawn_blocking(move || surveyor.survey()).await.unwrap_or_default();
-            rest = rest.max(started.elapsed() * REST_FACTOR);
-            record_metrics(&survey, now_ms());
-            if leads {
-                next_ms = next_ms.min(Box::pin(renewer.round(&service, &survey)).await);
-            }
-        }
-        tokio::time::sleep(rest).await;
+#[derive(Default)]
+struct State {
+    renewer: Renewer,
+    /// The directory's revision at the last survey, and whether the node led and was in a cluster.
+    seen: Option<(u64, bool, bool)>,
+    /// The time of the next survey, unless one of these changes.
+    next_ms: u64,
+}
+
+pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
+    let job = Job::every("certificate-renewal", TICK).at_once();
+    jobs.add_with_state(job, service, |service, state| Box::pin(run(service, state)));
+}
+
+async fn run(service: Arc<CertificateService>, state: &mut State) -> JobResult {
+    let peers = &service.peers;
+    let leads = service.settings.enabled && peers.control().group().is_leader();
+    let current = Some((peers.directory().revision(), leads, peers.is_joined()));
+    if current == state.seen && now_ms() < state.next_ms {
+        return Ok(NotDue);
     }
+    (state.seen, state.next_ms) = (current, now_ms() + SURVEY_INTERVAL_MS);
+    record_names(&service).await;
+    service.source.evict();
+    let (started, surveyor) = (Instant::now(), Arc::clone(&service));
+    let survey = tokio::task::spawn_blocking(move || surveyor.survey()).await?;
+    let rest = TICK.max(started.elapsed() * REST_FACTOR);
+    record_metrics(&survey, now_ms());
+    if leads {
+        state.next_ms = state.next_ms.min(Box::pin(state.renewer.round(&service, &survey)).await);
+    }
+    Ok(Pause(rest))
 }
 
 /// Tells the leader which certificates this node needs, and the other nodes its host name.

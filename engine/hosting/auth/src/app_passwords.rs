@@ -5,6 +5,7 @@
 
 use crate::{Authenticator, secrets};
 use estafette_directory::{Account, AppPassword, AppProtocol, Change, CredentialChange, Directory, Login};
+use estafette_node::job::{Done, JobResult};
 use estafette_reactor::Revocation;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -88,15 +89,11 @@ impl Authenticator {
     }
 
     /// Writes the pending uses to the directory. After an error, the next login repeats each use.
-    pub(crate) async fn record_uses(&self) {
+    pub(crate) async fn record_uses(self: Arc<Self>) -> JobResult {
         let used: Vec<_> = std::mem::take(&mut *self.used_app_passwords.lock()).into_iter().collect();
-        if used.is_empty() {
-            return;
+        if !used.is_empty() {
+            self.peers.system_change(Change::Credential(CredentialChange::RecordUse(used))).await?;
         }
-        if let Err(error) =
-            self.peers.system_change(Change::Credential(CredentialChange::RecordUse(used))).await
-        {
-            tracing::warn!(%error, "cannot record the use of app passwords");
-        }
+        Ok(Done)
     }
 }

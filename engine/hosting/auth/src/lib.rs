@@ -50,6 +50,7 @@ use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
 use estafette_directory::{Account, Directory, Login};
 use estafette_node::Peers;
+use estafette_node::job::{Backlog, Done, Job, Jobs};
 use estafette_raft::Group;
 use estafette_reactor::{Peer, Revocation};
 use estafette_storage::now_ms;
@@ -62,7 +63,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
-use tokio::task::JoinSet;
 use zeroize::Zeroizing;
 
 /// The maximum number of concurrent checks of [`Authenticator::guard`].
@@ -106,8 +106,8 @@ pub struct Authenticator {
     sessions: Arc<SessionRegistry>,
     /// The uses of app passwords that are not in the directory yet.
     used_app_passwords: Mutex<BTreeSet<(AccountId, u32)>>,
-    missing_verifiers: scram::MissingVerifiers,
-    upgrades: upgrade::Upgrades,
+    missing_verifiers: Backlog<scram::Missing>,
+    upgrades: Backlog<upgrade::Proved>,
     config: ArcSwap<Settings>,
     peers: Arc<Peers>,
     shared_state: Group,
@@ -174,8 +174,8 @@ impl Authenticator {
             familiar: Cache::new(FAMILIAR_MAX),
             sessions,
             used_app_passwords: Mutex::default(),
-            missing_verifiers: scram::MissingVerifiers::default(),
-            upgrades: upgrade::Upgrades::default(),
+            missing_verifiers: Backlog::new(scram::MISSING_MAX),
+            upgrades: Backlog::new(upgrade::WAITING_MAX),
             config: ArcSwap::from_pointee(config.clone()),
             peers,
             shared_state,
@@ -194,29 +194,22 @@ impl Authenticator {
 
     /// Starts replicating failed logins and uses of app passwords, expiring cached credentials,
     /// upgrading imported password hashes, and deriving the SCRAM verifiers that logins find missing.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        tasks.spawn(Arc::clone(self).derive_missing_verifiers());
-        tasks.spawn(Arc::clone(self).upgrade_passwords());
-        let recording = Arc::clone(self);
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(RECORD_INTERVAL).await;
-                recording.record_uses().await;
-            }
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        jobs.add(self.missing_verifiers.job("scram-verifiers"), self, Self::derive_missing_verifier);
+        jobs.add(self.upgrades.job("password-upgrade"), self, Self::upgrade_password);
+        jobs.add(Job::every("app-password-use", RECORD_INTERVAL), self, Self::record_uses);
+        jobs.add(Job::every("login-failure-flush", FLUSH_INTERVAL), self, |auth| async move {
+            auth.flush().await?;
+            Ok(Done)
         });
-        let (replicating, cache) = (Arc::clone(self), Arc::clone(&self.verified));
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(FLUSH_INTERVAL).await;
-                replicating.flush().await;
-            }
-        });
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(EXPIRE_INTERVAL).await;
+        jobs.add(
+            Job::every("credential-cache-expiry", EXPIRE_INTERVAL),
+            &self.verified,
+            |cache| async move {
                 cache.expire(Instant::now());
-            }
-        });
+                Ok(Done)
+            },
+        );
     }
 
     /// Returns the authenticated sessions of this node.

@@ -38,14 +38,16 @@ impl Pending {
 }
 
 impl Authenticator {
-    /// Proposes the failed logins that have not been replicated yet. On an error they stay pending.
-    pub async fn flush(&self) {
+    /// Proposes the failed logins that have not been replicated yet.
+    ///
+    /// # Errors
+    /// If the shared-state group cannot commit them. They stay pending then.
+    pub async fn flush(&self) -> Result<(), estafette_raft::Error> {
         let _flushing = self.flushing.lock().await;
-        let Some(command) = self.next_batch() else { return };
-        match self.propose(&command).await {
-            Ok(()) => self.pending.lock().proposed = Tally::default(),
-            Err(error) => tracing::warn!(%error, "cannot replicate failed logins; will retry"),
-        }
+        let Some(command) = self.next_batch() else { return Ok(()) };
+        self.propose(&command).await?;
+        self.pending.lock().proposed = Tally::default();
+        Ok(())
     }
 
     /// Turns the collected failures into a batch, and returns its command.

@@ -15,34 +15,22 @@ use estafette_directory::{
     Account, Change, CredentialChange, Digest, Directory, Login, ScramChange, ScramKeys, ScramParameters,
     ScramSecret,
 };
+use estafette_node::job::{Done, JobResult};
 use estafette_reactor::Peer;
 use estafette_sasl::scram::{Challenge, ClientFirst, ClientProof, Request, Verifier};
 use estafette_types::{AccountId, Address};
 use std::num::NonZeroU32;
 use std::sync::Arc;
-use tokio::sync::{Mutex, mpsc};
 use zeroize::Zeroizing;
 
 /// The iteration count of a new cluster: four times the minimum of RFC 7677 §4. The client pays it
 /// at every login.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(16_384).unwrap();
 /// The most passwords that wait for their verifier. A further one waits for its next login.
-const MISSING_MAX: usize = 256;
+pub(crate) const MISSING_MAX: usize = 256;
 
-type Missing = (AccountId, ScramSecret, Zeroizing<String>);
-
-/// The queue of passwords that logins have presented, and that have no verifier.
-pub(crate) struct MissingVerifiers {
-    sender: mpsc::Sender<Missing>,
-    receiver: Mutex<mpsc::Receiver<Missing>>,
-}
-
-impl Default for MissingVerifiers {
-    fn default() -> MissingVerifiers {
-        let (sender, receiver) = mpsc::channel(MISSING_MAX);
-        MissingVerifiers { sender, receiver: Mutex::new(receiver) }
-    }
-}
+/// A password that a login has presented, and that has no verifier.
+pub(crate) type Missing = (AccountId, ScramSecret, Zeroizing<String>);
 
 /// The result of one step of a SCRAM exchange.
 #[derive(Debug)]
@@ -252,19 +240,15 @@ impl Authenticator {
             (Proof::Password, None) => return,
         };
         if self.lacks_verifier(account.id, &secret) {
-            drop(self.missing_verifiers.sender.try_send((
-                account.id,
-                secret,
-                Zeroizing::new(password.to_owned()),
-            )));
+            self.missing_verifiers.push((account.id, secret, Zeroizing::new(password.to_owned())));
         }
     }
 
-    /// Stores the verifiers of queued passwords, one at a time, until the node stops.
-    pub(crate) async fn derive_missing_verifiers(self: Arc<Self>) {
-        let mut receiver = self.missing_verifiers.receiver.lock().await;
-        while let Some((account, secret, password)) = receiver.recv().await {
+    /// Stores the verifier of the next queued password.
+    pub(crate) async fn derive_missing_verifier(self: Arc<Self>) -> JobResult {
+        if let Some((account, secret, password)) = self.missing_verifiers.pop() {
             self.store_scram_verifier(account, secret, &password).await;
         }
+        Ok(Done)
     }
 }

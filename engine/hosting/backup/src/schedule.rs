@@ -10,6 +10,7 @@ use crate::source::Live;
 use crate::{Backups, Error, Requester, Settings, Task};
 use estafette_api_types as wire;
 use estafette_directory::{Actor, Origin};
+use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::sync::Arc;
@@ -30,17 +31,16 @@ pub(crate) fn next_ms(settings: &Settings, now_ms: u64) -> Option<u64> {
 }
 
 /// Lists the configured repository, and updates the gauges.
-pub(crate) async fn observe(backups: &Backups) -> Option<Vec<wire::Backup>> {
+pub(crate) async fn observe(backups: &Backups) -> Result<Vec<wire::Backup>, Error> {
     let newest = metrics::gauge!("estafette_backup_last_timestamp_seconds");
     let verified = metrics::gauge!("estafette_backup_last_verified_timestamp_seconds");
     let size = metrics::gauge!("estafette_backup_last_size_bytes");
-    let listed = backups.describe(wire::BackupLocation::default()).await;
-    let items = listed.inspect_err(|error| tracing::error!(%error, "cannot list the backups")).ok()?.items;
+    let items = backups.describe(wire::BackupLocation::default()).await?.items;
     let seconds = |backup: Option<&wire::Backup>| backup.map_or(0, |backup| backup.time_ms / 1000) as f64;
     newest.set(seconds(items.first()));
     verified.set(seconds(items.iter().find(|backup| backup.state == wire::BackupState::Verified)));
     size.set(items.first().map_or(0, |backup| backup.bytes) as f64);
-    Some(items)
+    Ok(items)
 }
 
 /// Fails if the newest backup has accounts, and this server has none of them. A new installation
@@ -68,39 +68,45 @@ pub(crate) fn require_own(run: &mut Run, live: &Live) -> Result<(), Error> {
     )))
 }
 
-pub(crate) async fn run(backups: Arc<Backups>) {
-    let peers = Arc::clone(backups.live.mail.peers());
-    let (mut listed, mut attempted) = (None, None);
-    loop {
-        tokio::time::sleep(TICK).await;
-        let next = next_ms(&backups.environment.settings, now_ms());
-        let is_recent = |last: Option<(Option<u64>, Instant)>, interval| {
-            last.is_some_and(|(night, at)| night == next && at.elapsed() < interval)
-        };
-        if is_recent(listed, LISTING_INTERVAL) {
-            continue;
-        }
-        listed = Some((next, Instant::now()));
-        // If the repository cannot be listed, the job fails too, and shows the reason.
-        let items = observe(&backups).await.unwrap_or_default();
-        let Some(since_ms) = next.map(|next| next - DAY_MS) else { continue };
-        let is_done =
-            items.iter().any(|one| one.scheduled && one.time_ms >= since_ms && one.checked_ms.is_some());
-        if is_done || is_recent(attempted, RETRY_INTERVAL) {
-            continue;
-        }
+/// The last listing and the last attempt, each with the scheduled time that followed it.
+#[derive(Default)]
+struct State {
+    listing: Due<Option<u64>>,
+    attempted: Option<(Option<u64>, Instant)>,
+}
+
+pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
+    let job = Job::every("backup-schedule", TICK);
+    jobs.add_with_state(job, backups, |backups, state| Box::pin(run(backups, state)));
+}
+
+async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
+    let (peers, next) = (backups.live.mail.peers(), next_ms(&backups.environment.settings, now_ms()));
+    if !state.listing.begin(next, LISTING_INTERVAL) {
+        return Ok(NotDue);
+    }
+    // If the repository cannot be listed, the backup fails too, and shows the reason.
+    let listed = observe(&backups).await;
+    let is_done = next.is_none_or(|next| {
+        listed
+            .iter()
+            .flatten()
+            .any(|one| one.scheduled && one.time_ms >= next - DAY_MS && one.checked_ms.is_some())
+    });
+    let was_attempted =
+        state.attempted.is_some_and(|(night, at)| night == next && at.elapsed() < RETRY_INTERVAL);
+    if !is_done && !was_attempted {
         // An election at the scheduled time must not postpone the backup until the next listing.
-        if peers.directory_barrier().await.is_err() {
-            listed = None;
-            continue;
-        }
+        peers.directory_barrier().await.inspect_err(|_| state.listing = Due::default())?;
         let by = Requester { actor: Actor::System, origin: Origin::Internal, only: None };
         if backups.node_for(&wire::BackupLocation::default()).await == peers.id()
             && backups.submit_here(Task::Scheduled, by).is_ok()
         {
-            attempted = Some((next, Instant::now()));
+            state.attempted = Some((next, Instant::now()));
         }
     }
+    listed.map_err(|error| format!("cannot list the backups: {error}"))?;
+    Ok(Done)
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use estafette_directory::{Actor, Origin};
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_mesh::BoxFuture;
+use estafette_node::job::{self, Done, JobResult, Jobs};
 use estafette_node::{RequestHandler, Service};
 use estafette_raft::NodeId;
 use estafette_storage::now_ms;
@@ -28,7 +29,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore};
-use tokio::task::JoinSet;
 
 /// The most unfinished jobs. Accounts may fill only half of the places, with one job each.
 const WAITING_MAX: usize = 16;
@@ -140,11 +140,11 @@ pub struct Backups {
     caches: PathBuf,
     /// Oldest first.
     jobs: Mutex<VecDeque<Arc<Job>>>,
-    submitted: Notify,
+    submitted: Arc<Notify>,
     listings: Semaphore,
 }
 
-/// Stops the running job when the node's tasks are aborted.
+/// Stops the running job when the node stops.
 struct Cancel(Arc<AtomicBool>);
 
 impl Drop for Cancel {
@@ -166,17 +166,18 @@ impl Backups {
             environment: Environment { settings, net, runtime, cancelled: Arc::default() },
             caches: data.join("backup"),
             jobs: Mutex::default(),
-            submitted: Notify::new(),
+            submitted: Arc::default(),
             listings: Semaphore::new(LISTINGS_MAX),
         })
     }
 
     /// Starts running jobs and the schedule, and serves the other nodes.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         self.live.mail.peers().network().handlers().register(Service::Backup, self);
-        tasks.spawn(Arc::clone(self).work());
+        jobs.keep(Arc::new(Cancel(Arc::clone(&self.environment.cancelled))));
+        jobs.add(job::Job::on_wakeup("backup", &self.submitted), self, Backups::run_next);
         if self.is_configured() {
-            tasks.spawn(schedule::run(Arc::clone(self)));
+            schedule::start(self, jobs);
         }
     }
 
@@ -338,27 +339,32 @@ impl Backups {
         Ok(status)
     }
 
-    async fn work(self: Arc<Self>) {
-        let _cancel = Cancel(Arc::clone(&self.environment.cancelled));
-        loop {
-            let next = self.jobs.lock().iter().find(|job| !job.is_finished()).cloned();
-            let Some(job) = next else {
-                self.submitted.notified().await;
-                continue;
-            };
-            job.status.lock().state = State::Running;
-            let (backups, running) = (Arc::clone(&self), Arc::clone(&job));
-            let result = tokio::task::spawn_blocking(move || backups.execute(&running)).await;
-            let result = result.unwrap_or(Err(Error::Cancelled));
-            let (kind, location) = job.task.kind_and_location();
-            if kind != Kind::Browse {
-                log(&job, &result);
-                if location.repository.is_none() && kind != Kind::Restore {
-                    schedule::observe(&self).await;
-                }
-            }
-            end_job(&mut job.status.lock(), &result);
+    /// Runs the oldest waiting job. Its error goes to its requester; only a panic fails the run.
+    async fn run_next(self: Arc<Self>) -> JobResult {
+        let Some(job) = self.jobs.lock().iter().find(|job| !job.is_finished()).cloned() else {
+            return Ok(Done);
+        };
+        // The next run finds out whether more jobs are waiting.
+        self.submitted.notify_one();
+        let was_started = std::mem::replace(&mut job.status.lock().state, State::Running) == State::Running;
+        if was_started {
+            // A panic has interrupted the job. A restore must not be repeated unasked.
+            end_job(&mut job.status.lock(), &Err(Error::Cancelled));
+            return Ok(Done);
         }
+        let (backups, running) = (Arc::clone(&self), Arc::clone(&job));
+        let result = tokio::task::spawn_blocking(move || backups.execute(&running)).await;
+        let result = result.inspect_err(|_| log(&job, &Err(Error::Cancelled)))?;
+        let (kind, location) = job.task.kind_and_location();
+        if kind != Kind::Browse {
+            log(&job, &result);
+            if location.repository.is_none() && kind != Kind::Restore {
+                // The schedule reports a repository that cannot be listed.
+                let _ = schedule::observe(&self).await;
+            }
+        }
+        end_job(&mut job.status.lock(), &result);
+        Ok(Done)
     }
 
     fn execute(&self, job: &Job) -> Result<(), Error> {

@@ -13,6 +13,7 @@ use estafette_directory::{
 };
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_types::AccountId;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -35,6 +36,9 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most folders in a report.
 const REPORTED_FOLDERS_MAX: usize = 500;
 
+/// The tasks of the running imports, and their handles by run and account.
+type Running = (JoinSet<()>, BTreeMap<(u64, AccountId), AbortHandle>);
+
 /// The IMAP imports of a node.
 pub struct Importer {
     pub(crate) mail: Arc<MailStore>,
@@ -51,9 +55,10 @@ impl Importer {
     }
 
     /// Starts running jobs and following their keys.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        tasks.spawn(Arc::clone(&self.keys).follow_jobs());
-        tasks.spawn(Arc::clone(self).supervise());
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        self.keys.start(jobs);
+        let job = Job::every("imap-import", POLL_INTERVAL).on_shard_leader();
+        jobs.add_with_state(job, self, |importer, state| Box::pin(importer.supervise(state)));
     }
 
     /// Encrypts the password of a job that is about to be started.
@@ -89,35 +94,34 @@ impl Importer {
             running.map(|job| (job.run, job.account)).collect()
         };
         due.retain(|(_, account)| {
-            let group =
-                self.mail.account_ref(*account).and_then(|at| self.mail.shards().group(at.shard).ok());
-            group.is_some_and(|group| group.is_leader())
+            self.mail.account_ref(*account).is_some_and(|at| self.mail.shards().leads(at.shard))
         });
         due.sort_unstable();
         due
     }
 
-    async fn supervise(self: Arc<Self>) {
-        let (mut tasks, mut running) = (JoinSet::new(), BTreeMap::<(u64, AccountId), AbortHandle>::new());
-        loop {
-            // The next job starts as soon as one ends.
-            if let Ok(None) = timeout(POLL_INTERVAL, tasks.join_next()).await {
-                sleep(POLL_INTERVAL).await;
+    /// Starts and stops imports as the directory asks.
+    async fn supervise(self: Arc<Self>, (tasks, running): &mut Running) -> JobResult {
+        let due = self.due();
+        running.retain(|job, task| {
+            let stays = due.binary_search(job).is_ok() && !task.is_finished();
+            if !stays {
+                task.abort();
             }
-            let due = self.due();
-            running.retain(|job, task| {
-                let stays = due.binary_search(job).is_ok() && !task.is_finished();
-                if !stays {
-                    task.abort();
-                }
-                stays
-            });
-            for key in due {
-                if running.len() < JOBS_MAX && !running.contains_key(&key) {
-                    let job = self.mail.directory().read().imap_import(key.1).cloned();
-                    running.extend(job.map(|job| (key, tasks.spawn(Arc::clone(&self).run(job)))));
-                }
+            stays
+        });
+        for key in due {
+            if running.len() < JOBS_MAX && !running.contains_key(&key) {
+                let job = self.mail.directory().read().imap_import(key.1).cloned();
+                running.extend(job.map(|job| (key, tasks.spawn(Arc::clone(&self).run(job)))));
             }
+        }
+        // The next job starts as soon as one ends.
+        match timeout(POLL_INTERVAL, tasks.join_next()).await {
+            Ok(None) => Ok(Done),
+            // As a mere text, the panic does not reset the state, which would interrupt the other imports.
+            Ok(Some(Err(error))) if error.is_panic() => Err(error.to_string().into()),
+            _ => Ok(Pause(Duration::ZERO)),
         }
     }
 

@@ -8,6 +8,7 @@ use crate::Error;
 use bytes::Bytes;
 use estafette_directory::SealedPassword;
 use estafette_mesh::BoxFuture;
+use estafette_node::job::{Done, Due, Job, JobResult, Jobs};
 use estafette_node::{Peers, RequestHandler, Service};
 use estafette_raft::{Channel, NodeId};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -123,25 +124,27 @@ impl Keys {
         directory.imap_imports().filter_map(|job| Some(job.password.as_ref()?.key_id)).collect()
     }
 
-    /// Fetches the keys of new jobs and deletes those of ended jobs, until the node stops.
-    pub(crate) async fn follow_jobs(self: Arc<Self>) {
-        let mut held = BTreeSet::new();
-        for round in (0..SCAN_INTERVALS).cycle() {
-            tokio::time::sleep(INTERVAL).await;
-            let wanted = self.wanted();
-            for id in held.difference(&wanted) {
-                drop(tokio::fs::remove_file(self.path(id)).await);
-            }
-            held.retain(|id| wanted.contains(id));
-            for id in wanted {
-                if !held.contains(&id) && self.obtain(&id).await.is_some() {
-                    held.insert(id);
-                }
-            }
-            if round == 0 {
-                drop(self.delete_unused().await);
+    pub(crate) fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        let job = Job::every("imap-import-keys", INTERVAL);
+        jobs.add_with_state(job, self, |keys, state| Box::pin(keys.follow_jobs(state)));
+    }
+
+    /// Fetches the keys of new jobs and deletes those of ended jobs.
+    async fn follow_jobs(self: Arc<Self>, (held, scan): &mut (BTreeSet<KeyId>, Due)) -> JobResult {
+        let wanted = self.wanted();
+        for id in held.difference(&wanted) {
+            drop(tokio::fs::remove_file(self.path(id)).await);
+        }
+        held.retain(|id| wanted.contains(id));
+        for id in wanted {
+            if !held.contains(&id) && self.obtain(&id).await.is_some() {
+                held.insert(id);
             }
         }
+        if scan.begin((), INTERVAL * SCAN_INTERVALS) && tokio::fs::try_exists(&self.folder).await? {
+            self.delete_unused().await?;
+        }
+        Ok(Done)
     }
 
     /// Deletes the keys of jobs that were never committed, or ended while this node was down.

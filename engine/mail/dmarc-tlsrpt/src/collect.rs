@@ -8,6 +8,7 @@ use crate::state::{Command, id_of};
 use crate::{DAY_SECONDS, Error, Reports, to_json};
 use estafette_api_types::{DmarcPolicy, DmarcRecord, ReportKind, TlsPolicyResult};
 use estafette_message::registrable_domain;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_storage::now_ms;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -132,15 +133,14 @@ impl Reports {
         Ok(())
     }
 
-    pub(crate) async fn flush_periodically(self: Arc<Self>) {
-        loop {
-            tokio::time::sleep(FLUSH_INTERVAL_MIN).await;
-            let _ =
-                tokio::time::timeout(FLUSH_INTERVAL - FLUSH_INTERVAL_MIN, self.is_filling.notified()).await;
-            if let Err(error) = self.flush().await {
-                tracing::warn!(%error, "cannot store the counts for DMARC and TLS reports, will retry");
-            }
-        }
+    pub(crate) fn start_flush(self: &Arc<Self>, jobs: &mut Jobs) {
+        let job = Job::every("report-flush", FLUSH_INTERVAL_MIN)
+            .woken_by(&self.is_filling, FLUSH_INTERVAL - FLUSH_INTERVAL_MIN)
+            .backoff(FLUSH_INTERVAL_MIN, FLUSH_INTERVAL);
+        jobs.add(job, self, |reports| async move {
+            reports.flush().await?;
+            Ok(Done)
+        });
     }
 }
 

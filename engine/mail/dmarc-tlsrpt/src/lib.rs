@@ -45,12 +45,12 @@ use estafette_delivery::Acceptor;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::Service;
+use estafette_node::job::Jobs;
 use estafette_raft::{Group, GroupClient, Proposal, Retry, Timeouts};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Mutex, Notify, Semaphore, SemaphorePermit};
-use tokio::task::JoinSet;
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 /// The most messages that are unpacked at once, and the most queries. Each needs up to about 100 MiB.
@@ -68,7 +68,7 @@ pub struct Reports {
     shared_state: GroupClient,
     collector: parking_lot::Mutex<collect::Collector>,
     /// Asks for a flush before its time.
-    is_filling: Notify,
+    is_filling: Arc<Notify>,
     /// The commands with counts that are not known to be committed.
     unconfirmed: Mutex<VecDeque<Bytes>>,
     /// Locked during a round of sending.
@@ -94,7 +94,7 @@ impl Reports {
             net,
             shared_state: GroupClient::new(shared_state, Timeouts::default()),
             collector: parking_lot::Mutex::default(),
-            is_filling: Notify::new(),
+            is_filling: Arc::default(),
             unconfirmed: Mutex::default(),
             progress: Mutex::default(),
             unpacking: Semaphore::new(CONCURRENT_READS_MAX),
@@ -104,11 +104,10 @@ impl Reports {
         reports
     }
 
-    /// Spawns the tasks that flush the counts, send the reports and expire old rows.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        tasks.spawn(Arc::clone(self).flush_periodically());
-        tasks.spawn(Arc::clone(self).send_periodically());
-        tasks.spawn(Arc::clone(self).expire_periodically());
+    /// Starts the jobs that flush the counts, send the reports and expire old rows.
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        self.start_flush(jobs);
+        self.start_schedule(jobs);
     }
 
     /// Replaces the settings.

@@ -4,6 +4,7 @@ use crate::state::{Command, id_of, incoming, outgoing};
 use crate::{DAY_SECONDS, Error, Reports, to_json};
 use bytes::Bytes;
 use estafette_api_types::SentReports;
+use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
 use estafette_node::{RequestHandler, Service};
 use estafette_raft::{Channel, NodeId};
 use estafette_storage::now_ms;
@@ -11,7 +12,7 @@ use estafette_types::DomainId;
 use futures_util::future::{BoxFuture, join_all};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 /// The interval between looks at the clock.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -59,21 +60,16 @@ impl Reports {
         others.into_iter().flatten().flatten().chain(own).collect()
     }
 
-    pub(crate) async fn send_periodically(self: Arc<Self>) {
+    pub(crate) fn start_schedule(self: &Arc<Self>, jobs: &mut Jobs) {
         let spread = u128::from_be_bytes(id_of(&[self.hostname.as_bytes()])) % u128::from(SPREAD_SECONDS);
         let delay = GRACE_SECONDS + u64::try_from(spread).unwrap_or_default();
-        let mut retry_ms = 0;
-        loop {
-            sleep(POLL_INTERVAL).await;
-            if !self.shared_state.group().is_leader() {
-                retry_ms = 0;
-            } else if let Err(error) = self.send_due(delay, &mut retry_ms).await {
-                tracing::warn!(%error, "cannot send DMARC and TLS reports, will retry");
-            }
-        }
+        let job = Job::every("report-sending", POLL_INTERVAL).on_shared_state_leader();
+        jobs.add_with_state(job, self, move |reports, retry_ms| Box::pin(reports.send_due(delay, retry_ms)));
+        let job = Job::every("report-expiry", POLL_INTERVAL).on_shared_state_leader();
+        jobs.add_with_state(job, self, |reports, next_ms| Box::pin(reports.expire(next_ms)));
     }
 
-    async fn send_due(&self, delay_seconds: u64, retry_ms: &mut u64) -> Result<(), Error> {
+    async fn send_due(self: Arc<Self>, delay_seconds: u64, retry_ms: &mut u64) -> JobResult {
         let until = (now_ms() / 1000).saturating_sub(delay_seconds) / DAY_SECONDS * DAY_SECONDS;
         let periods = outgoing::periods(self.mail.store())?;
         // A period that was closed on request a moment ago gets its round from that request.
@@ -81,33 +77,27 @@ impl Reports {
             |period: &outgoing::Period| period.end.is_some_and(|end| end + GRACE_SECONDS < now_ms() / 1000);
         if periods.iter().any(|period| period.end.is_none() && period.begin < until) {
             self.propose(Command::Close { until }.encode()).await?;
-        } else if now_ms() < *retry_ms || !periods.iter().any(is_left_over) {
-            return Ok(());
+        } else if now_ms() < *retry_ms {
+            return Ok(NotDue);
+        } else if !periods.iter().any(is_left_over) {
+            return Ok(Done);
         }
         let round = self.send_round().await;
         *retry_ms = now_ms() + RETRY_MS;
-        round.map(drop)
-    }
-
-    pub(crate) async fn expire_periodically(self: Arc<Self>) {
-        let mut next_ms = 0;
-        loop {
-            sleep(POLL_INTERVAL).await;
-            if self.shared_state.group().is_leader() && now_ms() >= next_ms {
-                next_ms = now_ms() + EXPIRY_MS;
-                if let Err(error) = self.expire().await {
-                    tracing::warn!(%error, "cannot expire received reports, will retry");
-                }
-            }
-        }
+        round?;
+        Ok(Done)
     }
 
     /// Removes old reports, and those of deleted domains.
-    async fn expire(&self) -> Result<(), Error> {
+    async fn expire(self: Arc<Self>, next_ms: &mut u64) -> JobResult {
+        if now_ms() < *next_ms {
+            return Ok(NotDue);
+        }
+        *next_ms = now_ms() + EXPIRY_MS;
         let store = self.mail.store().clone();
         let domains = tokio::task::spawn_blocking(move || incoming::domains(&store)).await??;
         if domains.is_empty() {
-            return Ok(());
+            return Ok(Done);
         }
         // A new domain must not be taken for a deleted one.
         self.mail.peers().directory_barrier().await?;
@@ -118,7 +108,7 @@ impl Reports {
                 self.propose(Command::Expire { domain, before_ms }.encode()).await?;
             }
         }
-        Ok(())
+        Ok(Done)
     }
 
     pub(crate) fn retained_since_ms(&self) -> u64 {

@@ -5,6 +5,7 @@ use super::scheduler::Scheduler;
 use super::settings::Settings;
 use crate::{Error, Routing, Schedule};
 use estafette_delivery::Acceptor;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_queue::{Subscription, Wakeup};
 use estafette_storage::Store;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use tokio::sync::watch;
 
 /// Processes the queues of the shards that this node leads. The crate documentation lists its
 /// guarantees.
+#[derive(Clone)]
 pub struct Sender {
     news: Arc<Subscription>,
     /// The context with the newest settings.
@@ -40,6 +42,9 @@ impl SenderHandle {
 }
 
 impl Sender {
+    /// The name of the sender's job.
+    pub const JOB: &str = "queue-sender";
+
     /// Creates the sender of a node. `wakeup` must be the one that the shards' state machines
     /// signal.
     pub fn new(store: Store, acceptor: Acceptor, wakeup: &Wakeup, settings: Settings) -> Sender {
@@ -51,6 +56,17 @@ impl Sender {
     /// Returns a handle for changing the settings while the sender runs.
     pub fn handle(&self) -> SenderHandle {
         SenderHandle(self.reloads.clone())
+    }
+
+    /// Starts [`Sender::run`] as a job. After a panic, a new scheduler reads the queues from the store.
+    ///
+    /// At shutdown, the run must be awaited rather than aborted, because it may be waiting for a remote
+    /// server's reply to a message.
+    pub fn start(self, stopping: watch::Receiver<bool>, jobs: &mut Jobs) {
+        jobs.add(Job::continuous(Self::JOB), &(self, stopping), |(sender, stopping)| async move {
+            sender.run(stopping).await;
+            Ok(Done)
+        });
     }
 
     /// Runs until `stopping` becomes true or its sender is dropped. Running deliveries then get a

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
 use estafette_directory::SendingHold;
 use estafette_message_log::QueueId;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
@@ -20,29 +21,42 @@ use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Sends alerts until the node stops.
-pub(crate) async fn run(limiter: Arc<Limiter>) {
-    let acceptor = Acceptor::of(&limiter.mail, &limiter.hostname);
-    let mut sent = HashSet::new();
-    loop {
-        let (detected, manual): (Vec<_>, Vec<_>) = {
-            let directory = limiter.directory().read();
-            let holds = directory.sending_holds().map(|(account, hold)| (account, hold.clone()));
-            holds.partition(|(_, hold)| hold.by == "system")
-        };
-        for (origin, holds) in [("detection", &detected), ("operator", &manual)] {
-            let count = u32::try_from(holds.len()).unwrap_or(u32::MAX);
-            metrics::gauge!("estafette_held_accounts", "origin" => origin).set(count);
-        }
-        sent.retain(|(_, since_ms): &(AccountId, u64)| is_recent(*since_ms));
-        for (account, hold) in detected {
-            let is_due = is_recent(hold.since_ms) && !sent.contains(&(account, hold.since_ms));
-            if is_due && limiter.shared_state.is_leader() && limiter.alert(&acceptor, account, &hold).await {
-                sent.insert((account, hold.since_ms));
-            }
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
+pub(crate) fn start(limiter: &Arc<Limiter>, jobs: &mut Jobs) {
+    jobs.add(Job::every("sending-hold-metrics", POLL_INTERVAL).at_once(), limiter, count_holds);
+    let job = Job::every("sending-hold-alerts", POLL_INTERVAL).at_once().on_shared_state_leader();
+    jobs.add_with_state(job, limiter, |limiter, sent| Box::pin(send_alerts(limiter, sent)));
+}
+
+fn is_detected(hold: &SendingHold) -> bool {
+    hold.by == "system"
+}
+
+async fn count_holds(limiter: Arc<Limiter>) -> JobResult {
+    let directory = limiter.directory().read();
+    for (origin, detected) in [("detection", true), ("operator", false)] {
+        let count = directory.sending_holds().filter(|(_, hold)| is_detected(hold) == detected).count();
+        metrics::gauge!("estafette_held_accounts", "origin" => origin).set(count as f64);
     }
+    Ok(Done)
+}
+
+/// Sends an alert for each recent hold that is not in `sent`.
+async fn send_alerts(limiter: Arc<Limiter>, sent: &mut HashSet<(AccountId, u64)>) -> JobResult {
+    let mut due: Vec<_> =
+        limiter.directory().read().sending_holds().map(|(account, hold)| (account, hold.clone())).collect();
+    sent.retain(|(_, since_ms)| is_recent(*since_ms));
+    due.retain(|(account, hold)| {
+        is_detected(hold) && is_recent(hold.since_ms) && !sent.contains(&(*account, hold.since_ms))
+    });
+    let mut result = Ok(Done);
+    for (account, hold) in due {
+        if limiter.alert(&Acceptor::of(&limiter.mail, &limiter.hostname), account, &hold).await {
+            sent.insert((account, hold.since_ms));
+        } else {
+            result = Err(format!("the alert about account {account} was deferred").into());
+        }
+    }
+    result
 }
 
 /// Older holds are not reported again, because mailboxes and queues forget IDs eventually.

@@ -12,9 +12,9 @@ use crate::Limiter;
 use crate::machine::Command as UsageCommand;
 use estafette_delivery::ACCOUNT_HOLD;
 use estafette_mailstore::{Error, PAGE_MAX, QueueClient};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::{Command, EntryId, EntryInfo, EntryKey, Filter, read};
 use estafette_types::{AccountId, ShardId};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -39,22 +39,17 @@ struct Scanned {
     next_scan: Instant,
 }
 
-/// Repairs the shards that this node leads, until the node stops.
-pub(crate) async fn run(limiter: Arc<Limiter>) {
-    let mut scanned: BTreeMap<ShardId, Scanned> = BTreeMap::new();
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let shards = limiter.mail.shards();
-        let mut led = shards.all();
-        led.retain(|shard| shards.group(*shard).is_ok_and(|group| group.is_leader()));
-        scanned.retain(|shard, _| led.contains(shard));
-        for shard in led {
-            match limiter.repair(shard, scanned.get(&shard)).await {
-                Ok(now) => scanned.extend(now.map(|now| (shard, now))),
-                Err(error) => tracing::debug!(%shard, %error, "cannot apply account holds; will retry"),
-            }
-        }
+/// Starts repairing the shards that this node leads.
+pub(crate) fn start(limiter: &Arc<Limiter>, jobs: &mut Jobs) {
+    let job = Job::every("sending-holds", POLL_INTERVAL);
+    jobs.add_per_shard(job, limiter, |limiter, shard, last| Box::pin(run(limiter, shard, last)));
+}
+
+async fn run(limiter: Arc<Limiter>, shard: ShardId, last: &mut Option<Scanned>) -> JobResult {
+    if let Some(scanned) = limiter.repair(shard, last.as_ref()).await? {
+        *last = Some(scanned);
     }
+    Ok(Done)
 }
 
 fn hold(id: EntryId, _: &EntryInfo) -> Option<Command> {
@@ -83,7 +78,7 @@ impl Limiter {
     /// [`Error::Raft`] if the shared-state group is unavailable. Nothing was deleted then.
     pub async fn purge(&self, account: AccountId) -> Result<QueueUpdate, Error> {
         let domain = self.directory().read().account(account).and_then(|account| account.domain);
-        self.flush().await;
+        self.flush().await?;
         self.propose(&UsageCommand::Forget { account, domain }).await?;
         let reason = "purged by an operator";
         let delete = |id, _: &EntryInfo| {

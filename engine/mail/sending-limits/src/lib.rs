@@ -45,6 +45,7 @@ pub use usage::{Activity, Counts, Subject};
 use arc_swap::ArcSwap;
 use estafette_directory::View;
 use estafette_mailstore::MailStore;
+use estafette_node::job::{Backlog, Jobs};
 use estafette_raft::Group;
 use estafette_spam_checks::state::ContactHash;
 use estafette_spam_filter::Antispam;
@@ -53,8 +54,6 @@ use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use replicate::Unreplicated;
 use std::sync::Arc;
-use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 
 /// The most pairs of account and recipient that a node remembers as recently counted.
 const RECENT_CONTACTS_MAX: usize = 100_000;
@@ -80,9 +79,7 @@ pub struct Limiter {
     counted: Cache<ContactHash, u64>,
     /// The recipients whose DSN was counted as a bounce.
     bounced: Cache<ContactHash, ()>,
-    samples: mpsc::Sender<signals::Sample>,
-    /// Taken by [`Limiter::start`].
-    waiting: Mutex<Option<mpsc::Receiver<signals::Sample>>>,
+    samples: Backlog<signals::Sample>,
 }
 
 impl Limiter {
@@ -94,7 +91,6 @@ impl Limiter {
         antispam: &Arc<Antispam>,
         (shared_state, replicated): (Group, UsageView),
     ) -> Arc<Limiter> {
-        let (samples, waiting) = mpsc::channel(WAITING_MESSAGES_MAX);
         Arc::new(Limiter {
             settings: ArcSwap::from_pointee(settings.clone()),
             hostname: hostname.to_owned(),
@@ -107,19 +103,16 @@ impl Limiter {
             holding: tokio::sync::Mutex::default(),
             counted: Cache::new(RECENT_CONTACTS_MAX),
             bounced: Cache::new(RECENT_CONTACTS_MAX),
-            samples,
-            waiting: Mutex::new(Some(waiting)),
+            samples: Backlog::new(WAITING_MESSAGES_MAX),
         })
     }
 
-    /// Starts the background tasks. They run until `tasks` is aborted.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        tasks.spawn(replicate::run(Arc::clone(self)));
-        tasks.spawn(holds::run(Arc::clone(self)));
-        tasks.spawn(alert::run(Arc::clone(self)));
-        if let Some(waiting) = self.waiting.lock().take() {
-            tasks.spawn(signals::run(Arc::clone(self), waiting));
-        }
+    /// Starts the background jobs.
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        replicate::start(self, jobs);
+        holds::start(self, jobs);
+        alert::start(self, jobs);
+        jobs.add(self.samples.job("hijack-signals"), self, signals::examine_next);
     }
 
     /// The `[limits]` settings.

@@ -6,6 +6,7 @@
 use crate::Limiter;
 use crate::machine::{Batch, Command, State};
 use crate::usage::{Counts, Subject};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Error, Proposal};
 use estafette_storage::now_ms;
 use std::collections::BTreeMap;
@@ -68,32 +69,33 @@ impl Unreplicated {
     }
 }
 
-/// Replicates the counts, and looks for hijacks among their accounts, until the node stops.
-pub(crate) async fn run(limiter: Arc<Limiter>) {
-    loop {
-        tokio::time::sleep(FLUSH_INTERVAL).await;
-        for subject in limiter.flush().await {
-            if let Subject::Account(account) = subject {
-                limiter.hold_if_suspected(account).await;
-            }
+pub(crate) fn start(limiter: &Arc<Limiter>, jobs: &mut Jobs) {
+    jobs.add(Job::every("sending-count-flush", FLUSH_INTERVAL), limiter, run);
+}
+
+/// Replicates the counts, and looks for hijacks among their accounts.
+async fn run(limiter: Arc<Limiter>) -> JobResult {
+    for subject in limiter.flush().await? {
+        if let Subject::Account(account) = subject {
+            limiter.hold_if_suspected(account).await;
         }
     }
+    Ok(Done)
 }
 
 impl Limiter {
-    /// Proposes the counts that are not replicated yet, and returns whose they are. After an error
-    /// they are kept for the next call.
-    pub async fn flush(&self) -> Vec<Subject> {
+    /// Proposes the counts that are not replicated yet, and returns whose they are.
+    ///
+    /// # Errors
+    /// If the shared-state group cannot commit the counts. They are kept for the next call.
+    pub async fn flush(&self) -> Result<Vec<Subject>, Error> {
         let _flushing = self.flushing.lock().await;
         let node = self.mail.peers().id().0;
-        let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms()) else { return Vec::new() };
+        let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms()) else { return Ok(Vec::new()) };
         let subjects = batch.counts.keys().copied().collect();
-        if let Err(error) = self.propose(&Command::Add(batch)).await {
-            tracing::warn!(%error, "cannot replicate the counts of outgoing mail; will retry");
-            return Vec::new();
-        }
+        self.propose(&Command::Add(batch)).await?;
         self.unreplicated.lock().proposed = None;
-        subjects
+        Ok(subjects)
     }
 
     pub(crate) async fn propose(&self, command: &Command) -> Result<(), Error> {

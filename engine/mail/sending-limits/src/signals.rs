@@ -1,13 +1,14 @@
 //! Gathers the evidence that arrives after a submission: the spam score of its content, refusals by
 //! remote servers, and DSNs that come back.
 //!
-//! Invariant: no session and no delivery waits here. One task examines messages, and those that do
+//! Invariant: no session and no delivery waits here. One job examines messages, and those that do
 //! not fit into its queue are skipped.
 
 use crate::usage::{Counts, Subject};
 use crate::{Limiter, failed_recipients};
 use bytes::Bytes;
 use estafette_delivery::SentObserver;
+use estafette_node::job::{Done, JobResult};
 use estafette_raft::NewBlob;
 use estafette_smtp::BounceClass;
 use estafette_spam_checks::READ_MAX_BYTES;
@@ -15,7 +16,6 @@ use estafette_spam_checks::state::ContactHash;
 use estafette_types::{AccountId, Address, EnhancedStatus};
 use std::pin::Pin;
 use std::sync::Arc;
-use tokio::sync::mpsc;
 
 /// How much of a DSN is read. The recipients' fields precede the returned message.
 const DSN_READ_MAX_BYTES: u64 = 256 * 1024;
@@ -28,14 +28,14 @@ pub(crate) enum Sample {
     Returned(AccountId, NewBlob),
 }
 
-/// Examines messages until the node stops.
-pub(crate) async fn run(limiter: Arc<Limiter>, mut waiting: mpsc::Receiver<Sample>) {
-    while let Some(sample) = waiting.recv().await {
-        match sample {
-            Sample::Outgoing(account, recipients, blob) => limiter.score(account, recipients, blob).await,
-            Sample::Returned(account, blob) => limiter.count_returned(account, blob).await,
-        }
+/// Examines the oldest waiting message.
+pub(crate) async fn examine_next(limiter: Arc<Limiter>) -> JobResult {
+    match limiter.samples.pop() {
+        Some(Sample::Outgoing(account, recipients, blob)) => limiter.score(account, recipients, blob).await,
+        Some(Sample::Returned(account, blob)) => limiter.count_returned(account, blob).await,
+        None => {}
     }
+    Ok(Done)
 }
 
 async fn beginning(blob: NewBlob, max_bytes: u64) -> Option<Bytes> {
@@ -61,7 +61,7 @@ impl Limiter {
     /// Only mail to first-time recipients is scored, which is a small part of ordinary traffic.
     pub(crate) fn score_later(&self, account: AccountId, new_recipients: u32, message: NewBlob) {
         let is_wanted = new_recipients > 0 && self.settings.load().hijack_spam_recipients > 0;
-        if is_wanted && self.samples.try_send(Sample::Outgoing(account, new_recipients, message)).is_err() {
+        if is_wanted && !self.samples.push(Sample::Outgoing(account, new_recipients, message)) {
             count_scan("skipped");
         }
     }
@@ -83,7 +83,7 @@ impl Limiter {
     pub fn returned(&self, account: AccountId, message: NewBlob) {
         if self.settings.load().enabled && self.activity(Subject::Account(account)).day.recipients > 0 {
             // A skipped DSN only makes the detection less sensitive.
-            let _ = self.samples.try_send(Sample::Returned(account, message));
+            self.samples.push(Sample::Returned(account, message));
         }
     }
 

@@ -10,6 +10,7 @@ use crate::Antispam;
 use bytes::Bytes;
 use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
 use estafette_directory::Language;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_spam_checks::stages::CHALLENGE;
@@ -30,26 +31,25 @@ pub fn link_name(id: &[u8; 16]) -> String {
     EntryId(*id).to_string()
 }
 
-/// Sends pending challenges until the node stops.
-pub(crate) async fn run(antispam: Arc<Antispam>, acceptor: Acceptor) {
-    // Challenges that were sent, but whose `ChallengeSent` event is not committed yet.
-    let mut told = HashSet::new();
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if !antispam.shared_state.is_leader() {
-            told.clear();
+pub(crate) fn start(antispam: &Arc<Antispam>, acceptor: Acceptor, jobs: &mut Jobs) {
+    let job = Job::every("sender-challenges", POLL_INTERVAL).on_shared_state_leader();
+    jobs.add_with_state(job, antispam, move |antispam, told| Box::pin(run(antispam, acceptor.clone(), told)));
+}
+
+/// Sends the pending challenges. `told` holds those that were sent, but whose `ChallengeSent` event is
+/// not committed yet.
+async fn run(antispam: Arc<Antispam>, acceptor: Acceptor, told: &mut HashSet<[u8; 16]>) -> JobResult {
+    let waiting = antispam.state().read().challenges().waiting();
+    told.retain(|id| waiting.iter().any(|challenge| challenge.id == *id));
+    let count = waiting.len();
+    for challenge in waiting {
+        if told.contains(&challenge.id) || !antispam.send_challenge(&acceptor, &challenge).await {
             continue;
         }
-        let waiting = antispam.state().read().challenges().waiting();
-        told.retain(|id| waiting.iter().any(|challenge| challenge.id == *id));
-        for challenge in waiting {
-            if told.contains(&challenge.id) || !antispam.send_challenge(&acceptor, &challenge).await {
-                continue;
-            }
-            told.insert(challenge.id);
-            antispam.publish(Event::ChallengeSent(challenge.id));
-        }
+        told.insert(challenge.id);
+        antispam.publish(Event::ChallengeSent(challenge.id));
     }
+    if told.len() < count { Err("a challenge was deferred".into()) } else { Ok(Done) }
 }
 
 impl Antispam {

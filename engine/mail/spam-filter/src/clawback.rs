@@ -9,6 +9,7 @@ use estafette_delivery::{Place, delivery_id};
 use estafette_mailbox::{Action, Response};
 use estafette_mailstore::Error;
 use estafette_message_log::{Event as LogEvent, QueueId, Record, Status};
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_spam_checks::state::{Clawback, Event};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -20,6 +21,8 @@ use std::time::Duration;
 
 /// The interval between polls for pending clawbacks.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The pause after work, which gives the `ClawbackDone` events time to commit before the next poll.
+const COMMIT_PAUSE: Duration = Duration::from_millis(400);
 /// The most copies of one message that a Sieve script can create in an account.
 #[allow(clippy::cast_possible_truncation)] // Some dozens.
 const COPIES_MAX: u32 = estafette_sieve::MAILBOXES_MAX as u32 + 1;
@@ -30,27 +33,31 @@ const LOGGED_AT_ONCE: usize = 1000;
 /// The number of campaigns that are processed concurrently.
 const CAMPAIGNS_AT_ONCE: usize = 8;
 
-/// Processes pending clawbacks until the node stops.
-pub(crate) async fn run(antispam: Arc<Antispam>) {
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if !antispam.shared_state.is_leader() {
-            continue;
-        }
-        let clawbacks = antispam.state().read().campaigns().clawbacks();
-        if clawbacks.is_empty() {
-            continue;
-        }
-        stream::iter(clawbacks)
-            .for_each_concurrent(CAMPAIGNS_AT_ONCE, |campaign| antispam.move_copies(campaign))
-            .await;
-        // Give the `ClawbackDone` events time to commit before the next poll.
-        tokio::time::sleep(POLL_INTERVAL).await;
+pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
+    jobs.add(
+        Job::every("retroactive-junking", POLL_INTERVAL)
+            .on_shared_state_leader()
+            .backoff(COMMIT_PAUSE, COMMIT_PAUSE),
+        antispam,
+        run,
+    );
+}
+
+/// Processes the pending clawbacks.
+async fn run(antispam: Arc<Antispam>) -> JobResult {
+    let clawbacks = antispam.state().read().campaigns().clawbacks();
+    if clawbacks.is_empty() {
+        return Ok(Done);
     }
+    let moves = stream::iter(clawbacks).map(|campaign| antispam.move_copies(campaign));
+    for moved in moves.buffer_unordered(CAMPAIGNS_AT_ONCE).collect::<Vec<_>>().await {
+        moved?;
+    }
+    Ok(Pause(COMMIT_PAUSE))
 }
 
 impl Antispam {
-    async fn move_copies(&self, clawbacks: Clawback) {
+    async fn move_copies(&self, clawbacks: Clawback) -> Result<(), Error> {
         let Clawback { campaign, copies } = clawbacks.clone();
         let count = copies.len();
         let moves = stream::iter(copies).map(|(account, message)| async move {
@@ -64,8 +71,7 @@ impl Antispam {
         metrics::counter!("estafette_filter_clawback_messages_total").increment(moved_count as u64);
         self.log_moved(moved).await;
         if let Some(error) = errors.into_iter().filter_map(Result::err).find(Error::is_transient) {
-            tracing::warn!(%error, "retroactive junking failed, will retry");
-            return;
+            return Err(error);
         }
         tracing::info!(
             campaign = format!("{campaign:016x}"),
@@ -74,6 +80,7 @@ impl Antispam {
             "retroactive junking completed"
         );
         self.publish(Event::ClawbackDone(clawbacks));
+        Ok(())
     }
 
     /// Records moved copies in the message log of their accounts' shards.

@@ -3,41 +3,34 @@
 //! Each node handles the accounts of the shards that it leads. Age is measured from the time at
 //! which the message was saved to the mailbox.
 
-use super::HOUR_MS;
 use crate::Antispam;
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, SpecialUse, read};
 use estafette_mailstore::Error;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
 use estafette_types::{Uid, UidSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-/// The interval between clock checks. Expiry runs when the hour changes, so restarts do not delay
-/// it.
-const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of oldest messages that one proposal can expunge.
 const LOOKED_MAX: usize = 2000;
 /// The most proposals for one mailbox in a run.
 const BATCHES_MAX: usize = 100;
 
-/// Runs expiry every hour until the node stops.
-pub(crate) async fn run(antispam: Arc<Antispam>) {
-    let mut hour = now_ms() / HOUR_MS;
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if std::mem::replace(&mut hour, now_ms() / HOUR_MS) == hour {
-            continue;
-        }
-        for at in antispam.mail.led_accounts().await {
-            tokio::task::yield_now().await;
-            if !antispam.mail.shards().group(at.shard).is_ok_and(|group| group.is_leader()) {
-                continue;
-            }
-            if let Err(error) = antispam.clean_account(at, now_ms()).await {
-                tracing::warn!(account = at.account.0, %error, "cannot expire old spam, will retry");
-            }
+pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
+    jobs.add(Job::hourly("spam-expiry").on_shard_leader(), antispam, run);
+}
+
+async fn run(antispam: Arc<Antispam>) -> JobResult {
+    let mut result = Ok(Done);
+    for at in antispam.mail.led_accounts().await {
+        tokio::task::yield_now().await;
+        if antispam.mail.shards().leads(at.shard)
+            && let Err(error) = antispam.clean_account(at, now_ms()).await
+        {
+            result = Err(format!("account {}: {error}", at.account).into());
         }
     }
+    result
 }
 
 impl Antispam {

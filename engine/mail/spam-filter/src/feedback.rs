@@ -163,7 +163,7 @@ impl Antispam {
     fn report_after_campaign(self: Arc<Self>, reported: Reported, marked: Report) {
         tokio::spawn(async move {
             match reported.waits {
-                0 => self.flush().await,
+                0 => drop(self.flush().await),
                 _ => tokio::time::sleep(CAMPAIGN_WAIT).await,
             }
             self.resume_report(Reported { waits: reported.waits + 1, ..reported }, marked, true);

@@ -9,6 +9,7 @@
 use crate::{Antispam, HOUR_MS};
 use estafette_mailbox::{AccountRef, Keyword, MailboxRef, SpecialUse, SystemFlags, read};
 use estafette_mailstore::Error;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::NewBlob;
 use estafette_spam_checks::bayes::Excerpt;
 use estafette_spam_checks::sketch::Checksum;
@@ -18,14 +19,11 @@ use estafette_storage::now_ms;
 use estafette_types::{AccountId, Uid, UidSet};
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::task::spawn_blocking;
 
 /// The most sent and answered messages that a node samples per hour, of one account and in all.
 const ACCOUNT_HOURLY_MAX: usize = 25;
 const NODE_HOURLY_MAX: usize = 500;
-/// The interval between clock checks. The sweep runs when the hour changes.
-const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The time that a message must have spent in its mailbox to count as kept.
 const KEPT_AFTER_MS: u64 = 2 * DAY_MS;
 /// The most accounts of one sweep. Successive sweeps take turns through all accounts.
@@ -62,22 +60,27 @@ impl Budget {
     }
 }
 
-/// Sweeps every hour until the node stops.
-pub(crate) async fn run(antispam: Arc<Antispam>) {
-    let mut hour = now_ms() / HOUR_MS;
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if std::mem::replace(&mut hour, now_ms() / HOUR_MS) == hour {
-            continue;
-        }
-        antispam.forget_deleted_accounts().await;
-        for at in antispam.accounts_in_turn(hour).await {
-            let antispam = Arc::clone(&antispam);
-            if let Ok(Err(error)) = spawn_blocking(move || antispam.learn_kept(at)).await {
-                tracing::warn!(account = at.account.0, %error, "cannot train on kept messages");
-            }
+pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
+    jobs.add(
+        Job::hourly("bayes-cleanup").on_shared_state_leader(),
+        antispam,
+        Antispam::forget_deleted_accounts,
+    );
+    jobs.add(Job::hourly("bayes-kept-mail").on_shard_leader(), antispam, sweep);
+}
+
+/// Trains on the kept messages of the accounts whose turn it is.
+async fn sweep(antispam: Arc<Antispam>) -> JobResult {
+    let mut result = Ok(Done);
+    for at in antispam.accounts_in_turn(now_ms() / HOUR_MS).await {
+        let antispam = Arc::clone(&antispam);
+        match spawn_blocking(move || antispam.learn_kept(at)).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => result = Err(format!("account {}: {error}", at.account).into()),
+            Err(panic) => result = Err(panic.into()),
         }
     }
+    result
 }
 
 impl Antispam {
@@ -134,17 +137,13 @@ impl Antispam {
     }
 
     /// Deletes the training data of accounts that no longer exist, since it holds their mail.
-    async fn forget_deleted_accounts(&self) {
-        if !self.shared_state.is_leader() {
-            return;
-        }
+    async fn forget_deleted_accounts(self: Arc<Self>) -> JobResult {
         let mut accounts = self.state.read().training().accounts();
         // An account that this node has not heard of yet must not be taken for deleted.
-        if self.mail.peers().control().group().read_barrier().await.is_err() {
-            return;
-        }
+        self.mail.peers().control().group().read_barrier().await?;
         accounts.retain(|account| self.directory.read().account(AccountId(*account)).is_none());
         accounts.into_iter().for_each(|account| self.publish(Event::Reset(Scope::Account(account))));
+        Ok(Done)
     }
 
     /// Samples the newest messages that were read and kept in an account's inbox and archive. Blocks.

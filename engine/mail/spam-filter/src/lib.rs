@@ -68,6 +68,7 @@ use arc_swap::ArcSwap;
 use estafette_delivery::{Acceptor, SentObserver};
 use estafette_directory::View;
 use estafette_mailstore::MailStore;
+use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
 use estafette_spam_checks::network::Network;
 use estafette_spam_checks::ocr::Ocr;
 use estafette_spam_checks::phishing::{Phishing, PhishingError};
@@ -83,7 +84,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
 use tokio::runtime::Handle;
-use tokio::task::JoinSet;
 
 /// The interval between checks of the rules file and the phishing file for changes.
 const RULES_POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -161,17 +161,20 @@ impl Antispam {
         Ok(antispam)
     }
 
-    /// Starts the background tasks. They run until `tasks` is aborted.
-    pub fn start(self: &Arc<Self>, acceptor: Acceptor, tasks: &mut JoinSet<()>) {
-        tasks.spawn(replicate::run(Arc::clone(self)));
-        tasks.spawn(clawback::run(Arc::clone(self)));
-        tasks.spawn(challenge::run(Arc::clone(self), acceptor));
-        let (settings, one, other) = (self.settings(), Arc::clone(self), Arc::clone(self));
-        tasks.spawn(watch(settings.rules.clone(), read_rules, move |new| one.rules.store(new)));
-        tasks.spawn(watch(settings.phishing.clone(), read_phishing, move |new| other.phishing.store(new)));
-        tasks.spawn(refit::run(Arc::clone(&self.state)));
-        tasks.spawn(implicit_ham::run(Arc::clone(self)));
-        tasks.spawn(expiry::run(Arc::clone(self)));
+    /// Starts the background jobs.
+    pub fn start(self: &Arc<Self>, acceptor: Acceptor, jobs: &mut Jobs) {
+        replicate::start(self, jobs);
+        clawback::start(self, jobs);
+        challenge::start(self, acceptor, jobs);
+        self.watch("filter-rules-reload", &self.settings().rules, jobs, |antispam, path| {
+            read_rules(path).map(|new| antispam.rules.store(Arc::new(new)))
+        });
+        self.watch("phishing-rules-reload", &self.settings().phishing, jobs, |antispam, path| {
+            read_phishing(path).map(|new| antispam.phishing.store(Arc::new(new)))
+        });
+        refit::start(&self.state, jobs);
+        implicit_ham::start(self, jobs);
+        expiry::start(self, jobs);
     }
 
     /// The `[filter]` settings.
@@ -276,37 +279,46 @@ pub enum RulesError {
     Phishing(#[from] PhishingError),
 }
 
-/// Reads a file whenever it changes, and passes its content to `store`, until the node stops.
-async fn watch<T: Send + 'static>(
+/// Reads a file of rules, and puts them into use.
+type Load = fn(&Antispam, &Path) -> Result<(), RulesError>;
+
+/// A file of rules that is read again whenever it changes.
+struct WatchedFile {
+    antispam: Arc<Antispam>,
     path: PathBuf,
-    read: fn(&Path) -> Result<T, RulesError>,
-    store: impl Fn(Arc<T>),
-) {
-    if path.as_os_str().is_empty() {
-        return;
+    load: Load,
+    /// The modification time at the last look.
+    modified: Mutex<SystemTime>,
+}
+
+fn modified(path: &Path) -> SystemTime {
+    std::fs::metadata(path).and_then(|file| file.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
+}
+
+impl Antispam {
+    /// Starts the job that watches a file, unless `path` is empty.
+    fn watch(self: &Arc<Self>, name: &'static str, path: &Path, jobs: &mut Jobs, load: Load) {
+        if !path.as_os_str().is_empty() {
+            let (antispam, modified) = (Arc::clone(self), Mutex::new(modified(path)));
+            let file = Arc::new(WatchedFile { antispam, path: path.to_owned(), load, modified });
+            jobs.add(Job::every(name, RULES_POLL_INTERVAL), &file, WatchedFile::reload);
+        }
     }
-    let changed = |path: &Path| {
-        std::fs::metadata(path).and_then(|file| file.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
-    };
-    let mut last = changed(&path);
-    loop {
-        tokio::time::sleep(RULES_POLL_INTERVAL).await;
-        let now = changed(&path);
-        if now == last {
-            continue;
+}
+
+impl WatchedFile {
+    async fn reload(self: Arc<Self>) -> JobResult {
+        let now = modified(&self.path);
+        if std::mem::replace(&mut *self.modified.lock(), now) == now {
+            return Ok(NotDue);
         }
-        last = now;
-        let (file, copy) = (path.display(), path.clone());
-        match tokio::task::spawn_blocking(move || read(&copy)).await {
-            Ok(Ok(rules)) => {
-                store(Arc::new(rules));
-                tracing::info!(%file, "filter rules reloaded");
-            }
-            Ok(Err(error)) => {
-                tracing::error!(%error, %file, "cannot reload the filter rules, keeping the previous rules")
-            }
-            Err(_) => return,
-        }
+        let file = self.path.display().to_string();
+        let loaded = tokio::task::spawn_blocking(move || (self.load)(&self.antispam, &self.path)).await?;
+        loaded.map_err(|error| {
+            format!("cannot reload the filter rules, keeping the previous rules: {file}: {error}")
+        })?;
+        tracing::info!(%file, "filter rules reloaded");
+        Ok(Done)
     }
 }
 

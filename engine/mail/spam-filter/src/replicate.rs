@@ -5,6 +5,7 @@ use super::journal::Segment;
 use super::stats::count_lost;
 use crate::Antispam;
 use crate::state::encode_command;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_raft::{Error, Proposal};
 use estafette_spam_checks::state::{Batch, CampaignCopy, CampaignRef, Event};
 use estafette_storage::now_ms;
@@ -20,12 +21,12 @@ const LATE: Duration = Duration::from_millis(500);
 /// The replication delay at which the group counts as unavailable. It exceeds an election.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Flushes the journal periodically until the node stops.
-pub(crate) async fn run(antispam: Arc<Antispam>) {
-    loop {
-        tokio::time::sleep(FLUSH_INTERVAL).await;
-        antispam.flush().await;
-    }
+/// Starts flushing the journal periodically.
+pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
+    jobs.add(Job::every("filter-event-flush", FLUSH_INTERVAL), antispam, |antispam| async move {
+        antispam.flush().await?;
+        Ok(Done)
+    });
 }
 
 async fn share(antispam: &Antispam, segment: &mut Segment) -> Result<(), Error> {
@@ -59,21 +60,26 @@ fn lost(events: usize) -> Result<(), Error> {
 }
 
 impl Antispam {
-    /// Proposes all queued events, after any flush in progress. Stops at the first failure, and
-    /// leaves the remaining events in the journal.
-    pub async fn flush(&self) {
+    /// Proposes all queued events, after any flush in progress.
+    ///
+    /// # Errors
+    /// The first failure of the shared-state group. The remaining events stay in the journal.
+    pub async fn flush(&self) -> Result<(), Error> {
         let journal = &self.journal;
         let _turn = self.sharing.lock().await;
         for _ in 0..journal.waiting() {
-            let Some(mut segment) = journal.take() else { return };
+            let Some(mut segment) = journal.take() else { break };
             self.pending_since.lock().get_or_insert_with(Instant::now);
             if let Err(error) = share(self, &mut segment).await {
-                tracing::debug!(%error, "cannot replicate filter events, will retry");
-                return journal.put_back(segment);
+                journal.put_back(segment);
+                return Err(error);
             }
             *self.pending_since.lock() = None;
             let _ = spawn_blocking(|| segment.remove()).await;
         }
+        // A flush that panicked or was cancelled has left its time behind.
+        *self.pending_since.lock() = None;
+        Ok(())
     }
 
     /// Returns whether the shared-state group has been unable to commit for [`STALL_TIMEOUT`].

@@ -10,6 +10,7 @@ use estafette_api::{PublicServer, Startup};
 use estafette_api_types::socket::socket_path;
 use estafette_delivery::Acceptor;
 use estafette_imap_pop3::Access;
+use estafette_node::job::Jobs;
 use estafette_reactor::tls::Certificates;
 use estafette_reactor::{Current, Listener, Sessions, Threads, bind};
 use estafette_smtp_server::{Inbound, Kind, Retries};
@@ -197,14 +198,14 @@ pub(crate) fn start(
     certificates: &Arc<Certificates>,
     sessions: Sessions,
     data: &Path,
-    tasks: &mut JoinSet<()>,
+    jobs: &mut Jobs,
 ) -> Result<Bound, StartError> {
     let (listen, sessions) = (&config.listen, &sessions);
     let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
     let Protocols { inbound, access, api } = protocols;
-    inbound.get().retries.start(tasks);
+    inbound.get().retries.start(jobs);
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
         ("submission", Kind::Submission, &listen.submission, false),
@@ -222,21 +223,20 @@ pub(crate) fn start(
     let managesieve = |listener| Access::serve_managesieve(access, listener, sessions);
     opener.open("managesieve", &listen.managesieve, false, managesieve)?;
     opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
-    let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, tasks);
+    let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, jobs);
     let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
-    opener
-        .open_http("http", &listen.http, |socket| estafette_api::serve_network(api, &web, socket, tasks))?;
+    opener.open_http("http", &listen.http, |socket| estafette_api::serve_network(api, &web, socket, jobs))?;
     let public = PublicServer::new(api, &web, certificates, sessions, Arc::clone(&opener.proxy_from));
-    opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, tasks))?;
-    match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, tasks)) {
+    opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, jobs))?;
+    match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, jobs)) {
         // A web server on the same host must not keep mail from being served.
         Err(error) if listen.https_is_default && !config.acme.enabled => {
             tracing::warn!(%error, "starting without HTTPS; set listen.https to a free address, or to []");
         }
         result => result?,
     }
-    estafette_api::serve_proxied(api, tasks);
+    estafette_api::serve_proxied(api, jobs);
     let socket_error = |source| StartError::File { path: socket_path(data), source };
-    estafette_api::serve_local(api, data, tasks).map_err(socket_error)?;
+    estafette_api::serve_local(api, data, jobs).map_err(socket_error)?;
     Ok(opener.bound)
 }

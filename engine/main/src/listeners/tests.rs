@@ -9,6 +9,7 @@ use estafette_controller::{ClusterController, Membership};
 use estafette_directory::Change;
 use estafette_mailbox::{AccountRef, MailboxName, read};
 use estafette_mesh::{Authority, ClusterId};
+use estafette_node::job::Jobs;
 use estafette_raft::{GroupId, NodeId};
 use estafette_reactor::tls;
 use estafette_spam_filter::Antispam;
@@ -29,7 +30,7 @@ struct TestServer {
     at: AccountRef,
     bound: Bound,
     stop: watch::Sender<bool>,
-    tasks: JoinSet<()>,
+    jobs: Jobs,
 }
 
 fn settings() -> Config {
@@ -76,15 +77,16 @@ impl TestServer {
         let (_, account) = node.create_example_domain(&[SHARD]).await;
         let password_hash = Some(services.auth.hasher().hash(PASSWORD).unwrap());
         node.change(Change::SetPassword { account, password_hash }).await;
-        let ((stop, stopping), mut tasks, data) = (watch::channel(false), JoinSet::new(), node.folder.path());
+        let ((stop, stopping), mut jobs, data) =
+            (watch::channel(false), services.mail.job_runner(), node.folder.path());
         let (files, _) = tls::self_signed(&data.join("tls"), &["localhost".to_owned()]).unwrap();
         let certificates = Certificates::load(vec![files]).unwrap();
         let io = config.node.io.wanted().choose(1000).unwrap().io;
         let threads = Threads::start(2, io, 1000, &tokio::runtime::Handle::current()).unwrap();
         let sessions = config.sessions.share(threads, stopping);
         let protocols = super::Protocols::new(&services, &config);
-        let bound = start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks).unwrap();
-        TestServer { node, at: AccountRef { shard: SHARD, account }, bound, stop, tasks }
+        let bound = start(&services, &config, &protocols, &certificates, sessions, data, &mut jobs).unwrap();
+        TestServer { node, at: AccountRef { shard: SHARD, account }, bound, stop, jobs }
     }
 
     /// Starts a proxy node and a backend node. Only the backend hosts the shard.
@@ -145,7 +147,7 @@ impl TestServer {
 
     async fn end(mut self) {
         self.stops().await;
-        self.tasks.shutdown().await;
+        self.jobs.shutdown().await;
         self.node.stop().await;
     }
 }
@@ -409,7 +411,7 @@ async fn login_fails_quickly_without_a_backend() {
     two.node.network.shutdown().await;
     refused(&imap, "a NO [UNAVAILABLE]", "imap").await;
     one.end().await;
-    two.tasks.shutdown().await;
+    two.jobs.shutdown().await;
     two.node.peers.raft().shutdown().await;
 }
 
@@ -448,7 +450,7 @@ async fn shutdown_of_either_node_sends_bye() {
 
 impl TestServer {
     async fn end_after_stop(mut self) {
-        self.tasks.shutdown().await;
+        self.jobs.shutdown().await;
         self.node.stop().await;
     }
 }

@@ -15,10 +15,10 @@
 //! use estafette_jmap_server::Jmap;
 //! use estafette_egress::Net;
 //! use estafette_reactor::Current;
-//! use tokio::task::JoinSet;
+//! use estafette_node::job::Jobs;
 //!
-//! fn start(inbound: &Current<Inbound>, net: &Net, tasks: &mut JoinSet<()>) -> std::sync::Arc<Jmap> {
-//!     Jmap::start(inbound, net, tasks)
+//! fn start(inbound: &Current<Inbound>, net: &Net, jobs: &mut Jobs) -> std::sync::Arc<Jmap> {
+//!     Jmap::start(inbound, net, jobs)
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -44,6 +44,7 @@ use estafette_egress::Net;
 use estafette_jmap::Pool;
 use estafette_mailstore::MailStore;
 use estafette_node::StreamService;
+use estafette_node::job::Jobs;
 use estafette_reactor::Current;
 use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
@@ -51,7 +52,6 @@ use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
-use tokio::task::JoinSet;
 
 /// The most requests whose methods run at once on a node. Each occupies a blocking thread.
 const WORKERS_MAX: usize = 32;
@@ -95,8 +95,8 @@ pub struct Login {
 
 impl Jmap {
     /// Starts serving the requests that other nodes proxy here, sending delayed mail and waking snoozed
-    /// mail, until `tasks` is aborted.
-    pub fn start(inbound: &Current<Inbound>, net: &Net, tasks: &mut JoinSet<()>) -> Arc<Jmap> {
+    /// mail, until the jobs stop.
+    pub fn start(inbound: &Current<Inbound>, net: &Net, jobs: &mut Jobs) -> Arc<Jmap> {
         let jmap = Arc::new(Jmap {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
@@ -107,7 +107,7 @@ impl Jmap {
             slots: Arc::default(),
         });
         jmap.mail.peers().network().handlers().register_stream(StreamService::Jmap, &jmap);
-        tasks.spawn(submission::run_schedule(Arc::clone(&jmap)));
+        submission::start_schedule(&jmap, jobs);
         jmap
     }
 

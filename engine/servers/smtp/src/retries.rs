@@ -15,6 +15,7 @@ use bytes::Bytes;
 use estafette_mailstore::{DEFERRED_PREFIX as PREFIX, MailStore};
 use estafette_mesh::BoxFuture;
 use estafette_message_log::Message;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_node::{RequestHandler, Service};
 use estafette_raft::{Channel, NewBlob, NodeId};
 use estafette_record::{Decode, Encode, as_bytes};
@@ -23,7 +24,6 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
 
 /// How long senders retry (RFC 5321 §4.5.4.1).
 const KEEP_MS: u64 = 5 * 24 * 3600 * 1000;
@@ -112,22 +112,14 @@ impl Retries {
     }
 
     /// Starts sending records to the other nodes, and expiring them.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        let (sending, expiring) = (Arc::clone(self), Arc::clone(self));
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(SEND_INTERVAL).await;
-                sending.send().await;
-            }
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        jobs.add(Job::every("partial-delivery-flush", SEND_INTERVAL), self, |retries| async move {
+            retries.send().await;
+            Ok(Done)
         });
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(EXPIRY_INTERVAL).await;
-                let retries = Arc::clone(&expiring);
-                if let Ok(Err(error)) = tokio::task::spawn_blocking(move || retries.expire()).await {
-                    tracing::warn!(%error, "cannot expire the records of deferred messages");
-                }
-            }
+        jobs.add(Job::every("partial-delivery-expiry", EXPIRY_INTERVAL), self, |retries| async move {
+            tokio::task::spawn_blocking(move || retries.expire()).await??;
+            Ok(Done)
         });
     }
 

@@ -13,8 +13,10 @@
 
 #![forbid(unsafe_code)]
 
+mod job;
 mod preferences;
 
+pub use job::*;
 pub use preferences::*;
 
 use serde::{Deserialize, Deserializer};

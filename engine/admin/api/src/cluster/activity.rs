@@ -15,6 +15,7 @@ use axum::extract::State;
 use bytes::Bytes;
 use estafette_api_types as wire;
 use estafette_mesh::BoxFuture;
+use estafette_node::job::{Job, JobResult, Jobs, Pause};
 use estafette_node::{RequestHandler, Service};
 use estafette_raft::{Channel, NodeId};
 use estafette_storage::now_ms;
@@ -24,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::spawn_blocking;
 use utoipa_axum::router::OpenApiRouter;
 
 const VERSION: u8 = 1;
@@ -155,25 +156,27 @@ impl RequestHandler for Handler {
     }
 }
 
-/// Samples this node and answers the other nodes, until `tasks` is aborted.
-pub(crate) fn serve(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+/// Samples this node and answers the other nodes, until the jobs stop.
+pub(crate) fn serve(services: &Arc<Services>, jobs: &mut Jobs) {
     let handler = Arc::new(Handler(Arc::clone(services)));
     services.peers.network().handlers().register(Service::Activity, &handler);
-    tasks.spawn(async move {
-        loop {
-            let services = Arc::clone(&handler.0);
-            if let Ok(present) = spawn_blocking(move || sample(&services)).await {
-                let mut samples = SAMPLES.lock();
-                if samples.len() == SAMPLES_MAX {
-                    samples.pop_front();
-                }
-                samples.push_back(present);
-            }
-            // All nodes sample at the start of each minute.
-            let wait_ms = SAMPLE_INTERVAL_MS - now_ms() % SAMPLE_INTERVAL_MS;
-            tokio::time::sleep(Duration::from_millis(wait_ms)).await;
-        }
-    });
+    jobs.keep(handler);
+    jobs.add(
+        Job::every("load-samples", Duration::from_millis(SAMPLE_INTERVAL_MS)).at_once(),
+        services,
+        add_sample,
+    );
+}
+
+async fn add_sample(services: Arc<Services>) -> JobResult {
+    let present = spawn_blocking(move || sample(&services)).await?;
+    let mut samples = SAMPLES.lock();
+    if samples.len() == SAMPLES_MAX {
+        samples.pop_front();
+    }
+    samples.push_back(present);
+    // All nodes sample at the start of each minute.
+    Ok(Pause(Duration::from_millis(SAMPLE_INTERVAL_MS - now_ms() % SAMPLE_INTERVAL_MS)))
 }
 
 #[cfg(test)]

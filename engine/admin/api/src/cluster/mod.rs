@@ -3,6 +3,7 @@
 pub(crate) mod activity;
 pub(crate) mod backups;
 pub(crate) mod health;
+pub(crate) mod jobs;
 pub(crate) mod monitoring;
 pub(crate) mod search_index;
 pub(crate) mod shard_moves;

@@ -5,6 +5,7 @@
 
 use crate::Services;
 use estafette_directory::{Change, HostingChange, PlanSource};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_types::DomainId;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,25 +21,20 @@ struct Watched {
     was_full: bool,
 }
 
-/// Defers and resumes the mail of domains whose real use crosses the storage of their plan. Never
-/// returns.
-pub async fn watch_overcommitted(services: Arc<Services>) {
-    loop {
-        tokio::time::sleep(INTERVAL).await;
-        if !services.peers.control().group().is_leader() {
-            continue;
-        }
-        for Watched { domain, sharers, limit_bytes, was_full } in watched(&services) {
-            let full = services.lists.used_bytes(&sharers).await >= limit_bytes;
-            let change = Change::Hosting(HostingChange::StorageFull { domain, full });
-            if full != was_full
-                && let Err(error) = services.peers.system_change(change).await
-            {
-                tracing::warn!(domain = domain.0, full, %error, "cannot record whether a plan's storage is used up");
-                break;
-            }
+/// Starts deferring and resuming the mail of domains whose real use crosses the storage of their plan.
+pub fn watch_overcommitted(services: &Arc<Services>, jobs: &mut Jobs) {
+    jobs.add(Job::every("plan-storage", INTERVAL).on_control_leader(), services, compare);
+}
+
+async fn compare(services: Arc<Services>) -> JobResult {
+    for Watched { domain, sharers, limit_bytes, was_full } in watched(&services) {
+        let full = services.lists.used_bytes(&sharers).await >= limit_bytes;
+        let change = Change::Hosting(HostingChange::StorageFull { domain, full });
+        if full != was_full {
+            services.peers.system_change(change).await?;
         }
     }
+    Ok(Done)
 }
 
 fn watched(services: &Services) -> Vec<Watched> {

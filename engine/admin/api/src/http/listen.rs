@@ -12,6 +12,7 @@ use crate::{Server, WebProtocols};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::response::Response;
+use estafette_node::job::{Done, Job, Jobs};
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::header::EXPECT;
@@ -40,36 +41,40 @@ const HEADER_MAX_BYTES: usize = 64 * 1024;
 /// The backoff after `accept` fails, for example for lack of file descriptors.
 pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Serves the control socket in the data directory, and expires disposable aliases.
+/// Serves the control socket in the data directory.
 ///
 /// # Errors
 /// If the socket cannot be created.
-pub fn serve_local(server: &Arc<Server>, data: &Path, tasks: &mut JoinSet<()>) -> io::Result<()> {
+pub fn serve_local(server: &Arc<Server>, data: &Path, jobs: &mut Jobs) -> io::Result<()> {
     let listener = socket::listen(data)?;
-    tasks.spawn(crate::accounts::own_account::expire_disposables(Arc::clone(&server.peers)));
     let router = router(server, Access::LocalSocket, None);
-    tasks.spawn(async move {
-        serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;
-    });
+    jobs.add(
+        Job::continuous("control-socket"),
+        &(Arc::new(listener), router),
+        |(listener, router)| async move {
+            serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;
+            Ok(Done)
+        },
+    );
     Ok(())
 }
 
 /// Serves a TCP listener, on which requests must authenticate.
-pub fn serve_network(
-    server: &Arc<Server>,
-    protocols: &WebProtocols,
-    listener: TcpListener,
-    tasks: &mut JoinSet<()>,
-) {
+pub fn serve_network(server: &Arc<Server>, protocols: &WebProtocols, listener: TcpListener, jobs: &mut Jobs) {
     let router = router(server, Access::Network, Some(protocols));
-    tasks.spawn(async move {
-        let accept = || async {
-            let (stream, address) = listener.accept().await?;
-            stream.set_nodelay(true)?;
-            Ok((stream, Peer::Client(address)))
-        };
-        serve(accept, router).await;
-    });
+    jobs.add(
+        Job::continuous("http-listener"),
+        &(Arc::new(listener), router),
+        |(listener, router)| async move {
+            let accept = || async {
+                let (stream, address) = listener.accept().await?;
+                stream.set_nodelay(true)?;
+                Ok((stream, Peer::Client(address)))
+            };
+            serve(accept, router).await;
+            Ok(Done)
+        },
+    );
 }
 
 /// Serves a request that another node proxies on behalf of `caller`.

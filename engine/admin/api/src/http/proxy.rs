@@ -18,6 +18,7 @@ use estafette_directory::Right;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_mesh::{AcceptedStream, BoxFuture};
+use estafette_node::job::Jobs;
 use estafette_node::{StreamHandler, StreamService};
 use estafette_raft::NodeId;
 use estafette_types::AccountId;
@@ -28,7 +29,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
 
 /// The maximum size of a proxied response.
 const RESPONSE_MAX_BYTES: usize = 64 * 1024 * 1024;
@@ -52,19 +52,15 @@ struct ProxyAcceptor {
     router: Router,
 }
 
-/// Serves the requests that other nodes proxy here, and their part of `/sessions`, until `tasks` is
-/// aborted.
-pub fn serve_proxied(server: &Arc<Server>, tasks: &mut JoinSet<()>) {
-    crate::login::sessions::serve(&server.services, tasks);
-    crate::cluster::activity::serve(&server.services, tasks);
+/// Serves the requests that other nodes proxy here, and their part of `/sessions`, until the jobs stop.
+pub fn serve_proxied(server: &Arc<Server>, jobs: &mut Jobs) {
+    crate::login::sessions::serve(&server.services, jobs);
+    crate::cluster::activity::serve(&server.services, jobs);
     let router = crate::router(server, Access::OtherNode, None);
     let acceptor = Arc::new(ProxyAcceptor { mail: Arc::clone(&server.mail), router });
     server.peers.network().handlers().register_stream(StreamService::Http, &acceptor);
     // The registry holds its handlers weakly.
-    tasks.spawn(async move {
-        let _acceptor = acceptor;
-        std::future::pending().await
-    });
+    jobs.keep(acceptor);
 }
 
 impl StreamHandler for ProxyAcceptor {

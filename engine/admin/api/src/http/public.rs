@@ -10,6 +10,7 @@ use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use estafette_api_types::BASE_PATH;
+use estafette_node::job::{Job, Jobs};
 use estafette_proxy::{Parsed, parse};
 use estafette_reactor::tls::{ACME_PROTOCOL, Certificates};
 use estafette_reactor::{ConnectionLimiter, ConnectionLimits, ConnectionPermit, Sessions};
@@ -84,11 +85,11 @@ impl PublicServer {
         }
     }
 
-    /// Serves a listener until `tasks` is aborted: HTTPS if `tls` is true, and otherwise only ACME
+    /// Serves a listener until the jobs stop: HTTPS if `tls` is true, and otherwise only ACME
     /// challenges, autoconfig and a redirect.
-    pub fn serve(&self, listener: TcpListener, tls: bool, tasks: &mut JoinSet<()>) {
-        let server = Arc::new(self.clone());
-        tasks.spawn(async move {
+    pub fn serve(&self, listener: TcpListener, tls: bool, jobs: &mut Jobs) {
+        let job = Job::continuous(if tls { "https-listener" } else { "public-http-listener" });
+        jobs.add(job, &(Arc::new(self.clone()), Arc::new(listener)), move |(server, listener)| async move {
             let mut connections = JoinSet::new();
             loop {
                 let accepted = listener.accept().await;

@@ -7,11 +7,12 @@ use crate::Services;
 use estafette_directory::View;
 use estafette_directory_index::{AccountSort, Activity, Domains, Index, Query};
 use estafette_mailbox::AccountRef;
+use estafette_node::job::{Job, JobResult, Jobs, NotDue, Pause};
 use estafette_types::{AccountId, DomainId};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{RwLock, RwLockReadGuard};
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::spawn_blocking;
 
 /// The number of accounts that the background refresh reads at once.
 const BATCH: usize = 1_000;
@@ -90,24 +91,29 @@ pub(super) async fn refresh_if_few(services: &Services, domains: Domains<'_>) {
     }
 }
 
-/// Refreshes the activity of all accounts, again and again, until `tasks` is aborted. Without
-/// `preload`, this begins only after a request has built the index.
-pub fn refresh_lists(services: &Arc<Services>, preload: bool, tasks: &mut JoinSet<()>) {
-    let services = Arc::clone(services);
-    tasks.spawn(async move {
-        let (mut query, mut pause) = (Query::first(AccountSort::Created, BATCH), FIRST_PAUSE);
-        loop {
-            tokio::time::sleep(pause).await;
-            if !preload && !services.lists.index.read().await.is_built() {
-                continue;
-            }
-            let found = services.lists.read().await.accounts(&query, None, None, None);
-            refresh(&services, found.ids).await;
-            query.after = found.next;
-            if query.after.is_none() {
-                pause = PAUSE;
-                tokio::time::sleep(REST).await;
-            }
-        }
+/// Starts refreshing the activity of all accounts, again and again. Without `preload`, this begins only
+/// after a request has built the index.
+pub fn refresh_lists(services: &Arc<Services>, preload: bool, jobs: &mut Jobs) {
+    let job = Job::every("account-list-refresh", FIRST_PAUSE);
+    jobs.add_with_state(job, services, move |services, pass| {
+        Box::pin(refresh_batch(services, preload, pass))
     });
+}
+
+/// The position of the background refresh, and its pause between batches.
+type Pass = Option<(Query<AccountSort>, Duration)>;
+
+async fn refresh_batch(services: Arc<Services>, preload: bool, pass: &mut Pass) -> JobResult {
+    if !preload && !services.lists.index.read().await.is_built() {
+        return Ok(NotDue);
+    }
+    let (query, pause) = pass.get_or_insert_with(|| (Query::first(AccountSort::Created, BATCH), FIRST_PAUSE));
+    let found = services.lists.read().await.accounts(query, None, None, None);
+    refresh(&services, found.ids).await;
+    query.after = found.next;
+    if query.after.is_some() {
+        return Ok(Pause(*pause));
+    }
+    *pause = PAUSE;
+    Ok(Pause(REST + PAUSE))
 }

@@ -18,6 +18,7 @@ use estafette_api_types as wire;
 use estafette_auth::{SessionInfo, Stage, WEB_LISTENER, WebSession};
 use estafette_directory::{Directory, PAGE_MAX, Right};
 use estafette_mesh::BoxFuture;
+use estafette_node::job::Jobs;
 use estafette_node::{RequestHandler, Service};
 use estafette_raft::{Channel, NodeId};
 use estafette_types::{AccountId, DomainId, Network};
@@ -27,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::spawn_blocking;
 use utoipa_axum::router::OpenApiRouter;
 
 const VERSION: u8 = 3;
@@ -409,13 +410,10 @@ impl RequestHandler for Handler {
     }
 }
 
-/// Lets other nodes list and end the sessions of this node, until `tasks` is aborted.
-pub(crate) fn serve(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+/// Lets other nodes list and end the sessions of this node, until the jobs stop.
+pub(crate) fn serve(services: &Arc<Services>, jobs: &mut Jobs) {
     let handler = Arc::new(Handler(Arc::clone(services)));
     services.peers.network().handlers().register(Service::Sessions, &handler);
     // The registry holds its handlers weakly.
-    tasks.spawn(async move {
-        let _handler = handler;
-        std::future::pending().await
-    });
+    jobs.keep(handler);
 }

@@ -10,6 +10,7 @@
 
 use estafette_directory::{Change, Directory, FORMAT_RECOMPRESSION, NodeState};
 use estafette_node::Peers;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::GroupId;
 use estafette_types::{AccountId, ShardId};
 use std::collections::BTreeMap;
@@ -101,22 +102,21 @@ impl Rebalancer {
     }
 }
 
-pub(crate) async fn run(peers: Arc<Peers>) {
-    let mut rebalancer = Rebalancer::default();
+pub(crate) fn start(peers: &Arc<Peers>, jobs: &mut Jobs) {
+    let job = Job::every("rebalancing", POLL_INTERVAL).on_control_leader();
+    jobs.add_with_state(job, peers, |peers, rebalancer| Box::pin(run(peers, rebalancer)));
+}
+
+async fn run(peers: Arc<Peers>, rebalancer: &mut Rebalancer) -> JobResult {
     let voters =
         async |shard: ShardId| peers.leader_status(GroupId::shard(shard.0)).await.map(|status| status.voters);
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let planned = peers.control().group().is_leader().then(|| rebalancer.plan(&peers)).flatten();
-        let Some(((from, to), accounts)) = planned else { continue };
-        let Some((had, gets)) = voters(from).await.zip(voters(to).await) else { continue };
-        for account in accounts.into_iter().filter(|_| gets >= had) {
-            if let Err(error) = peers.system_change(Change::StartMigration { account, to }).await {
-                tracing::warn!(account = account.0, %error, "rebalancing cannot start a migration");
-                break;
-            }
-        }
+    let Some(((from, to), accounts)) = rebalancer.plan(&peers) else { return Ok(Done) };
+    let Some((had, gets)) = voters(from).await.zip(voters(to).await) else { return Ok(Done) };
+    for account in accounts.into_iter().filter(|_| gets >= had) {
+        let started = peers.system_change(Change::StartMigration { account, to }).await;
+        started.map_err(|error| format!("cannot start to move account {account}: {error}"))?;
     }
+    Ok(Done)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@
 use super::job::Job;
 use crate::ClusterController;
 use estafette_directory::Migration;
+use estafette_node::job::{self, JobResult, Jobs, Pause};
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,20 +26,15 @@ const BACKOFF: Duration = Duration::from_secs(3);
 const BACKOFF_MAX: Duration = Duration::from_secs(300);
 
 /// Schedules migrations whenever this node leads the control group.
-pub(crate) async fn run(cluster: Arc<ClusterController>) {
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if cluster.peers.control().group().is_leader() {
-            // Dropping the scheduler aborts its jobs.
-            Scheduler::new(&cluster).lead().await;
-            cluster.migration_errors.lock().clear();
-            cluster.migration_shards.lock().clear();
-        }
-    }
+pub(crate) fn start(cluster: &Arc<ClusterController>, jobs: &mut Jobs) {
+    let job = job::Job::every("shard-moves", POLL_INTERVAL).on_control_leader();
+    jobs.add_with_state(job, cluster, |cluster, scheduler: &mut Option<Scheduler>| {
+        Box::pin(scheduler.get_or_insert_with(|| Scheduler::new(&cluster)).step())
+    });
 }
 
 /// The error of a job; `None` if the migration finished or was aborted.
-type JobResult = Option<String>;
+type JobError = Option<String>;
 
 /// The retry state of one migration.
 struct Attempts {
@@ -55,16 +51,23 @@ impl Attempts {
     }
 }
 
-/// The state of the scheduler during one leadership.
+/// The state of the scheduler during one leadership. Dropping it aborts its jobs.
 struct Scheduler {
     cluster: Arc<ClusterController>,
     work: BTreeMap<AccountId, Attempts>,
-    jobs: JoinSet<JobResult>,
+    jobs: JoinSet<JobError>,
     /// Migrations that the directory has listed and whose cleanup has not started.
     seen: BTreeMap<AccountId, Migration>,
     /// The cleanup tasks.
     cleanups: JoinSet<()>,
     cleaning: Vec<(Migration, AbortHandle)>,
+}
+
+impl Drop for Scheduler {
+    fn drop(&mut self) {
+        self.cluster.migration_errors.lock().clear();
+        self.cluster.migration_shards.lock().clear();
+    }
 }
 
 impl Scheduler {
@@ -79,18 +82,18 @@ impl Scheduler {
         }
     }
 
-    async fn lead(mut self) {
-        while self.cluster.peers.control().group().is_leader() {
-            let migrations = self.migrations();
-            self.start_cleanups(&migrations);
-            self.publish_shards(&migrations);
-            self.begin(&migrations);
-            while self.cleanups.try_join_next().is_some() {}
-            tokio::select! {
-                () = tokio::time::sleep(POLL_INTERVAL) => {}
-                Some(ended) = self.jobs.join_next_with_id() => self.ended(ended),
-            }
+    /// Starts the work that is due, and waits for the end of a job or for the next poll.
+    async fn step(&mut self) -> JobResult {
+        let migrations = self.migrations();
+        self.start_cleanups(&migrations);
+        self.publish_shards(&migrations);
+        self.begin(&migrations);
+        while self.cleanups.try_join_next().is_some() {}
+        tokio::select! {
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
+            Some(ended) = self.jobs.join_next_with_id() => self.ended(ended),
         }
+        Ok(Pause(Duration::ZERO))
     }
 
     /// The directory's migrations, oldest first.
@@ -149,7 +152,7 @@ impl Scheduler {
         }
     }
 
-    fn ended(&mut self, ended: Result<(Id, JobResult), JoinError>) {
+    fn ended(&mut self, ended: Result<(Id, JobError), JoinError>) {
         let (id, error) = match ended {
             Ok(ended) => ended,
             Err(error) => (error.id(), Some("internal error in the migration job".to_owned())),

@@ -15,15 +15,15 @@ pub use search::{Gathered, TracePage};
 
 use crate::MailStore;
 use estafette_message_log::Settings;
+use estafette_node::job::Jobs;
 use std::sync::Arc;
-use tokio::task::JoinSet;
 
 impl MailStore {
-    /// Starts the background tasks of the message log. They run until `tasks` is aborted.
-    pub fn start_message_log(self: &Arc<Self>, settings: &Settings, tasks: &mut JoinSet<()>) {
+    /// Starts the jobs of the message log.
+    pub fn start_message_log(self: &Arc<Self>, settings: &Settings, jobs: &mut Jobs) {
         self.shards.recorder().reload(settings.clone());
-        tasks.spawn(recorder::run(self.shards.clone()));
-        tasks.spawn(storage::run(Arc::clone(self)));
-        tasks.spawn(maintenance::run(Arc::clone(self)));
+        recorder::start(&self.shards, jobs);
+        storage::start(self, jobs);
+        maintenance::start(self, jobs);
     }
 }

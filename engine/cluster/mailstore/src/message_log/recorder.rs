@@ -5,12 +5,14 @@
 
 use crate::Shards;
 use estafette_message_log::{Command, Record, RejectionLimit, Settings};
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_storage::now_ms;
 use estafette_types::ShardId;
 use futures_util::future::join_all;
 use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -25,7 +27,7 @@ pub struct Recorder {
     settings: RwLock<Settings>,
     waiting: Mutex<Waiting>,
     rejections: Mutex<RejectionLimit>,
-    added: Notify,
+    added: Arc<Notify>,
     /// Held during a flush, so that a second one ends only after all earlier records are stored.
     flushing: tokio::sync::Mutex<()>,
 }
@@ -70,32 +72,40 @@ fn count_dropped(reason: &'static str) {
     metrics::counter!("estafette_message_log_records_dropped_total", "reason" => reason).increment(1);
 }
 
-pub(super) async fn run(shards: Shards) {
-    loop {
-        shards.recorder().added.notified().await;
+pub(super) fn start(shards: &Shards, jobs: &mut Jobs) {
+    // Each run begins with a pause, so a retry needs no other.
+    let job =
+        Job::on_wakeup("message-log-flush", &shards.recorder().added).backoff(Duration::ZERO, Duration::ZERO);
+    jobs.add(job, shards, |shards| async move {
         tokio::time::sleep(BATCH_DELAY).await;
-        shards.flush_log().await;
-    }
+        if shards.flush_log().await {
+            Ok(Done)
+        } else {
+            Err("records are waiting for an unavailable shard".into())
+        }
+    });
 }
 
 impl Shards {
-    /// Proposes all waiting records. Those that fail wait for the next flush.
+    /// Proposes all waiting records, and returns whether all were stored. Those that fail wait for the
+    /// next flush.
     #[crate::boxed]
-    pub async fn flush_log(&self) {
+    pub async fn flush_log(&self) -> bool {
         let _turn = self.recorder().flushing.lock().await;
         let waiting = std::mem::take(&mut *self.recorder().waiting.lock());
-        join_all(waiting.records.into_iter().map(|(shard, records)| self.record_now(shard, records))).await;
+        let proposals = waiting.records.into_iter().map(|(shard, records)| self.record_now(shard, records));
+        !join_all(proposals).await.contains(&false)
     }
 
     /// Stores records before it returns, in `shard` or else in any. If the shard is unavailable,
-    /// they are left to the [`Recorder`].
+    /// they are left to the [`Recorder`], and the result is false.
     #[crate::boxed]
-    pub async fn record_now(&self, shard: Option<ShardId>, records: Vec<Record>) {
+    pub async fn record_now(&self, shard: Option<ShardId>, records: Vec<Record>) -> bool {
         let command = Command::Record(records);
         let mut again = shard;
         if let Some(chosen) = shard.or_else(|| self.nearest()) {
             let Err(error) = self.log(chosen, &command, self.deadline().without_leader_wait()).await else {
-                return;
+                return true;
             };
             tracing::debug!(shard = %chosen, %error, "cannot store records of the message log, will retry");
             // Only the same shard recognizes a repetition.
@@ -104,6 +114,7 @@ impl Shards {
         if let Command::Record(records) = command {
             records.into_iter().for_each(|record| self.recorder().record(again, record));
         }
+        false
     }
 
     /// A shard that this node leads, or else one that has a leader, or else any.

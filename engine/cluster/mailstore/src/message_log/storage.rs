@@ -6,34 +6,18 @@ use super::Gathered;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, read};
 use estafette_message_log::{Answer, Command, CountersQuery, Party, Query, Total, day_of, storage_sample};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
 use estafette_types::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-/// The interval between clock checks.
-const POLL_INTERVAL: Duration = Duration::from_secs(5);
-const HOUR_MS: u64 = 3600 * 1000;
-
-pub(super) async fn run(mail: Arc<MailStore>) {
-    let mut hour = now_ms() / HOUR_MS;
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        if std::mem::replace(&mut hour, now_ms() / HOUR_MS) == hour {
-            continue;
-        }
-        for shard in mail.shards.all() {
-            if mail.shards.group(shard).is_ok_and(|group| group.is_leader())
-                && let Err(error) = sample(&mail, shard).await
-            {
-                tracing::warn!(%shard, %error, "cannot record the storage of accounts, will retry");
-            }
-        }
-    }
+pub(super) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
+    let job = Job::hourly("storage-statistics");
+    jobs.add_per_shard(job, mail, |mail, shard, _: &mut ()| Box::pin(sample(mail, shard)));
 }
 
-async fn sample(mail: &MailStore, shard: ShardId) -> Result<(), Error> {
+async fn sample(mail: Arc<MailStore>, shard: ShardId) -> JobResult {
     let (directory, view) = (mail.directory().clone(), mail.store.view());
     let work = move || -> Result<Vec<Command>, Error> {
         let accounts = directory
@@ -45,11 +29,10 @@ async fn sample(mail: &MailStore, shard: ShardId) -> Result<(), Error> {
         }
         Ok(storage_sample(&view, shard, day_of(now_ms()), &usage)?)
     };
-    // The task fails only by a panic, which has been logged.
-    for command in estafette_raft::blocking(&mail.store, work).await.unwrap_or(Ok(Vec::new()))? {
+    for command in estafette_raft::blocking(&mail.store, work).await?? {
         mail.shards.log(shard, &command, mail.shards.deadline()).await?;
     }
-    Ok(())
+    Ok(Done)
 }
 
 impl MailStore {

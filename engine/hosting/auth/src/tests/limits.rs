@@ -30,7 +30,7 @@ async fn spraying_blocks_the_address_until_the_block_is_lifted() {
     assert_eq!(fixture.login(RIGHT).await, "success");
     for name in ["a", "b", "a"] {
         assert_eq!(fixture.login_from("192.0.2.1", name, "guess").await, "wrong");
-        fixture.auth.flush().await;
+        fixture.auth.flush().await.unwrap();
     }
     assert_eq!((fixture.login(RIGHT).await, fixture.auth.blocks()), ("success", vec![]));
     assert_eq!(fixture.login_from("192.0.2.1", "c", "guess").await, "wrong");
@@ -57,7 +57,7 @@ async fn distributed_guessing_blocks_new_addresses_but_not_the_owner() {
         assert_eq!(fixture.login_from("198.51.100.4", name, RIGHT).await, "rate limited", "{name}");
     }
     assert_eq!(fixture.login(RIGHT).await, "success");
-    fixture.auth.flush().await;
+    fixture.auth.flush().await.unwrap();
     let block =
         Block { address: None, site: None, subject: Some(Subject::Account(fixture.account)), failures: 3 };
     assert!(fixture.auth.blocks().contains(&block));
@@ -76,7 +76,7 @@ async fn one_ipv6_site_blocks_an_account_only_for_itself() {
     for client in ["2001:db8:2::1", "198.51.100.1"] {
         assert_eq!(fixture.login_from(client, NAME, RIGHT).await, "success", "{client}");
     }
-    fixture.auth.flush().await;
+    fixture.auth.flush().await.unwrap();
     let (site, subject) = ("2001:db8:1::".parse().ok(), Some(Subject::Account(fixture.account)));
     assert_eq!(fixture.auth.blocks(), [Block { address: None, site, subject, failures: 3 }]);
     fixture.end().await;

@@ -16,6 +16,7 @@ use crate::history::Batch;
 use estafette_directory::Directory;
 use estafette_mailbox::{Action, SignIn, SignInHistory};
 use estafette_mailstore::{Error, MailStore};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{GroupClient, Proposal, Retry};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -26,7 +27,6 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
 
 /// The time for the second factor or the choice of an account.
 const STEP_TIMEOUT_MS: u64 = 10 * 60 * 1000;
@@ -88,26 +88,26 @@ impl SignIns {
     }
 
     /// Starts writing sign-in histories and the use of sessions.
-    pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        let (histories, sessions) = (Arc::clone(self), Arc::clone(self));
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(WRITE_INTERVAL).await;
-                histories.write(histories.auth.attempts.take_due(now_ms())).await;
-                histories.forget_deleted_operator().await;
-            }
-        });
-        tasks.spawn(async move {
-            loop {
-                tokio::time::sleep(WRITE_INTERVAL).await;
-                let (used, sessions) = (std::mem::take(&mut *sessions.used.lock()), &*sessions);
-                // After a failure, the next request of the session asks for the write again.
-                let touch = |(hash, client)| async move {
-                    drop(sessions.propose(Command::Touch { hash, client }).await)
-                };
-                futures_util::stream::iter(used).for_each_concurrent(CONCURRENT_WRITES_MAX, touch).await;
-            }
-        });
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        jobs.add(Job::every("sign-in-history", WRITE_INTERVAL), self, Self::write_histories);
+        jobs.add(Job::every("web-session-use", WRITE_INTERVAL), self, Self::write_uses);
+    }
+
+    async fn write_histories(self: Arc<Self>) -> JobResult {
+        let error = self.write(self.auth.attempts.take_due(now_ms())).await;
+        self.forget_deleted_operator().await;
+        error.map_or(Ok(Done), |error| Err(error.into()))
+    }
+
+    /// After a failure, the next request of the session asks for the write again.
+    async fn write_uses(self: Arc<Self>) -> JobResult {
+        let used = std::mem::take(&mut *self.used.lock());
+        let writes = futures_util::stream::iter(used)
+            .map(|(hash, client)| self.propose(Command::Touch { hash, client }));
+        for written in writes.buffer_unordered(CONCURRENT_WRITES_MAX).collect::<Vec<_>>().await {
+            written?;
+        }
+        Ok(Done)
     }
 
     /// Proposes a command. All of them are idempotent.
@@ -206,14 +206,18 @@ impl SignIns {
         self.write(self.auth.attempts.take_now(None)).await;
     }
 
-    async fn write(&self, batch: Batch) {
+    /// Puts back the entries that cannot be written, and returns the last error.
+    async fn write(&self, batch: Batch) -> Option<Error> {
+        let last_error = &Mutex::new(None);
         let write = |(account, entries): (AccountId, Vec<SignIn>)| async move {
             if let Err(error) = self.write_one(account, entries.clone()).await {
                 tracing::debug!(%error, account = account.0, "cannot write the sign-in history; will retry");
                 self.auth.attempts.put_back(account, &entries);
+                *last_error.lock() = Some(error);
             }
         };
         futures_util::stream::iter(batch).for_each_concurrent(CONCURRENT_WRITES_MAX, write).await;
+        last_error.lock().take()
     }
 
     async fn write_one(&self, account: AccountId, entries: Vec<SignIn>) -> Result<(), Error> {

@@ -10,8 +10,6 @@ use std::time::Duration;
 
 /// The first interval between probes while a resolver does not answer. It doubles each time.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// The interval between probes when all resolvers have answered.
-const PROBE_INTERVAL: Duration = Duration::from_secs(300);
 
 /// What is known about DNSSEC validation. This is for display: DANE depends only on
 /// [`super::Answer::secure`].
@@ -29,7 +27,10 @@ pub enum Dnssec {
 }
 
 impl Resolver {
-    /// Returns the result of the probes that [`Resolver::monitor`] has made.
+    /// The interval between DNSSEC probes when all resolvers have answered.
+    pub const PROBE_INTERVAL: Duration = Duration::from_secs(300);
+
+    /// Returns the result of the probes that [`Resolver::check_dnssec`] has made.
     pub fn dnssec(&self) -> Dnssec {
         if !self.servers.are_trusted {
             return Dnssec::Untrusted;
@@ -37,23 +38,17 @@ impl Resolver {
         self.servers.list.iter().map(|server| *server.dnssec.lock()).max().unwrap_or_default()
     }
 
-    /// Probes the resolvers now and periodically, and logs each change. Returns only if no resolver
-    /// is trusted.
-    pub async fn monitor(self) {
-        let (mut logged, mut retry) = (None, RETRY_INTERVAL);
-        loop {
-            let all_answered = !self.servers.are_trusted || self.probe().await;
-            let state = self.dnssec();
-            metrics::gauge!("estafette_dnssec_available").set(u8::from(state == Dnssec::Available));
-            if logged.replace(state) != Some(state) {
-                self.log(state);
-            }
-            if state == Dnssec::Untrusted {
-                return;
-            }
-            tokio::time::sleep(if all_answered { PROBE_INTERVAL } else { retry }).await;
-            retry = PROBE_INTERVAL.min(retry * 2);
+    /// Probes the trusted resolvers, logs a change, and returns the pause before the next call. `last`
+    /// holds the result and the retry interval of the previous call.
+    pub async fn check_dnssec(&self, last: &mut Option<(Dnssec, Duration)>) -> Duration {
+        let all_answered = !self.servers.are_trusted || self.probe().await;
+        let (state, retry) =
+            (self.dnssec(), last.map_or(RETRY_INTERVAL, |(_, retry)| Self::PROBE_INTERVAL.min(retry * 2)));
+        metrics::gauge!("estafette_dnssec_available").set(u8::from(state == Dnssec::Available));
+        if last.replace((state, retry)).is_none_or(|(logged, _)| logged != state) {
+            self.log(state);
         }
+        if all_answered { Self::PROBE_INTERVAL } else { retry }
     }
 
     /// Returns whether every resolver has answered.

@@ -7,6 +7,7 @@
 use crate::notices::{Notice, Notifier, language, queue_id};
 use estafette_directory::Language;
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_types::AccountId;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -31,26 +32,27 @@ impl Notifier {
         }
     }
 
-    /// Sends quota warnings until the task is aborted.
-    pub async fn run(self: Arc<Self>) {
-        let mut asked: HashMap<AccountId, Instant> = HashMap::new();
-        loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-            asked.retain(|_, when| when.elapsed() < ASK_INTERVAL);
-            let received = std::mem::take(&mut *self.received.lock());
-            let due = received.into_iter().filter(|account| !asked.contains_key(account));
-            let (accounts, limits): (Vec<AccountRef>, Vec<(u64, u64)>) = due
-                .filter_map(|account| Some((self.mail.account_ref(account)?, self.limits(account)?)))
-                .unzip();
-            let usage = self.mail.usage(&accounts).await;
-            for ((at, (threshold, quota)), usage) in accounts.into_iter().zip(limits).zip(usage) {
-                if let Some((used, _)) = usage.filter(|(used, _)| *used >= threshold)
-                    && self.warn(at, used, quota).await
-                {
-                    asked.insert(at.account, Instant::now());
-                }
+    /// Starts sending quota warnings.
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        let job = Job::every("quota-warnings", CHECK_INTERVAL);
+        jobs.add_with_state(job, self, |notifier, asked| Box::pin(notifier.check_quotas(asked)));
+    }
+
+    async fn check_quotas(self: Arc<Self>, asked: &mut HashMap<AccountId, Instant>) -> JobResult {
+        asked.retain(|_, when| when.elapsed() < ASK_INTERVAL);
+        let received = std::mem::take(&mut *self.received.lock());
+        let due = received.into_iter().filter(|account| !asked.contains_key(account));
+        let (accounts, limits): (Vec<AccountRef>, Vec<(u64, u64)>) =
+            due.filter_map(|account| Some((self.mail.account_ref(account)?, self.limits(account)?))).unzip();
+        let usage = self.mail.usage(&accounts).await;
+        for ((at, (threshold, quota)), usage) in accounts.into_iter().zip(limits).zip(usage) {
+            if let Some((used, _)) = usage.filter(|(used, _)| *used >= threshold)
+                && self.warn(at, used, quota).await
+            {
+                asked.insert(at.account, Instant::now());
             }
         }
+        Ok(Done)
     }
 
     /// Returns the warning threshold and the quota in bytes; `None` if the account gets no warnings.

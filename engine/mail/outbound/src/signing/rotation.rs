@@ -6,6 +6,7 @@ use crate::signing::keys::algorithm_of;
 use crate::signing::{Error, Keyring};
 use estafette_directory::{Change, DkimChange, DkimKey, DkimState, Refusal};
 use estafette_dkim::RecordProblem;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_types::Domain;
 use futures_util::future::join_all;
 use std::sync::Arc;
@@ -93,22 +94,25 @@ impl Keyring {
         Ok(problem)
     }
 
-    /// Activates published keys at each `dkim.check_interval`, until the task is aborted.
-    pub async fn run(self: Arc<Keyring>) {
-        loop {
-            tokio::time::sleep(self.settings.check_interval.get()).await;
-            if !self.peers.control().group().is_leader() {
-                continue;
-            }
-            let names: Vec<Domain> =
-                self.directory().read().names_with_pending_dkim_keys().cloned().collect();
-            for names in names.chunks(CONCURRENT_CHECKS_MAX) {
-                join_all(names.iter().map(|name| self.check_pending(name))).await;
-            }
-        }
+    /// Starts activating published keys at each `dkim.check_interval`.
+    pub fn start(self: &Arc<Keyring>, jobs: &mut Jobs) {
+        let job = Job::every("dkim-activation", self.settings.check_interval.get()).on_control_leader();
+        jobs.add(job, self, Keyring::check_all_pending);
     }
 
-    async fn check_pending(&self, name: &Domain) {
+    async fn check_all_pending(self: Arc<Keyring>) -> JobResult {
+        let mut result = Ok(Done);
+        let names: Vec<Domain> = self.directory().read().names_with_pending_dkim_keys().cloned().collect();
+        for names in names.chunks(CONCURRENT_CHECKS_MAX) {
+            for checked in join_all(names.iter().map(|name| self.check_pending(name))).await {
+                result = result.and(checked);
+            }
+        }
+        result
+    }
+
+    async fn check_pending(&self, name: &Domain) -> JobResult {
+        let mut result = Ok(Done);
         let keys = self.directory().read().dkim_keys(name).to_vec();
         for key in keys.into_iter().filter(|key| key.state == DkimState::Pending) {
             match self.check_key(name, &key).await {
@@ -117,10 +121,12 @@ impl Keyring {
                     tracing::debug!(domain = %name, selector = key.selector, problem, "DKIM key stays pending")
                 }
                 Err(error) => {
-                    tracing::warn!(domain = %name, selector = key.selector, %error, "cannot activate a DKIM key")
+                    result =
+                        Err(format!("cannot activate the key {} of {name}: {error}", key.selector).into());
                 }
             }
         }
+        result
     }
 }
 

@@ -12,7 +12,7 @@ mod schedule;
 mod send;
 mod status;
 
-pub(crate) use schedule::run_schedule;
+pub(crate) use schedule::start_schedule;
 
 use crate::context::{Context, decode_record, encode_record};
 use crate::error::{OrFail, unavailable};

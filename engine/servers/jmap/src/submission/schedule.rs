@@ -11,6 +11,7 @@ use crate::{Jmap, User};
 use estafette_jmap::Error;
 use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Refusal, Topic, read};
 use estafette_mailstore::{Error as StoreError, MailStore};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
 use estafette_types::ShardId;
 use futures_util::StreamExt;
@@ -109,48 +110,52 @@ async fn send_for(jmap: &Arc<Jmap>, at: AccountRef) -> Result<(), Error> {
     jmap.work(user, at, send::send_due).await?.and(woken)
 }
 
-/// Runs until the task is aborted.
-pub(crate) async fn run_schedule(jmap: Arc<Jmap>) {
+pub(crate) fn start_schedule(jmap: &Arc<Jmap>, jobs: &mut Jobs) {
     let changed = Arc::new(Changed::default());
-    let _watch = jmap.mail.watch_all_accounts(Arc::clone(&changed) as _);
-    let (mut times, mut scanned) = (Times::default(), BTreeMap::<ShardId, Instant>::new());
-    loop {
-        tokio::time::sleep(TICK).await;
-        let shards = jmap.mail.shards();
-        let mut led = shards.all();
-        led.retain(|shard| shards.group(*shard).is_ok_and(|group| group.is_leader()));
-        if scanned.keys().any(|shard| !led.contains(shard)) {
-            scanned.retain(|shard, _| led.contains(shard));
-            times.states.retain(|at, _| led.contains(&at.shard));
-            times.due.retain(|at, _| led.contains(&at.shard));
-        }
-        let mut accounts = std::mem::take(&mut *changed.0.lock());
-        accounts.retain(|at| led.contains(&at.shard));
-        // Entries that a new leader has yet to apply are reported as changes.
-        led.retain(|shard| scanned.get(shard).is_none_or(|time| time.elapsed() >= RESCAN_INTERVAL));
-        scanned.extend(led.iter().map(|shard| (*shard, Instant::now())));
-        if !led.is_empty() || !accounts.is_empty() {
-            let mail = Arc::clone(&jmap.mail);
-            let refresh = move || {
-                times.refresh_all(&mail, &led, &accounts);
-                times
-            };
-            let Ok(refreshed) = tokio::task::spawn_blocking(refresh).await else { return };
-            times = refreshed;
-        }
-        let now_ms = now_ms();
-        let due: Vec<AccountRef> =
-            times.due.iter().filter(|(_, due)| **due <= now_ms).map(|(at, _)| *at).collect();
-        // A claim changes the state, and so replaces this time.
-        times.due.extend(due.iter().map(|at| (*at, now_ms + BACKOFF_MS)));
-        let attempt = |at: AccountRef| {
-            let jmap = Arc::clone(&jmap);
-            async move {
-                if let Err(error) = send_for(&jmap, at).await {
-                    tracing::debug!(%error, account = %at.account, "delayed messages postponed");
-                }
-            }
-        };
-        futures_util::stream::iter(due).for_each_concurrent(SENDERS_MAX, attempt).await;
+    jobs.keep(Arc::new(jmap.mail.watch_all_accounts(Arc::clone(&changed) as _)));
+    // The job runs on each node, because a follower must discard the changes too.
+    let job = Job::every("scheduled-mail", TICK);
+    jobs.add_with_state(job, jmap, move |jmap, state| Box::pin(run(jmap, Arc::clone(&changed), state)));
+}
+
+/// Sends and wakes the messages that are due. `scanned` says when each shard was last read in full.
+async fn run(
+    jmap: Arc<Jmap>,
+    changed: Arc<Changed>,
+    (times, scanned): &mut (Times, BTreeMap<ShardId, Instant>),
+) -> JobResult {
+    let mut led = jmap.mail.shards().led();
+    if scanned.keys().any(|shard| !led.contains(shard)) {
+        scanned.retain(|shard, _| led.contains(shard));
+        times.states.retain(|at, _| led.contains(&at.shard));
+        times.due.retain(|at, _| led.contains(&at.shard));
     }
+    let mut accounts = std::mem::take(&mut *changed.0.lock());
+    accounts.retain(|at| led.contains(&at.shard));
+    // Entries that a new leader has yet to apply are reported as changes.
+    led.retain(|shard| scanned.get(shard).is_none_or(|time| time.elapsed() >= RESCAN_INTERVAL));
+    scanned.extend(led.iter().map(|shard| (*shard, Instant::now())));
+    if !led.is_empty() || !accounts.is_empty() {
+        let (mail, mut taken) = (Arc::clone(&jmap.mail), std::mem::take(times));
+        let refresh = move || {
+            taken.refresh_all(&mail, &led, &accounts);
+            taken
+        };
+        *times = tokio::task::spawn_blocking(refresh).await?;
+    }
+    let now_ms = now_ms();
+    let due: Vec<AccountRef> =
+        times.due.iter().filter(|(_, due)| **due <= now_ms).map(|(at, _)| *at).collect();
+    // A claim changes the state, and so replaces this time.
+    times.due.extend(due.iter().map(|at| (*at, now_ms + BACKOFF_MS)));
+    let attempt = |at: AccountRef| {
+        let jmap = Arc::clone(&jmap);
+        async move {
+            if let Err(error) = send_for(&jmap, at).await {
+                tracing::debug!(%error, account = %at.account, "delayed messages postponed");
+            }
+        }
+    };
+    futures_util::stream::iter(due).for_each_concurrent(SENDERS_MAX, attempt).await;
+    Ok(Done)
 }

@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{AliasId, Directory, Disposable, DisposableFields, OwnerChange, Refusal, Reply};
 use estafette_node::Peers;
-use estafette_raft::GroupId;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,20 +46,20 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(change, delete))
 }
 
-/// Proposes the expiry of aliases while this node leads the control group. Never returns.
-pub(crate) async fn expire_disposables(peers: Arc<Peers>) {
-    loop {
-        tokio::time::sleep(EXPIRY_INTERVAL).await;
-        if !peers.raft().group(GroupId::CONTROL).is_some_and(|group| group.is_leader()) {
-            continue;
-        }
-        let due: Vec<_> = peers.directory().read().due_expiries(now_ms()).take(EXPIRIES_MAX).collect();
-        for change in due {
-            if let Err(error) = peers.system_change(change).await {
-                tracing::debug!(%error, "the expiry of a disposable alias is postponed");
-            }
+/// Starts proposing the expiry of disposable aliases.
+pub fn expire_disposables(peers: &Arc<Peers>, jobs: &mut Jobs) {
+    jobs.add(Job::every("alias-expiry", EXPIRY_INTERVAL).on_control_leader(), peers, expire);
+}
+
+async fn expire(peers: Arc<Peers>) -> JobResult {
+    let mut result = Ok(Done);
+    let due: Vec<_> = peers.directory().read().due_expiries(now_ms()).take(EXPIRIES_MAX).collect();
+    for change in due {
+        if let Err(error) = peers.system_change(change).await {
+            result = Err(error.into());
         }
     }
+    result
 }
 
 fn to_wire(directory: &Directory, id: AliasId) -> Option<wire::DisposableAlias> {

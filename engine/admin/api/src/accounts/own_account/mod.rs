@@ -14,7 +14,7 @@ mod storage;
 
 pub(crate) use rules::parse_script;
 
-pub(crate) use disposables::expire_disposables;
+pub use disposables::expire_disposables;
 pub(crate) use scripts::checked_script;
 
 use crate::http::caller::Caller;

@@ -40,6 +40,8 @@ const STAGE: Label = ("stage", &[]);
 const GROUP: Label = ("group", &[]);
 const PEER: Label = ("peer", &[]);
 const CHANNEL: Label = ("channel", &[]);
+/// Prometheus reserves the label `job`.
+const JOB: Label = ("name", &[]);
 const COLUMN_FAMILY: Label = ("column_family", &[]);
 
 /// The metrics under the headings of the reference page.
@@ -52,6 +54,7 @@ pub(super) const SECTIONS: &[(&str, &[Metric])] = &[
     ("Cluster and Raft", CLUSTER),
     ("Storage", STORAGE),
     ("Backups", BACKUPS),
+    ("Background jobs", JOBS),
 ];
 
 pub(super) fn all() -> impl Iterator<Item = &'static Metric> {
@@ -625,5 +628,22 @@ const STORAGE: &[Metric] = &[
         "estafette_storage_scrub_errors_total",
         &[],
         "Steps of the scrub that failed to read, and will be retried.",
+    ),
+];
+
+const JOBS: &[Metric] = &[
+    counter("estafette_job_runs_total", &[JOB], "Runs of a job that have ended."),
+    counter("estafette_job_failures_total", &[JOB], "Runs that ended with an error or a panic."),
+    counter("estafette_job_panics_total", &[JOB], "Runs that ended with a panic, which is a bug."),
+    gauge("estafette_job_consecutive_failures", &[JOB], "Failed runs since the last successful one."),
+    gauge(
+        "estafette_job_last_run_timestamp_seconds",
+        &[JOB],
+        "The end of the last run; 0 if there was none.",
+    ),
+    gauge(
+        "estafette_job_last_error_timestamp_seconds",
+        &[JOB],
+        "The end of the last failed run; 0 if there was none.",
     ),
 ];

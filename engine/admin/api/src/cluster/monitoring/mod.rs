@@ -8,7 +8,7 @@
 //! - The resource usage of the process ([`process`]).
 //! - The durations of the filter's stages, which the filter accumulates itself.
 //!
-//! A scrape never waits for another node and never scans the store. Background tasks sample the
+//! A scrape never waits for another node and never scans the store. Background jobs sample the
 //! gauges that need a read from the store. Every metric is listed in the [`catalogue`].
 
 mod catalogue;
@@ -26,11 +26,11 @@ use axum::http::header;
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 use catalogue::Kind;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_spam_filter::Antispam;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::task::JoinSet;
 use utoipa_axum::router::OpenApiRouter;
 
 /// The interval at which gauges are sampled, and histogram samples are folded into their buckets.
@@ -94,17 +94,16 @@ fn register_counters() {
     }
 }
 
-/// Starts the tasks that sample gauges, and that bound the memory of histograms between scrapes.
-pub fn sample_metrics(services: &Arc<Services>, antispam: Arc<Antispam>, tasks: &mut JoinSet<()>) {
-    tasks.spawn(queue::sample(Arc::clone(&services.mail)));
-    let services = Arc::clone(services);
-    tasks.spawn(async move {
-        loop {
-            services.mail.record_metrics();
-            antispam.record_metrics();
-            recorder().run_upkeep();
-            tokio::time::sleep(SAMPLE_INTERVAL).await;
-        }
+/// Starts the jobs that sample gauges, and that bound the memory of histograms between scrapes.
+pub fn sample_metrics(services: &Arc<Services>, antispam: Arc<Antispam>, jobs: &mut Jobs) {
+    let job = Job::every("queue-metrics", SAMPLE_INTERVAL).at_once();
+    jobs.add_with_state(job, &services.mail, |mail, oldest| Box::pin(queue::sample(mail, oldest)));
+    let job = Job::every("metrics", SAMPLE_INTERVAL).at_once();
+    jobs.add(job, &(Arc::clone(&services.mail), antispam), |(mail, antispam)| async move {
+        mail.record_metrics();
+        antispam.record_metrics();
+        recorder().run_upkeep();
+        Ok(Done)
     });
 }
 

@@ -1,8 +1,9 @@
-//! The gauges for the state of the node, its disk and its Raft groups, read during a scrape.
+//! The metrics for the state of the node, its disk, its jobs and its Raft groups, read during a scrape.
 
 use crate::{Api, ClusterApi};
+use estafette_api_types::JobStatus;
 use estafette_raft::Status;
-use metrics::gauge;
+use metrics::{counter, gauge};
 
 /// Records the gauges in the current recorder. Blocks for one `statvfs` call.
 pub(super) fn record(api: &ClusterApi) {
@@ -33,6 +34,17 @@ pub(super) fn record(api: &ClusterApi) {
     for group in api.peers.raft().groups() {
         record_group(api, &api.peers.without_stale_leader(group.status()));
     }
+    api.peers.jobs().list().into_iter().for_each(record_job);
+}
+
+fn record_job(job: JobStatus) {
+    let (labels, seconds) = ([("name", job.name)], |ms: Option<u64>| ms.unwrap_or(0) as f64 / 1000.0);
+    counter!("estafette_job_runs_total", &labels).absolute(job.runs);
+    counter!("estafette_job_failures_total", &labels).absolute(job.failures);
+    counter!("estafette_job_panics_total", &labels).absolute(job.panics);
+    gauge!("estafette_job_consecutive_failures", &labels).set(job.consecutive_failures);
+    gauge!("estafette_job_last_run_timestamp_seconds", &labels).set(seconds(job.last_run_ms));
+    gauge!("estafette_job_last_error_timestamp_seconds", &labels).set(seconds(job.last_error_ms));
 }
 
 fn record_group(api: &Api, status: &Status) {

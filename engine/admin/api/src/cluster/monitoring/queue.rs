@@ -7,8 +7,8 @@
 //! the entry has left, and at most for about 1% of the time. Until then the reported age is an
 //! upper bound.
 
-use super::SAMPLE_INTERVAL;
 use estafette_mailstore::MailStore;
+use estafette_node::job::{Done, JobResult};
 use estafette_queue::{Counters, EntryId, Error, read};
 use estafette_storage::{Store, now_ms};
 use estafette_types::ShardId;
@@ -24,7 +24,7 @@ const SCAN_BACKOFF_FACTOR: u32 = 100;
 
 /// The result of a scan.
 #[derive(Clone, Copy)]
-struct Oldest {
+pub(super) struct Oldest {
     id: EntryId,
     created_ms: u64,
     next_scan: Instant,
@@ -32,27 +32,17 @@ struct Oldest {
 
 type OldestByShard = BTreeMap<ShardId, Oldest>;
 
-/// Updates the gauges until the task is aborted.
-pub(super) async fn sample(mail: Arc<MailStore>) {
-    let mut oldest = OldestByShard::new();
-    loop {
-        let (mail, previous) = (Arc::clone(&mail), oldest.clone());
-        match tokio::task::spawn_blocking(move || record(&mail, &previous)).await {
-            Ok(Ok(current)) => oldest = current,
-            Ok(Err(error)) => tracing::debug!(%error, "cannot sample the queue for metrics"),
-            Err(_) => return,
-        }
-        tokio::time::sleep(SAMPLE_INTERVAL).await;
-    }
+/// Updates the gauges.
+pub(super) async fn sample(mail: Arc<MailStore>, oldest: &mut OldestByShard) -> JobResult {
+    let previous = oldest.clone();
+    *oldest = tokio::task::spawn_blocking(move || record(&mail, &previous)).await??;
+    Ok(Done)
 }
 
 fn record(mail: &MailStore, previous: &OldestByShard) -> Result<OldestByShard, Error> {
     let (store, shards) = (mail.store(), mail.shards());
     let (mut total, mut oldest) = (Counters::default(), OldestByShard::new());
-    for shard in shards.all() {
-        if !shards.group(shard).is_ok_and(|group| group.status().is_leader) {
-            continue;
-        }
+    for shard in shards.led() {
         let counters = read::counters(store, shard)?;
         total.add_all(&counters);
         if counters.entries > 0 {

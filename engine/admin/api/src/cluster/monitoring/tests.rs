@@ -29,6 +29,7 @@ event. The gauges of the queue, the filter, the caches and the store are sampled
 | `peer` | The ID of another node. |
 | `channel` | The priority class of a connection between nodes. |
 | `column_family` | A RocksDB column family. |
+| `name` | A background job, as listed by `estafette job list`. |
 ";
 
 fn root() -> PathBuf {

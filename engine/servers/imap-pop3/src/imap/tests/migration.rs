@@ -4,8 +4,8 @@ use super::*;
 use estafette_controller::ClusterController;
 use estafette_directory::{Change, Migration, Reply};
 use estafette_mailbox::{AccountState, read};
+use estafette_node::job::Jobs;
 use std::time::Duration;
-use tokio::task::JoinSet;
 
 const SHARDS: [ShardId; 2] = [ShardId(1), ShardId(2)];
 const SOON: Duration = Duration::from_secs(20);
@@ -36,16 +36,17 @@ impl Fixture {
         self.node.change(change).await
     }
 
-    /// Runs the migration scheduler until the tasks are aborted.
-    fn start_migrations(&self) -> (Arc<ClusterController>, JoinSet<()>) {
+    /// Runs the migration scheduler until the jobs are aborted.
+    fn start_migrations(&self) -> (Arc<ClusterController>, Jobs) {
         let settings = estafette_controller::Settings {
             shards_per_node: 1,
             repair_bytes_per_second: 1 << 20,
             scrub_bytes_per_second: 0,
         };
-        let (cluster, mut tasks) = (ClusterController::new(settings, Arc::clone(&self.mail)), JoinSet::new());
-        cluster.start_migrations(&mut tasks);
-        (cluster, tasks)
+        let (cluster, mut jobs) =
+            (ClusterController::new(settings, Arc::clone(&self.mail)), self.mail.job_runner());
+        cluster.start_migrations(&mut jobs);
+        (cluster, jobs)
     }
 
     fn shard_of(&self, at: AccountRef) -> ShardId {

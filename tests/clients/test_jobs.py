@@ -1,0 +1,89 @@
+"""Tests that background jobs report their errors, survive panics and follow the leaders."""
+
+import contextlib
+import json
+import pathlib
+import shutil
+import signal
+import time
+
+import pytest
+
+from api import metrics
+from mail import wait_for
+from nodes import PROGRAM, STOP_SECONDS_MAX, Cluster, Node
+from test_relay import Relay, queued, send, settings
+
+
+def jobs(node):
+    return {job["name"]: job for job in json.loads(node.command("job", "list", "--json").stdout)}
+
+
+@contextlib.contextmanager
+def with_failpoints(node, actions):
+    """Runs a node with a failpoint action for each named job. Unlike `Node.stop`, it allows panics."""
+    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
+        pytest.skip("the program was built without failpoints")
+    node.environment = {"FAILPOINTS": ";".join(f"job::{name}={action}" for name, action in actions.items()),
+                        "RUST_BACKTRACE": "0"}
+    try:
+        yield node.start()
+        node.terminate()
+        assert node.process.wait(STOP_SECONDS_MAX) == 0, node.log()
+    finally:
+        if node.runs:
+            node.kill()
+
+
+def test_the_node_works_although_the_first_run_of_every_job_panics(tmp_path):
+    with contextlib.closing(Relay()) as relay:
+        node = Node(tmp_path, config=settings(relay.port), shards=1)
+        with with_failpoints(node, {}):
+            healthy = jobs(node)
+        assert [job for job in healthy.values() if job["failures"]] == []
+        frequent = [name for name, job in healthy.items() if 0 < (job["interval_ms"] or 0) <= 2000]
+        assert {"quorum-check", "shard-moves", "history-expiry"} <= set(frequent)
+
+        with with_failpoints(node, dict.fromkeys(healthy, "1*panic(planned)")):
+            send(node, ["far@elsewhere.test", node.accounts[1]["address"]])
+            wait_for(lambda: relay.messages and queued(node) == [], "the delivery by the restarted sender")
+            assert len(relay.messages) == 1
+            node.process.send_signal(signal.SIGHUP)
+            wait_for(lambda: "settings and certificates reloaded" in node.whole_log(), "the reload")
+
+            def have_recovered():
+                now = jobs(node)
+                return all((now[name]["panics"], now[name]["consecutive_failures"]) == (1, 0)
+                           for name in [*frequent, "search-index"])
+            wait_for(have_recovered, "a successful run after each panic")
+            sender = jobs(node)["queue-sender"]
+            assert (sender["state"], sender["last_error"]) == ("running", "panic: planned")
+            assert metrics(node)['estafette_job_panics_total{name="queue-sender"}'] == 1
+            assert any("job panicked" in line and "queue-sender" in line for line in node.whole_log().splitlines())
+
+
+def test_a_job_that_keeps_failing_is_shown_and_does_not_flood_the_log(tmp_path):
+    with with_failpoints(Node(tmp_path), {"disk-check": "return"}) as node:
+        def metric(name):
+            return metrics(node)[f'estafette_job_{name}{{name="disk-check"}}']
+        wait_for(lambda: metric("consecutive_failures") >= 3, "three failures")
+        assert metric("panics_total") == 0
+        for name in ("last_run_timestamp_seconds", "last_error_timestamp_seconds"):
+            assert abs(time.time() - metric(name)) < 30
+        row, = (line for line in node.command("job", "list").stdout.splitlines() if "disk-check" in line)
+        assert "failpoint" in row
+        assert node.whole_log().count("disk-check") == 1
+
+
+def test_a_job_follows_the_leader(tmp_path):
+    cluster = Cluster(tmp_path, nodes=3)
+
+    def only_runner():
+        active = [node for node in cluster.nodes if node.runs and jobs(node)["placement"]["state"] != "standby"]
+        return len(active) == 1 and active[0]
+    try:
+        cluster.start()
+        wait_for(only_runner, "one node that runs the job").kill()
+        wait_for(only_runner, "another node that runs the job")
+    finally:
+        cluster.stop()
