@@ -392,6 +392,12 @@ def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_pa
         (outside,) = [node for node in cluster.nodes if node.number not in members]
         client = Dav(outside, account)
         client.put(client.book + "a", large), client.put(client.book + "b", card("b"))
+        direct = Dav(next(node for node in cluster.nodes if node is not outside), account)
+        for method, body in [("HEAD", ""), ("GET", ""), ("PUT", "x" * 3_000_000)]:
+            proxied, expected = (one(method, client.book + "a", body) for one in (client, direct))
+            assert (proxied.status, proxied.text) == (expected.status, expected.text), method
+            for name in ["content-length", "content-type", "etag", "dav"]:
+                assert proxied.headers.get(name) == expected.headers.get(name), (method, name)
         since = client.sync(client.book)[1]
         assert client("DELETE", client.book + "b").status == 204
         second = next(name for name in groups if name.startswith("shard-") and name != first)

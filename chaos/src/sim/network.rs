@@ -6,7 +6,7 @@
 
 use crate::random::Random;
 use bytes::{Buf, Bytes};
-use estafette_node::{Handlers, Service};
+use estafette_node::{Handlers, Network as _, RAFT_PREFIX};
 use estafette_raft::{Call, Channel, Node, NodeId, Transport, TransportError};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -147,11 +147,11 @@ impl Network {
         tokio::time::sleep_until(arrival).await;
         let mut life = self.0.lock().nodes.get(&to)?.clone();
         let node = self.awake(to, &mut life).await?;
-        let answer = if request.first() == Some(&(Service::Raft as u8)) {
-            request.advance(1);
+        let answer = if request.starts_with(RAFT_PREFIX) {
+            request.advance(RAFT_PREFIX.len());
             node.serve(NodeId(from), request).await
         } else {
-            life.handlers.dispatch(NodeId(from), request).await
+            life.handlers.dispatch(NodeId(from), &request).await
         };
         self.awake(to, &mut life).await?;
         // Responses are ordered independently of the requests in the same direction.
@@ -177,7 +177,7 @@ pub(super) struct Endpoint {
 
 impl Transport for Endpoint {
     fn call(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
-        estafette_node::Network::call(self, to, Service::Raft, lane, request)
+        self.send(to, lane, std::iter::once(Bytes::from_static(RAFT_PREFIX)).chain(request).collect())
     }
 }
 
@@ -203,7 +203,7 @@ impl estafette_node::Network for Endpoint {
         &self.handlers
     }
 
-    fn call(&self, to: NodeId, service: Service, lane: Channel, mut request: Vec<Bytes>) -> Call {
+    fn send(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
         let (network, from, to) = (self.network.clone(), self.id, to.0);
         let (mut running, dead) = (self.running.clone(), self.dead.clone());
         let lane = match lane {
@@ -211,7 +211,6 @@ impl estafette_node::Network for Endpoint {
             Channel::Entries => 1,
             Channel::Bulk => 2,
         };
-        request.insert(0, Bytes::from(vec![service as u8]));
         let request: Bytes = request.concat().into();
         Box::pin(async move {
             if *dead.borrow() || running.wait_for(|running| *running).await.is_err() {

@@ -2,8 +2,8 @@
 
 use crate::TestNode;
 use estafette_mesh::{Authority, NodeKey, NodeName};
-use estafette_node::{Network, NodeIdentity, Service};
-use estafette_raft::{Channel, NodeId};
+use estafette_node::{Network, NodeIdentity};
+use estafette_raft::NodeId;
 use std::path::Path;
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub async fn connect_all(nodes: &[&TestNode]) {
             nodes.iter().flat_map(|node| addresses.iter().map(move |other| (node, other)))
         {
             while !node.peers.reaches(*other) {
-                let _ = node.network.call(*other, Service::Shutdown, Channel::Urgent, Vec::new()).await;
+                node.peers.format_of(*other).await;
             }
         }
     };

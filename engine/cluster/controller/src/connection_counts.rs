@@ -4,16 +4,11 @@
 //! has not been reported yet, addresses below a small share of the limit ([`SHARE`]), and all but
 //! [`ADDRESSES_MAX`] addresses per node. The counts of an unreachable or silent node are dropped,
 //! because its clients reconnect to the others.
-//!
-//! Wire format: a version byte, then a postcard list of addresses with their session counts.
 
-use bytes::Bytes;
-use estafette_mesh::BoxFuture;
 use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
-use estafette_node::{Peers, RequestHandler, Service};
+use estafette_node::{PeerCall, Peers};
 use estafette_raft::{Channel, NodeId};
 use estafette_reactor::ConnectionLimiter;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
@@ -21,18 +16,18 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const VERSION: u8 = 1;
+/// Gives a node the counts of the calling node.
+const REPORT: PeerCall<Counts, ()> = PeerCall::new("connection-counts", Channel::Entries, REPORT_INTERVAL);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a report is counted.
 const REPORT_LIFETIME: Duration = Duration::from_secs(5);
-const SEND_TIMEOUT: Duration = REPORT_INTERVAL;
 /// The most addresses in one report.
 const ADDRESSES_MAX: usize = 4096;
 /// The unreported sessions of all nodes add up to less than the limit divided by this.
 const SHARE: usize = 16;
 
 /// Client addresses and their session counts on one node.
-type Counts = Vec<(IpAddr, u32)>;
+type Counts = Vec<(IpAddr, usize)>;
 
 /// The last report of each node, and when it arrived.
 type LastReports = BTreeMap<NodeId, (Instant, Counts)>;
@@ -47,7 +42,9 @@ impl Reports {
     }
 
     fn insert(&self, from: NodeId, counts: Counts, now: Instant) {
-        self.0.lock().insert(from, (now, counts));
+        if counts.len() <= ADDRESSES_MAX {
+            self.0.lock().insert(from, (now, counts));
+        }
     }
 
     /// Passes the current sums to the limiter. The lock is held meanwhile, so that the latest sums
@@ -64,7 +61,7 @@ fn sum(received: &mut LastReports, now: Instant) -> HashMap<IpAddr, usize> {
     let mut all: HashMap<IpAddr, usize> = HashMap::new();
     for (address, sessions) in received.values().flat_map(|(_, counts)| counts) {
         let of_address = all.entry(*address).or_default();
-        *of_address = of_address.saturating_add(usize::try_from(*sessions).unwrap_or(usize::MAX));
+        *of_address = of_address.saturating_add(*sessions);
     }
     all
 }
@@ -85,7 +82,12 @@ impl ConnectionCounts {
     /// Starts sending the counts of `limiter`, and adds those of the other nodes to it.
     pub fn start(peers: Arc<Peers>, limiter: ConnectionLimiter, jobs: &mut Jobs) {
         let counts = Arc::new(ConnectionCounts { peers, limiter, reports: Reports::default() });
-        counts.peers.network().handlers().register(Service::ConnectionCounts, &counts);
+        counts.peers.serve(REPORT, &counts, |counts, from, report| {
+            let now = Instant::now();
+            counts.reports.insert(from, report, now);
+            counts.reports.update(&counts.limiter, now);
+            std::future::ready(())
+        });
         let job = Job::every("connection-counts", REPORT_INTERVAL).at_once();
         jobs.add_with_state(job, &counts, |counts, was_busy| Box::pin(broadcast(counts, was_busy)));
     }
@@ -105,40 +107,9 @@ async fn broadcast(counts: Arc<ConnectionCounts>, was_busy: &mut bool) -> JobRes
         return Ok(Done);
     }
     *was_busy = !busiest.is_empty();
-    let counts = encode(busiest);
-    let send =
-        |node| peers.network().call(node, Service::ConnectionCounts, Channel::Entries, vec![counts.clone()]);
-    let received = others.iter().map(|node| tokio::time::timeout(SEND_TIMEOUT, send(*node)));
     // A lost report is replaced by the next one.
-    join_all(received).await;
+    peers.call_all(REPORT, others, &busiest).await;
     Ok(Pause(REPORT_INTERVAL.saturating_sub(began.elapsed())))
-}
-
-impl RequestHandler for ConnectionCounts {
-    fn handle(self: Arc<Self>, from: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        match decode(&request) {
-            Some(counts) => {
-                let now = Instant::now();
-                self.reports.insert(from, counts, now);
-                self.reports.update(&self.limiter, now);
-            }
-            None => tracing::debug!(%from, "invalid connection count report"),
-        }
-        Box::pin(async { Bytes::new() })
-    }
-}
-
-fn encode(busiest: Vec<(IpAddr, usize)>) -> Bytes {
-    let sessions = |count| u32::try_from(count).unwrap_or(u32::MAX);
-    let counts: Counts = busiest.into_iter().map(|(address, count)| (address, sessions(count))).collect();
-    // Encoding into memory cannot fail, and the receiver would ignore an empty report.
-    postcard::to_extend(&counts, vec![VERSION]).unwrap_or_default().into()
-}
-
-fn decode(report: &[u8]) -> Option<Counts> {
-    let (version, rest) = report.split_first()?;
-    let counts: Counts = postcard::from_bytes(rest).ok()?;
-    (*version == VERSION && counts.len() <= ADDRESSES_MAX).then_some(counts)
 }
 
 #[cfg(test)]
@@ -180,12 +151,9 @@ mod tests {
     }
 
     #[test]
-    fn reports_round_trip() {
-        let report = encode(vec![(ONE, 300), ("2001:db8::".parse().unwrap(), 1)]);
-        assert_eq!(&report[..9], [1, 2, 0, 192, 0, 2, 1, 0xac, 2]);
-        assert_eq!(decode(&report).unwrap(), [(ONE, 300), ("2001:db8::".parse().unwrap(), 1)]);
-        assert_eq!(decode(&encode(Vec::new())).unwrap(), []);
-        assert!(decode(&[]).is_none() && decode(&[2, 0]).is_none() && decode(&report[..8]).is_none());
-        assert!(decode(&encode(vec![(ONE, 1); ADDRESSES_MAX + 1])).is_none());
+    fn an_oversized_report_is_ignored() {
+        let (reports, now) = (Reports::default(), Instant::now());
+        reports.insert(NodeId(2), vec![(ONE, 1); ADDRESSES_MAX + 1], now);
+        assert!(at(&reports, now).is_empty());
     }
 }

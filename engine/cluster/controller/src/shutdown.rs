@@ -3,81 +3,59 @@
 //!
 //! A node that stops while all others keep running leaves almost at once. If some are stopping or
 //! unreachable, it waits longer for the rest, which may get their signal a moment later.
-//!
-//! Wire format: the request is empty, and the response is one [`Stage`] byte.
 
-use bytes::Bytes;
-use estafette_mesh::BoxFuture;
-use estafette_node::{Peers, RequestHandler, Service};
-use estafette_raft::{Channel, NodeId, TransportError};
+use estafette_node::{CallError, PeerCall, Peers};
+use estafette_raft::{Channel, NodeId};
+use estafette_record::{Decode, Encode};
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
-use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Asks how far the shutdown of a node is.
+const STAGE: PeerCall<(), Stage> = PeerCall::new("shutdown-stage", Channel::Urgent, Duration::from_secs(1));
 /// How long all other nodes must be seen running. They may get their signal a moment later.
 const ALL_RUNNING_GRACE: Duration = Duration::from_millis(300);
 /// The same when some nodes are stopping or unreachable, so that the quorum depends on this node.
 const SOME_RUNNING_GRACE: Duration = Duration::from_secs(2);
 
 /// The progress of a node's shutdown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
 enum Stage {
-    Running = 0,
+    #[n(0)] Running,
     /// The node is draining sessions or waiting for replies from remote servers.
-    Draining = 1,
+    #[n(1)] Draining,
     /// The node has drained.
-    Drained = 2,
-}
-
-/// The [`Stage`] of this node.
-#[derive(Default)]
-struct LocalStage(AtomicU8);
-
-impl LocalStage {
-    fn set(&self, stage: Stage) {
-        self.0.store(stage as u8, Ordering::Relaxed);
-    }
-
-    fn answer(&self) -> Bytes {
-        vec![self.0.load(Ordering::Relaxed)].into()
-    }
+    #[n(2)] Drained,
 }
 
 /// Coordinates this node's shutdown with the nodes that stop at the same time.
 pub struct Shutdown {
     peers: Arc<Peers>,
-    local: LocalStage,
-}
-
-impl RequestHandler for Shutdown {
-    fn handle(self: Arc<Self>, _: NodeId, _: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(std::future::ready(self.local.answer()))
-    }
+    stage: Mutex<Stage>,
 }
 
 impl Shutdown {
     /// Starts reporting this node's stage to the others.
     pub fn new(peers: Arc<Peers>) -> Arc<Shutdown> {
-        let shutdown = Arc::new(Shutdown { peers, local: LocalStage::default() });
-        shutdown.peers.network().handlers().register(Service::Shutdown, &shutdown);
+        let shutdown = Arc::new(Shutdown { peers, stage: Mutex::new(Stage::Running) });
+        shutdown.peers.serve(STAGE, &shutdown, |shutdown, _, ()| async move { *shutdown.stage.lock() });
         shutdown
     }
 
     /// Reports that this node is draining, so that other stopping nodes wait for it.
     pub fn begin(&self) {
-        self.local.set(Stage::Draining);
+        *self.stage.lock() = Stage::Draining;
     }
 
     /// Reports that this node has drained, and waits until no other node is draining, for at most
     /// `longest`.
     pub async fn wait_for_others(&self, longest: Duration) {
-        self.local.set(Stage::Drained);
+        *self.stage.lock() = Stage::Drained;
         if timeout(longest, self.until_none_is_draining()).await.is_err() {
             tracing::warn!("coordinated shutdown timed out; other nodes are still draining");
         }
@@ -108,21 +86,18 @@ impl Shutdown {
         if !self.peers.reaches(node) {
             return None;
         }
-        let call = self.peers.network().call(node, Service::Shutdown, Channel::Urgent, Vec::new());
-        parse_stage(timeout(RESPONSE_TIMEOUT, call).await)
+        assumed_stage(self.peers.call(STAGE, node, &()).await)
     }
 }
 
 /// A connected node that does not respond in time counts as draining. An unknown response counts as
 /// running.
-fn parse_stage(answer: Result<Result<Bytes, TransportError>, Elapsed>) -> Option<Stage> {
-    match answer {
-        Err(_) => Some(Stage::Draining),
-        Ok(Err(_)) => None,
-        Ok(Ok(answer)) => {
-            let said = [Stage::Draining, Stage::Drained].into_iter().find(|stage| *answer == [*stage as u8]);
-            Some(said.unwrap_or(Stage::Running))
-        }
+fn assumed_stage(response: Result<Stage, CallError>) -> Option<Stage> {
+    match response {
+        Ok(stage) => Some(stage),
+        Err(CallError::TimedOut) => Some(Stage::Draining),
+        Err(CallError::Unsupported) => Some(Stage::Running),
+        Err(CallError::Transport(_)) => None,
     }
 }
 
@@ -157,17 +132,11 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn responses_are_parsed() {
-        let local = LocalStage::default();
-        assert_eq!(parse_stage(Ok(Ok(local.answer()))), Some(Stage::Running));
-        for stage in [Stage::Draining, Stage::Drained] {
-            local.set(stage);
-            assert_eq!(parse_stage(Ok(Ok(local.answer()))), Some(stage));
-        }
-        assert_eq!(parse_stage(Ok(Ok(Bytes::new()))), Some(Stage::Running), "an earlier version");
-        assert_eq!(parse_stage(Ok(Err(TransportError::NoResponse))), None);
-        let silent = timeout(Duration::ZERO, std::future::pending()).await;
-        assert_eq!(parse_stage(silent), Some(Stage::Draining));
+    #[test]
+    fn a_stage_is_assumed_for_a_node_that_names_none() {
+        assert_eq!(assumed_stage(Ok(Stage::Drained)), Some(Stage::Drained));
+        assert_eq!(assumed_stage(Err(CallError::Unsupported)), Some(Stage::Running), "it is starting");
+        assert_eq!(assumed_stage(Err(estafette_raft::TransportError::NoResponse.into())), None);
+        assert_eq!(assumed_stage(Err(CallError::TimedOut)), Some(Stage::Draining));
     }
 }

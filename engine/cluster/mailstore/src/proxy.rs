@@ -6,7 +6,7 @@ use crate::{Location, MailStore};
 use bytes::Bytes;
 use estafette_mailbox::AccountRef;
 use estafette_mesh::Stream;
-use estafette_node::StreamService;
+use estafette_node::StreamHead;
 use estafette_types::AccountId;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -22,18 +22,17 @@ impl MailStore {
     #[crate::boxed]
     pub async fn open_proxy(
         &self,
-        service: StreamService,
+        head: StreamHead,
         listener: &'static str,
         at: AccountRef,
-        head: &[u8],
     ) -> Option<(Bytes, Stream)> {
         let deadline = Instant::now() + PROXY_TIMEOUT;
-        let mut opened = self.try_replicas(service, at, head, deadline).await;
+        let mut opened = self.try_replicas(at, &head, deadline).await;
         if opened.is_none() {
             // The local directory may not know yet that the account has moved.
             let _ = timeout_at(deadline, self.peers.directory_barrier()).await;
             if let Some(now) = self.remote_location(at).filter(|now| now.shard != at.shard) {
-                opened = self.try_replicas(service, now, head, deadline).await;
+                opened = self.try_replicas(now, &head, deadline).await;
             }
         }
         let outcome = if opened.is_some() { "success" } else { "failure" };
@@ -47,9 +46,8 @@ impl MailStore {
 
     async fn try_replicas(
         &self,
-        service: StreamService,
         at: AccountRef,
-        head: &[u8],
+        head: &StreamHead,
         deadline: Instant,
     ) -> Option<(Bytes, Stream)> {
         for node in self.peers.replicas_of(at.shard) {
@@ -57,7 +55,7 @@ impl MailStore {
             if within.is_zero() {
                 return None;
             }
-            match timeout(within, self.peers.network().open_stream(node, service, head)).await {
+            match timeout(within, self.peers.network().open_stream(node, head.clone())).await {
                 Ok(Ok(opened)) => {
                     tracing::debug!(%node, shard = %at.shard, "session proxied");
                     return Some(opened);

@@ -1,52 +1,51 @@
 //! Read-only queries on any shard: from the local rows if possible, otherwise by RPC to a replica.
 //!
-//! Each query concerns one shard. The wire format is a version byte followed by postcard. Writes go
-//! through the shard's Raft group instead, and sessions use the session proxy.
+//! Each query concerns one shard. Writes go through the shard's Raft group instead, and sessions use the
+//! session proxy.
 
 use crate::{Error, MailStore, quarantine};
-use bytes::Bytes;
 use estafette_mailbox::read::{self as mailboxes, Listed};
 use estafette_mailbox::{AccountRef, Lookup, MailboxName, SignInHistory};
-use estafette_mesh::BoxFuture;
-use estafette_node::{RequestHandler, Service};
+use estafette_node::PeerCall;
 use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
 use estafette_raft::{Channel, NodeId};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, MailboxId, ShardId};
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-const VERSION: u8 = 1;
-/// The timeout for one node's response.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Runs a query on a replica. The response is `None` if the node lacks the shard or cannot read it now.
+pub(crate) const QUERY: PeerCall<Request, Option<Response>> =
+    PeerCall::new("shard-query", Channel::Entries, Duration::from_secs(3));
 /// The maximum number of accounts per query.
 const ACCOUNTS_MAX: usize = 4096;
 
 /// A mailbox as administrators see it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MailboxInfo {
     /// The full name, with `/` between levels.
-    pub name: String,
+    #[n(0)] pub name: String,
     /// Its special-use attribute, such as `\Junk` (RFC 6154).
-    pub special_use: Option<String>,
+    #[n(1)] pub special_use: Option<String>,
     /// Whether the name is subscribed.
-    pub subscribed: bool,
+    #[n(2)] pub subscribed: bool,
     /// False for a name that only has children.
-    pub selectable: bool,
+    #[n(3)] pub selectable: bool,
     /// The number of messages.
-    pub messages: u64,
+    #[n(4)] pub messages: u64,
     /// The number of messages without `\Seen`.
-    pub unseen: u64,
+    #[n(5)] pub unseen: u64,
     /// The total size of the messages.
-    pub bytes: u64,
+    #[n(6)] pub bytes: u64,
     /// `None` if it is not selectable.
-    pub uid_validity: Option<u32>,
+    #[n(7)] pub uid_validity: Option<u32>,
     /// `None` if it is not selectable.
-    pub uid_next: Option<u32>,
+    #[n(8)] pub uid_next: Option<u32>,
     /// `None` if it is not selectable.
-    pub highest_modseq: Option<u64>,
+    #[n(9)] pub highest_modseq: Option<u64>,
 }
 
 impl From<Listed> for MailboxInfo {
@@ -71,74 +70,71 @@ impl From<Listed> for MailboxInfo {
 pub type Usage = (u64, u64);
 
 /// The storage use and the latest use of an account. Times are in ms since 1970.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AccountActivity {
     /// The total size of its messages, in bytes.
-    pub bytes: u64,
+    #[n(0)] pub bytes: u64,
     /// The number of its messages.
-    pub messages: u64,
+    #[n(1)] pub messages: u64,
     /// The time of its last successful sign-in.
-    pub last_sign_in_ms: Option<u64>,
+    #[n(2)] pub last_sign_in_ms: Option<u64>,
     /// The time when it last received mail.
-    pub last_received_ms: Option<u64>,
+    #[n(3)] pub last_received_ms: Option<u64>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
+#[cbor(flat)]
 enum Query {
     /// The usage of each account.
-    Usage(Vec<AccountId>),
+    #[n(0)] Usage(#[n(0)] Vec<AccountId>),
     /// The mailboxes of an account, after a read barrier.
-    Mailboxes(AccountId),
-    QueueCount,
-    QueuePage {
-        after: Option<EntryId>,
-        limit: u32,
-    },
-    QueueEntry(EntryId),
-    QueueSelect {
-        filter: Filter,
-        after: Option<EntryId>,
-        limit: usize,
-    },
-    QueueTranscripts(EntryId),
-    MessageLog(estafette_message_log::Query),
-    SignIns(AccountId),
-    Quarantine(quarantine::Query),
-    Activity(Vec<AccountId>),
-    Tickets(estafette_tickets::Query),
-    QueueList(estafette_queue::Listing),
+    #[n(1)] Mailboxes(#[n(0)] AccountId),
+    #[n(2)] QueueCount,
+    #[n(3)] QueuePage { #[n(0)] after: Option<EntryId>, #[n(1)] limit: u32 },
+    #[n(4)] QueueEntry(#[n(0)] EntryId),
+    #[n(5)] QueueSelect { #[n(0)] filter: Filter, #[n(1)] after: Option<EntryId>, #[n(2)] limit: usize },
+    #[n(6)] QueueTranscripts(#[n(0)] EntryId),
+    #[n(7)] MessageLog(#[n(0)] estafette_message_log::Query),
+    #[n(8)] SignIns(#[n(0)] AccountId),
+    #[n(9)] Quarantine(#[n(0)] quarantine::Query),
+    #[n(10)] Activity(#[n(0)] Vec<AccountId>),
+    #[n(11)] Tickets(#[n(0)] estafette_tickets::Query),
+    #[n(12)] QueueList(#[n(0)] estafette_queue::Listing),
     /// The questions of a Sieve script, after a read barrier.
-    Lookups(AccountId, Vec<Lookup>),
+    #[n(13)] Lookups(#[n(0)] AccountId, #[n(1)] Vec<Lookup>),
     /// The IDs and names of an account's mailboxes, after a read barrier.
-    Names(AccountId),
+    #[n(14)] Names(#[n(0)] AccountId),
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Request {
-    shard: ShardId,
-    query: Query,
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
+pub(crate) struct Request {
+    #[n(0)] shard: ShardId,
+    #[n(1)] query: Query,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-enum Response {
-    Usage(Vec<Usage>),
-    Mailboxes(Vec<MailboxInfo>, Usage),
-    QueueCount(Counters),
-    QueuePage(Vec<EntryInfo>),
-    QueueEntry(Option<EntryInfo>),
-    /// The node lacks the shard or cannot read it now.
-    Unavailable,
-    QueueSelect(Selection),
-    QueueTranscripts(Vec<Transcript>),
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
+#[cbor(flat)]
+pub(crate) enum Response {
+    #[n(0)] Usage(#[n(0)] Vec<Usage>),
+    #[n(1)] Mailboxes(#[n(0)] Vec<MailboxInfo>, #[n(1)] Usage),
+    #[n(2)] QueueCount(#[n(0)] Counters),
+    #[n(3)] QueuePage(#[n(0)] Vec<EntryInfo>),
+    #[n(4)] QueueEntry(#[n(0)] Option<EntryInfo>),
+    #[n(5)] QueueSelect(#[n(0)] Selection),
+    #[n(6)] QueueTranscripts(#[n(0)] Vec<Transcript>),
     /// The answer, and whether the rows were known to be current.
-    MessageLog(estafette_message_log::Answer, bool),
-    SignIns(SignInHistory),
-    Quarantine(quarantine::Answer),
-    Activity(Vec<AccountActivity>),
-    Tickets(estafette_tickets::Answer),
-    QueueList(estafette_queue::Listed),
-    Lookups(Vec<Option<String>>),
-    Names(Vec<(MailboxId, MailboxName)>),
+    #[n(7)] MessageLog(#[n(0)] estafette_message_log::Answer, #[n(1)] bool),
+    #[n(8)] SignIns(#[n(0)] SignInHistory),
+    #[n(9)] Quarantine(#[n(0)] quarantine::Answer),
+    #[n(10)] Activity(#[n(0)] Vec<AccountActivity>),
+    #[n(11)] Tickets(#[n(0)] estafette_tickets::Answer),
+    #[n(12)] QueueList(#[n(0)] estafette_queue::Listed),
+    #[n(13)] Lookups(#[n(0)] Vec<Option<String>>),
+    #[n(14)] Names(#[n(0)] Vec<(MailboxId, MailboxName)>),
 }
 
 impl MailStore {
@@ -375,17 +371,7 @@ impl MailStore {
 
     /// Returns the response of the first other replica that can answer.
     async fn query_other_replicas(&self, request: &Request) -> Option<Response> {
-        let encoded = encode(request);
-        for node in self.peers.replicas_of(request.shard) {
-            let reply =
-                self.peers.network().call(node, Service::ShardQuery, Channel::Entries, vec![encoded.clone()]);
-            let reply = tokio::time::timeout(RESPONSE_TIMEOUT, reply).await.ok().and_then(Result::ok);
-            match reply.as_deref().and_then(decode) {
-                Some(Response::Unavailable) | None => {}
-                response => return response,
-            }
-        }
-        None
+        self.peers.call_any(QUERY, self.peers.replicas_of(request.shard), request).await
     }
 
     /// Runs a query on the local rows.
@@ -397,7 +383,7 @@ impl MailStore {
         if let Query::Mailboxes(account) | Query::Lookups(account, _) | Query::Names(account) = query {
             let at = self.read_barrier(AccountRef { shard, account }).await?;
             if at.shard != shard {
-                return Ok(Response::Unavailable);
+                return Err(Error::NoShard(shard));
             }
         }
         let view = self.store.view();
@@ -454,7 +440,7 @@ impl MailStore {
             })
         };
         // The task fails only by a panic, which has been logged.
-        match tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Unavailable))? {
+        match tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::NoShard(shard)))? {
             Response::Quarantine(answer) => self.complete_quarantine(answer).await.map(Response::Quarantine),
             response => Ok(response),
         }
@@ -480,46 +466,31 @@ fn activity(rows: &impl estafette_storage::Read, at: AccountRef) -> Result<Accou
     })
 }
 
-impl RequestHandler for MailStore {
-    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move { serve(&self, &request).await })
-    }
-}
-
 /// Serves the query of another node.
-async fn serve(mail: &MailStore, request: &[u8]) -> Bytes {
-    let request: Option<Request> = decode(request);
-    let response = match request.filter(|request| mail.shards.is_local(request.shard)) {
-        Some(request) => mail.respond(request).await.unwrap_or_else(|error| {
-            tracing::warn!(%error, "remote query failed");
-            Response::Unavailable
-        }),
-        None => Response::Unavailable,
-    };
-    encode(&response)
-}
-
-fn encode<T: Serialize>(value: &T) -> Bytes {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(value, vec![VERSION]).unwrap_or_default().into()
-}
-
-fn decode<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Option<T> {
-    let (version, rest) = bytes.split_first()?;
-    postcard::from_bytes(rest).ok().filter(|_| *version == VERSION)
+pub(crate) async fn serve(mail: Arc<MailStore>, _: NodeId, request: Request) -> Option<Response> {
+    if !mail.shards.is_local(request.shard) {
+        return None;
+    }
+    match mail.respond(request).await {
+        // The account or the replica has just moved.
+        Err(Error::NoShard(_)) => None,
+        result => result.inspect_err(|error| tracing::warn!(%error, "remote query failed")).ok(),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use estafette_record::{decode, encode};
 
     #[test]
     fn queries_round_trip() {
         let request = Request { shard: ShardId(7), query: Query::Usage(vec![AccountId(1), AccountId(900)]) };
         let bytes = encode(&request);
-        assert_eq!(&bytes[..], [1, 7, 0, 2, 1, 0x84, 7]);
+        assert_eq!(bytes, [0x82, 7, 0x82, 0, 0x82, 1, 0x19, 3, 0x84]);
         let read: Request = decode(&bytes).unwrap();
         assert!(matches!(read.query, Query::Usage(accounts) if accounts == [AccountId(1), AccountId(900)]));
-        assert!(decode::<Request>(&[]).is_none() && decode::<Request>(&[2, 7, 0, 0]).is_none());
+        let missing = encode(&Some(Response::QueueEntry(None)));
+        assert!(matches!(decode(&missing), Ok(Some(Response::QueueEntry(None)))));
     }
 }

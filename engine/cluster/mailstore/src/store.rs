@@ -7,7 +7,7 @@ use estafette_mailbox::{
     AccountRef, Action, DeliveryId, FlagChange, Flags, Imported, Keyword, MailboxName, MailboxRef, Maildrops,
     NewMessage, Response, Structures, UidMaps, Watchers, read,
 };
-use estafette_node::{Peers, Service};
+use estafette_node::Peers;
 use estafette_queue::Wakeup;
 use estafette_raft::{NewBlob, Timeouts};
 use estafette_storage::{Health, Store};
@@ -100,7 +100,7 @@ impl MailStore {
             wakeup: Arc::default(),
             feedback: OnceLock::new(),
         });
-        mail.peers.network().handlers().register(Service::ShardQuery, &mail);
+        mail.peers.serve(crate::remote_query::QUERY, &mail, crate::remote_query::serve);
         mail.directory().observe(Arc::clone(&mail.directory_signal) as _);
         mail
     }

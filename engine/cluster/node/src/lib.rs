@@ -1,7 +1,7 @@
 //! A node's view of its cluster: identity, transport, quorum state and the replicated directory.
 //!
 //! [`Peers`] is the handle that services use to change the directory, to read it linearizably and to
-//! call other nodes. It runs no placement or repair; the `cluster` crate does that.
+//! call other nodes ([`PeerCall`]). It runs no placement or repair; the controller does that.
 //!
 //! A standalone node is a cluster of one. It has the id [`FIRST_NODE`] and no peers.
 //!
@@ -15,6 +15,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod call;
 mod error;
 mod format;
 mod identity;
@@ -24,25 +25,27 @@ mod quorum;
 mod settings;
 mod transport;
 
+pub use call::{AsJson, CallError, PeerCall, PeerStream, StreamHead, StreamTask};
 pub use error::Error;
+pub use estafette_raft::{Channel, NodeId};
 pub use identity::{
     CERTIFICATE_LIFE, NodeIdentity, begin_recovery, end_recovery, is_recovering, mark_removed, may_start,
     was_removed,
 };
-pub use network::{Handlers, JoinHandler, Network, RequestHandler, Service, StreamHandler, StreamService};
+pub use network::{Handlers, JoinHandler, Network, RAFT_PREFIX};
 pub use settings::Settings;
 pub use transport::MeshNetwork;
 
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
-use estafette_directory::{Actor, Change, Command, Origin, Reply, View};
-use estafette_mesh::BoxFuture;
-use estafette_raft::{Channel, GroupClient, GroupId, Node as RaftNode, NodeId, Proposal, Retry, Status};
+use estafette_directory::{Actor, Change, Command, FORMAT_FIRST, Origin, Reply, View};
+use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Status};
 use estafette_types::ShardId;
 use futures_util::future::join_all;
 use job::{Done, Job, JobResult, Jobs};
 use parking_lot::RwLock;
-use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -50,6 +53,9 @@ use tokio::time::Instant;
 /// The id of a standalone node, and of the node that initializes a cluster.
 pub const FIRST_NODE: NodeId = NodeId(1);
 
+/// Asks a node to catch up with the committed directory.
+const CATCH_UP: PeerCall<(), ()> =
+    PeerCall::new("directory-barrier", Channel::Entries, Duration::from_secs(5));
 /// How long a directory change waits for each other node to apply it.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(250);
 /// The interval between attempts to connect to unreachable nodes.
@@ -69,7 +75,8 @@ pub struct Peers {
     without_quorum: RwLock<BTreeMap<GroupId, Instant>>,
     /// The setting `cluster.read_only_without_quorum`.
     stale_reads_for: OnceLock<Duration>,
-    format: Arc<format::OfferedFormat>,
+    /// The highest cluster format that this node offers. It is the first until the settings are applied.
+    format: AtomicU32,
     /// Round-robin counter for [`Peers::replicas_of`].
     next_replica: AtomicUsize,
     jobs: job::Registry,
@@ -84,8 +91,8 @@ impl Peers {
         directory: View,
     ) -> Arc<Peers> {
         let (quorum_lost, next_replica) = (AtomicBool::new(false), AtomicUsize::new(0));
-        let (stale_reads_for, format) = (OnceLock::new(), format::OfferedFormat::new());
-        Arc::new(Peers {
+        let (stale_reads_for, format) = (OnceLock::new(), AtomicU32::new(FORMAT_FIRST));
+        let peers = Arc::new(Peers {
             network,
             raft,
             control,
@@ -96,19 +103,25 @@ impl Peers {
             format,
             next_replica,
             jobs: job::Registry::default(),
-        })
+        });
+        // The caller does not wait for a node that cannot catch up.
+        peers.serve(CATCH_UP, &peers, |peers, _, ()| async move { drop(peers.directory_barrier().await) });
+        peers.serve(
+            format::FORMAT,
+            &peers,
+            |peers, _, ()| async move { peers.format.load(Ordering::Relaxed) },
+        );
+        peers
     }
 
     /// Applies the settings that concern formats and quorum loss. Call it once, before [`Peers::start`].
     pub fn configure(&self, settings: &Settings) {
         let _ = self.stale_reads_for.set(settings.read_only_without_quorum.get());
-        self.format.limit(settings.max_format);
+        self.limit_format(settings.max_format);
     }
 
-    /// Starts the quorum monitor and the reconnection loop, and serves directory barriers.
+    /// Starts the quorum monitor and the reconnection loop.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
-        self.network.handlers().register(Service::DirectoryBarrier, self);
-        self.network.handlers().register(Service::Format, &self.format);
         jobs.add(Job::every("peer-reconnect", RECONNECT_INTERVAL), self, Peers::reconnect);
         jobs.add(Job::every("directory-trim", TRIM_INTERVAL), &self.directory, |directory| async move {
             directory.trim();
@@ -157,6 +170,13 @@ impl Peers {
         node == self.id() || self.network.is_connected(node)
     }
 
+    /// This node and all others that the directory lists, connected or not, in ascending order.
+    pub fn members(&self) -> Vec<NodeId> {
+        let mut members = BTreeSet::from([self.id()]);
+        members.extend(self.directory.read().nodes().map(|node| node.id));
+        members.into_iter().collect()
+    }
+
     /// The other nodes that are connected.
     pub fn connected(&self) -> Vec<NodeId> {
         self.network.nodes().into_iter().filter(|node| self.reaches(*node)).collect()
@@ -177,6 +197,7 @@ impl Peers {
     /// # Errors
     /// [`Error::Refused`] if the change is invalid or not permitted. [`Error::Raft`] if it was not
     /// committed, or its outcome is unknown.
+    #[crate::boxed]
     pub async fn change(&self, actor: Actor, origin: Origin, change: Change) -> Result<Reply, Error> {
         let by_person = actor != Actor::System;
         let command = Command { actor, origin, change };
@@ -186,10 +207,7 @@ impl Peers {
         let response = self.control.propose(proposal, Retry::NotIdempotent).await?;
         let reply = Reply::decode_applied(&response)??;
         if by_person {
-            let catch_up =
-                |node| self.network.call(node, Service::DirectoryBarrier, Channel::Entries, Vec::new());
-            let nodes = self.connected().into_iter();
-            join_all(nodes.map(|node| tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(node)))).await;
+            let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, self.propagate_directory()).await;
         }
         Ok(reply)
     }
@@ -198,6 +216,7 @@ impl Peers {
     ///
     /// # Errors
     /// As [`Peers::change`].
+    #[crate::boxed]
     pub async fn system_change(&self, change: Change) -> Result<Reply, Error> {
         self.change(Actor::System, Origin::Internal, change).await
     }
@@ -206,9 +225,17 @@ impl Peers {
     ///
     /// # Errors
     /// [`estafette_raft::Error::Unavailable`] if there is no quorum or no leader in time.
+    #[crate::boxed]
     pub async fn directory_barrier(&self) -> Result<(), estafette_raft::Error> {
         self.require_quorum()?;
         self.control.read_barrier().await
+    }
+
+    /// Waits, for some seconds at most, until the connected nodes have applied every committed change of
+    /// the directory.
+    #[crate::boxed]
+    pub async fn propagate_directory(&self) {
+        self.call_all(CATCH_UP, self.connected(), &()).await;
     }
 
     /// Gives the network the nodes that the directory lists.
@@ -222,6 +249,7 @@ impl Peers {
     }
 
     /// The status of a group as its leader reports it; `None` if no leader can be found.
+    #[crate::boxed]
     pub async fn leader_status(&self, group: GroupId) -> Option<Status> {
         if let Some(local) = self.raft.group(group)
             && let Ok(status) = local.leader_status().await
@@ -258,15 +286,5 @@ impl Peers {
         let unreachable = self.network.nodes().into_iter().filter(|node| !self.reaches(*node));
         join_all(unreachable.map(|node| self.raft.has_all_blobs(node))).await;
         Ok(Done)
-    }
-}
-
-impl RequestHandler for Peers {
-    fn handle(self: Arc<Self>, _: NodeId, _: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move {
-            // The caller does not wait for a node that cannot catch up.
-            let _ = self.directory_barrier().await;
-            Bytes::new()
-        })
     }
 }

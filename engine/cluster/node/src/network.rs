@@ -1,68 +1,54 @@
 //! The interface to the other nodes, and the registry that dispatches their requests.
 //!
 //! The program implements [`Network`] over the mesh ([`crate::MeshNetwork`]); the simulator implements
-//! it in memory. Every request and stream begins with one byte that names its service.
+//! it in memory. A request, or the head of a stream, is a name, a zero byte and a record. Raft has the
+//! empty name and its own encoding, which passes blobs on without copying them.
 //!
-//! The registry holds handlers weakly, because most handlers hold the network. A request for a
-//! service that is not registered yet, or no longer, gets an empty response.
+//! Handlers hold their owners weakly, because most owners hold the network. A request whose handler is
+//! not registered yet, or no longer, gets an empty response.
 
-use crate::Error;
-use bytes::{Buf, Bytes};
+use crate::{Error, StreamHead};
+use bytes::Bytes;
 use estafette_mesh::{AcceptedStream, BoxFuture, PeerStatus, Stream};
 use estafette_raft::{Call, Channel, NodeId};
+use estafette_record::Record;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::panic::Location;
 use std::sync::{Arc, OnceLock, Weak};
 
-/// The first byte of a request. The values are part of the wire format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Service {
-    /// Raft messages, forwarded proposals and blob transfers.
-    Raft = 1,
-    /// Reads of a shard that the calling node does not hold.
-    ShardQuery = 2,
-    /// Sessions per client address, for the cluster-wide connection limit.
-    ConnectionCounts = 3,
-    /// Whether the node is shutting down and still draining.
-    Shutdown = 4,
-    /// A request to catch up with the committed directory.
-    DirectoryBarrier = 5,
-    /// A request to list or end the authenticated sessions of the node.
-    Sessions = 6,
-    /// One read of another account's shared mailboxes.
-    SharedMailbox = 7,
-    /// The highest cluster format that the node offers.
-    Format = 8,
-    /// The recipients that got a message although its sender was told to retry.
-    PartialDelivery = 9,
-    /// Outgoing connections, message rates and slow-downs, for the limits of destinations.
-    Shaping = 10,
-    /// A request to store the counts for DMARC and TLS reports, or to send those reports.
-    Reports = 12,
-    /// The version, disk and recent load of the node.
-    Activity = 20,
-    /// A request for the key that encrypts the password of an IMAP import.
-    ImportKey = 31,
-    /// The rows of a shard for a backup, and the backup jobs of the node.
-    Backup = 21,
-}
+/// The byte that follows the name in a message.
+const END_OF_NAME: u8 = 0;
+/// The beginning of Raft messages, forwarded proposals and blob transfers.
+pub const RAFT_PREFIX: &[u8] = &[END_OF_NAME];
 
-/// The first byte of a stream's head. The values are part of the wire format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)]
-pub enum StreamService {
-    /// A proxied IMAP or POP3 session.
-    MailSession = 1,
-    /// One proxied HTTP request.
-    Http = 2,
-    /// One proxied JMAP request, whose bodies are streamed.
-    Jmap = 3,
-    /// The calls of one IMAP session to another account's shared mailboxes.
-    SharedMailbox = 4,
-    /// One proxied CardDAV or CalDAV request.
-    Dav = 9,
+/// The name of a call or a stream, and the place of its declaration.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Name(&'static str, &'static Location<'static>);
+
+impl Name {
+    #[track_caller]
+    pub(crate) const fn new(name: &'static str) -> Name {
+        assert!(!name.is_empty(), "the empty name belongs to Raft");
+        Name(name, Location::caller())
+    }
+
+    /// Encodes a request or the head of a stream.
+    pub(crate) fn message(self, record: &impl Record) -> Bytes {
+        let mut message = [self.0.as_bytes(), &[END_OF_NAME]].concat();
+        estafette_record::encode_into(record, &mut message);
+        message.into()
+    }
+
+    /// Decodes a record of another node, and logs a failure.
+    pub(crate) fn decode<T: Record>(self, record: &[u8]) -> Option<T> {
+        estafette_record::decode(record).inspect_err(|error| self.log(error)).ok()
+    }
+
+    fn log(self, error: &estafette_record::Error) {
+        tracing::warn!(call = self.0, %error, "cannot decode the message of another node");
+    }
 }
 
 /// How a node reaches the others.
@@ -79,8 +65,8 @@ pub trait Network: Send + Sync {
     /// Whether a connection to `node` is established.
     fn is_connected(&self, node: NodeId) -> bool;
 
-    /// Sends the concatenation of `request` to a service of another node.
-    fn call(&self, to: NodeId, service: Service, lane: Channel, request: Vec<Bytes>) -> Call;
+    /// Sends the concatenation of `request` to another node. Services use [`crate::Peers::call`].
+    fn send(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call;
 
     /// The handlers of incoming requests.
     fn handlers(&self) -> &Handlers;
@@ -90,31 +76,14 @@ pub trait Network: Send + Sync {
         BTreeMap::new()
     }
 
-    /// Opens a byte stream to a service of another node, and returns that node's response to `head`.
+    /// Opens a byte stream to another node, and returns that node's reply to `head`.
     fn open_stream(
         &self,
         _to: NodeId,
-        _service: StreamService,
-        _head: &[u8],
+        _head: StreamHead,
     ) -> BoxFuture<'static, Result<(Bytes, Stream), Error>> {
         Box::pin(async { Err(Error::Standalone) })
     }
-}
-
-/// Serves the requests of one [`Service`].
-pub trait RequestHandler: Send + Sync {
-    /// Returns the response. `from` is authenticated by its certificate.
-    fn handle(self: Arc<Self>, from: NodeId, request: Bytes) -> BoxFuture<'static, Bytes>;
-}
-
-/// Accepts the streams of one [`StreamService`].
-pub trait StreamHandler: Send + Sync {
-    /// Accepts a stream by its head, or returns the reason for rejecting it.
-    fn accept(
-        self: Arc<Self>,
-        from: NodeId,
-        head: Bytes,
-    ) -> BoxFuture<'static, Result<AcceptedStream, String>>;
 }
 
 /// Serves join requests, which come from unauthenticated clients.
@@ -123,23 +92,46 @@ pub trait JoinHandler: Send + Sync {
     fn join(self: Arc<Self>, from: SocketAddr, request: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
 }
 
-/// The handlers of one node. Each one serves for as long as its owner keeps it alive.
+/// Serves an encoded record; `None` if the record is invalid or the handler's owner is gone.
+pub(crate) type Handler<T> = Arc<dyn Fn(NodeId, &[u8]) -> Option<BoxFuture<'static, T>> + Send + Sync>;
+
+/// Handlers by name.
+struct Registry<T>(RwLock<BTreeMap<&'static [u8], (Name, Handler<T>)>>);
+
+impl<T> Default for Registry<T> {
+    fn default() -> Self {
+        Registry(RwLock::default())
+    }
+}
+
+impl<T> Registry<T> {
+    fn insert(&self, name: Name, handler: Handler<T>) {
+        let earlier = self.0.write().insert(name.0.as_bytes(), (name, handler));
+        debug_assert!(earlier.is_none_or(|(earlier, _)| earlier == name), "{name:?} is declared twice");
+    }
+
+    fn dispatch(&self, from: NodeId, message: &[u8]) -> Option<BoxFuture<'static, T>> {
+        let mut parts = message.splitn(2, |byte| *byte == END_OF_NAME);
+        let handler = Arc::clone(&self.0.read().get(parts.next()?)?.1);
+        handler(from, parts.next()?)
+    }
+}
+
+/// The handlers of one node. Each one serves for as long as its owner lives.
 #[derive(Default)]
 pub struct Handlers {
-    requests: RwLock<BTreeMap<u8, Weak<dyn RequestHandler>>>,
-    streams: RwLock<BTreeMap<u8, Weak<dyn StreamHandler>>>,
+    calls: Registry<Bytes>,
+    streams: Registry<Result<AcceptedStream, String>>,
     join: OnceLock<Weak<dyn JoinHandler>>,
 }
 
 impl Handlers {
-    /// Routes the requests of `service` to `handler`.
-    pub fn register(&self, service: Service, handler: &Arc<impl RequestHandler + 'static>) {
-        self.requests.write().insert(service as u8, Arc::downgrade(handler) as _);
+    pub(crate) fn register(&self, name: Name, handler: Handler<Bytes>) {
+        self.calls.insert(name, handler);
     }
 
-    /// Routes the streams of `service` to `handler`.
-    pub fn register_stream(&self, service: StreamService, handler: &Arc<impl StreamHandler + 'static>) {
-        self.streams.write().insert(service as u8, Arc::downgrade(handler) as _);
+    pub(crate) fn register_stream(&self, name: Name, handler: Handler<Result<AcceptedStream, String>>) {
+        self.streams.insert(name, handler);
     }
 
     /// Routes join requests to `handler`. Only the first call has an effect.
@@ -147,23 +139,18 @@ impl Handlers {
         let _ = self.join.set(Arc::downgrade(handler) as _);
     }
 
-    /// Serves a request that begins with its service byte.
-    pub fn dispatch(&self, from: NodeId, mut request: Bytes) -> BoxFuture<'static, Bytes> {
-        match find(&self.requests, &mut request) {
-            Some(handler) => handler.handle(from, request),
-            None => Box::pin(async { Bytes::new() }),
-        }
+    /// Serves a request that does not begin with [`RAFT_PREFIX`].
+    pub fn dispatch(&self, from: NodeId, request: &[u8]) -> BoxFuture<'static, Bytes> {
+        self.calls.dispatch(from, request).unwrap_or_else(|| Box::pin(async { Bytes::new() }))
     }
 
     pub(crate) fn dispatch_stream(
         &self,
         from: NodeId,
-        mut head: Bytes,
+        head: &[u8],
     ) -> BoxFuture<'static, Result<AcceptedStream, String>> {
-        match find(&self.streams, &mut head) {
-            Some(handler) => handler.accept(from, head),
-            None => Box::pin(async { Err("this node is not accepting proxied sessions now".to_owned()) }),
-        }
+        let rejection = async { Err("this node is not accepting proxied sessions now".to_owned()) };
+        self.streams.dispatch(from, head).unwrap_or_else(|| Box::pin(rejection))
     }
 
     pub(crate) fn dispatch_join(
@@ -177,36 +164,5 @@ impl Handlers {
                 Err("this node is not ready to admit others; try again in a moment".to_owned())
             }),
         }
-    }
-}
-
-/// Removes the service byte from `message` and looks up its handler.
-fn find<H: ?Sized>(handlers: &RwLock<BTreeMap<u8, Weak<H>>>, message: &mut Bytes) -> Option<Arc<H>> {
-    let service = message.try_get_u8().ok()?;
-    handlers.read().get(&service)?.upgrade()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    struct Echo;
-
-    impl RequestHandler for Echo {
-        fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-            Box::pin(async { request })
-        }
-    }
-
-    #[tokio::test]
-    async fn a_request_reaches_only_the_live_handler_of_its_service() {
-        let (handlers, echo) = (Handlers::default(), Arc::new(Echo));
-        let call = |request: &'static [u8]| handlers.dispatch(NodeId(2), Bytes::from_static(request));
-        handlers.register(Service::ShardQuery, &echo);
-        assert_eq!(call(b"\x02ping").await, "ping");
-        assert_eq!(call(b"\x03ping").await, "");
-        assert_eq!(call(b"").await, "");
-        drop(echo);
-        assert_eq!(call(b"\x02ping").await, "");
     }
 }

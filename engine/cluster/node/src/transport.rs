@@ -4,7 +4,7 @@
 //! started at most once, because a node joins one cluster for ever.
 
 use crate::identity::{self, NodeIdentity};
-use crate::{Error, Handlers, Network, Service, StreamService};
+use crate::{Error, Handlers, Network, RAFT_PREFIX, StreamHead};
 use bytes::{Buf, Bytes};
 use estafette_mesh::{AcceptedStream, Authority, BoxFuture, Mesh, NodeName, PeerStatus, Serve, Stream};
 use estafette_raft::{Call, Channel, Node as RaftNode, NodeId, Transport, TransportError};
@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
@@ -77,6 +78,7 @@ impl MeshNetwork {
     ///
     /// # Errors
     /// [`Error::Listen`], [`Error::Mesh`], [`Error::File`].
+    #[crate::boxed]
     pub async fn connect(&self, raft: &Arc<RaftNode>) -> Result<(), Error> {
         let identity = self.identity.read().clone();
         let Some(identity) = identity.filter(|_| self.mesh.get().is_none()) else { return Ok(()) };
@@ -108,11 +110,25 @@ impl MeshNetwork {
     }
 
     /// Closes all connections.
+    #[crate::boxed]
     pub async fn shutdown(&self) {
         if let Some(mesh) = self.mesh.get() {
             mesh.shutdown().await;
         }
     }
+}
+
+fn mesh_channel(lane: Channel) -> estafette_mesh::Channel {
+    match lane {
+        Channel::Urgent => estafette_mesh::Channel::Urgent,
+        Channel::Entries => estafette_mesh::Channel::Entries,
+        Channel::Bulk => estafette_mesh::Channel::Bulk,
+    }
+}
+
+/// The time after which the mesh gives up any request on a lane.
+pub(crate) fn lane_timeout(lane: Channel) -> Duration {
+    Duration::from_millis(estafette_mesh::Settings::default().channel(mesh_channel(lane)).call_timeout_ms)
 }
 
 impl Network for MeshNetwork {
@@ -134,15 +150,9 @@ impl Network for MeshNetwork {
         self.links().get(&node).is_some_and(|peer| peer.links.iter().any(|link| link.connected_for.is_some()))
     }
 
-    fn call(&self, to: NodeId, service: Service, lane: Channel, request: Vec<Bytes>) -> Call {
+    fn send(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
         let Some(mesh) = self.mesh.get() else { return Box::pin(async { Err(TransportError::NotSent) }) };
-        let lane = match lane {
-            Channel::Urgent => estafette_mesh::Channel::Urgent,
-            Channel::Entries => estafette_mesh::Channel::Entries,
-            Channel::Bulk => estafette_mesh::Channel::Bulk,
-        };
-        let pieces = std::iter::once(Bytes::from(vec![service as u8])).chain(request).collect();
-        let call = mesh.call(NodeName(to.0), lane, pieces);
+        let call = mesh.call(NodeName(to.0), mesh_channel(lane), request);
         Box::pin(async move {
             call.await.map_err(|error| {
                 if error.was_not_sent() { TransportError::NotSent } else { TransportError::NoResponse }
@@ -162,14 +172,13 @@ impl Network for MeshNetwork {
     fn open_stream(
         &self,
         to: NodeId,
-        service: StreamService,
-        head: &[u8],
+        head: StreamHead,
     ) -> BoxFuture<'static, Result<(Bytes, Stream), Error>> {
-        let (mesh, head) = (self.mesh.get().cloned(), [&[service as u8], head].concat());
+        let mesh = self.mesh.get().cloned();
         Box::pin(async move {
             // The TLS handshake must not run on a session thread. Dropping the set cancels it.
             let mut opening = JoinSet::new();
-            opening.spawn(mesh.ok_or(Error::Standalone)?.stream(NodeName(to.0), head.into()));
+            opening.spawn(mesh.ok_or(Error::Standalone)?.stream(NodeName(to.0), head.0));
             match opening.join_next().await {
                 Some(Ok(opened)) => Ok(opened?),
                 _ => Err(Error::Cancelled),
@@ -180,7 +189,7 @@ impl Network for MeshNetwork {
 
 impl Transport for MeshNetwork {
     fn call(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
-        Network::call(self, to, Service::Raft, lane, request)
+        self.send(to, lane, std::iter::once(Bytes::from_static(RAFT_PREFIX)).chain(request).collect())
     }
 }
 
@@ -198,11 +207,11 @@ impl Serve for Dispatcher {
         mut request: Bytes,
     ) -> BoxFuture<'static, Vec<Bytes>> {
         let from = NodeId(from.0);
-        if request.first() != Some(&(Service::Raft as u8)) {
-            let response = self.handlers.dispatch(from, request);
+        if !request.starts_with(RAFT_PREFIX) {
+            let response = self.handlers.dispatch(from, &request);
             return Box::pin(async move { vec![response.await] });
         }
-        request.advance(1);
+        request.advance(RAFT_PREFIX.len());
         let raft = self.raft.upgrade();
         Box::pin(async move {
             match raft {
@@ -217,6 +226,6 @@ impl Serve for Dispatcher {
     }
 
     fn stream(&self, from: NodeName, head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
-        self.handlers.dispatch_stream(NodeId(from.0), head)
+        self.handlers.dispatch_stream(NodeId(from.0), &head)
     }
 }

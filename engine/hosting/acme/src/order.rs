@@ -7,9 +7,7 @@ use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use bytes::Bytes;
 use estafette_directory::{CertificateChange, Change, SecretText, StoredCertificate};
 use estafette_egress::{Http, HttpLimits};
-use estafette_node::Service;
-use estafette_raft::Channel;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full};
 use hyper::header::RETRY_AFTER;
 use hyper::{Request, StatusCode};
@@ -26,8 +24,6 @@ const HTTP_LIMITS: HttpLimits = HttpLimits { max_bytes: 256 * 1024, timeout: Dur
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_secs(90));
 /// The timeout for a whole order.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(240);
-/// How long a challenge waits for each other node to have it.
-const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The prefix of the problem types (RFC 8555 §6.7).
 const PROBLEM_PREFIX: &str = "urn:ietf:params:acme:error:";
 
@@ -166,11 +162,7 @@ impl<'a> Authority<'a> {
         let key_authorization = challenge.key_authorization().as_str().to_owned();
         self.commit(CertificateChange::Challenge { name: name.to_owned(), key_authorization }).await?;
         // The CA may connect to any node.
-        let peers = &self.service.peers;
-        let catch_up =
-            |node| peers.network().call(node, Service::DirectoryBarrier, Channel::Entries, Vec::new());
-        let nodes = peers.connected().into_iter();
-        join_all(nodes.map(|node| tokio::time::timeout(PROPAGATION_TIMEOUT, catch_up(node)))).await;
+        self.service.peers.propagate_directory().await;
         challenge.set_ready().await.map_err(|error| self.problem(error))
     }
 

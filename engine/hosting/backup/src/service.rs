@@ -6,22 +6,20 @@
 use crate::prune::{Retention, prune};
 use crate::repository::Environment;
 use crate::run::{Progress, Run, random};
-use crate::source::{self, Live, Request, Response, Snapshots};
+use crate::source::{CALL_TIMEOUT, Live, Response, SNAPSHOT, Snapshots, from_response, to_response};
 use crate::verify::{Depth, verify};
 use crate::{Error, Settings, create::create, restore, schedule};
-use bytes::Bytes;
 use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as State};
 use estafette_directory::{Actor, Origin};
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
-use estafette_mesh::BoxFuture;
 use estafette_node::job::{self, Done, JobResult, Jobs};
-use estafette_node::{RequestHandler, Service};
+use estafette_node::{AsJson, Channel, PeerCall};
 use estafette_raft::NodeId;
+use estafette_record::{Decode, Encode};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -36,6 +34,18 @@ const WAITING_MAX: usize = 16;
 const JOBS_MAX: usize = 50;
 /// The most listings of a repository at once.
 const LISTINGS_MAX: usize = 2;
+
+/// Asks whether a node has a repository in its settings.
+const IS_CONFIGURED: PeerCall<(), bool> = PeerCall::new("backup-configured", Channel::Bulk, CALL_TIMEOUT);
+/// The call of [`Backups::list`].
+const LIST: PeerCall<ListRequest, AsJson<wire::BackupList>> =
+    PeerCall::new("backup-list", Channel::Bulk, CALL_TIMEOUT);
+/// The call of [`Backups::submit`].
+const SUBMIT: PeerCall<SubmitRequest, Response<AsJson<wire::BackupJob>>> =
+    PeerCall::new("backup-submit", Channel::Bulk, CALL_TIMEOUT);
+/// The call of [`Backups::job`].
+const JOB: PeerCall<JobRequest, Option<AsJson<wire::BackupJob>>> =
+    PeerCall::new("backup-job", Channel::Bulk, CALL_TIMEOUT);
 
 /// The work of a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -80,22 +90,36 @@ impl Task {
 }
 
 /// The author of a job.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct Requester {
     /// The author of the job's changes to the directory.
-    pub actor: Actor,
+    #[n(0)] pub actor: Actor,
     /// The origin of these changes.
-    pub origin: Origin,
+    #[n(1)] pub origin: Origin,
     /// The account to which the job is confined; `None` for an operator's job.
-    pub only: Option<AccountId>,
+    #[n(2)] pub only: Option<AccountId>,
 }
 
-#[derive(Serialize, Deserialize)]
-enum Call {
-    IsConfigured,
-    List(wire::BackupLocation, Option<AccountId>),
-    Submit(Task, Requester),
-    Job(String, Option<AccountId>),
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
+struct ListRequest {
+    #[n(0)] location: AsJson<wire::BackupLocation>,
+    #[n(1)] only: Option<AccountId>,
+}
+
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
+struct SubmitRequest {
+    #[n(0)] task: AsJson<Task>,
+    #[n(1)] by: Requester,
+}
+
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
+struct JobRequest {
+    #[n(0)] id: String,
+    #[n(1)] only: Option<AccountId>,
 }
 
 struct Job {
@@ -157,7 +181,7 @@ impl Backups {
     /// Creates the service, inside a tokio runtime. Its caches are in the data directory `data`.
     pub fn new(settings: &Settings, data: &Path, mail: &Arc<MailStore>, net: &Net) -> Arc<Backups> {
         let (settings, net, runtime) = (settings.clone(), net.clone(), Handle::current());
-        Arc::new(Backups {
+        let backups = Arc::new(Backups {
             live: Live {
                 mail: Arc::clone(mail),
                 snapshots: Arc::<Snapshots>::default(),
@@ -168,12 +192,13 @@ impl Backups {
             jobs: Mutex::default(),
             submitted: Arc::default(),
             listings: Semaphore::new(LISTINGS_MAX),
-        })
+        });
+        backups.serve_peers();
+        backups
     }
 
-    /// Starts running jobs and the schedule, and serves the other nodes.
+    /// Starts running jobs and the schedule.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
-        self.live.mail.peers().network().handlers().register(Service::Backup, self);
         jobs.keep(Arc::new(Cancel(Arc::clone(&self.environment.cancelled))));
         jobs.add(job::Job::on_wakeup("backup", &self.submitted), self, Backups::run_next);
         if self.is_configured() {
@@ -196,7 +221,10 @@ impl Backups {
         location: wire::BackupLocation,
         only: Option<AccountId>,
     ) -> Result<wire::BackupList, Error> {
-        self.call(self.node_for(&location).await, Call::List(location, only)).await
+        let node = self.node_for(&location).await;
+        let list =
+            self.live.mail.peers().call(LIST, node, &ListRequest { location: AsJson(location), only }).await;
+        Ok(from_response(node, list.map(Ok))?.0)
     }
 
     /// Queues a job.
@@ -204,7 +232,11 @@ impl Backups {
     /// # Errors
     /// [`Error::NotConfigured`], [`Error::Busy`] or [`Error::Remote`].
     pub async fn submit(&self, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
-        self.call(self.node_for(&task.kind_and_location().1).await, Call::Submit(task, by)).await
+        let (peers, node) = (self.live.mail.peers(), self.node_for(&task.kind_and_location().1).await);
+        if node == peers.id() {
+            return self.submit_here(task, by);
+        }
+        Ok(from_response(node, peers.call(SUBMIT, node, &SubmitRequest { task: AsJson(task), by }).await)?.0)
     }
 
     /// Finds a job on any node; for `only`, one that is confined to that account.
@@ -217,7 +249,8 @@ impl Backups {
         if NodeId(node) != peers.id() && peers.directory().read().node(NodeId(node)).is_none() {
             return Err(Error::UnknownJob);
         }
-        self.call(NodeId(node), Call::Job(id.to_owned(), only)).await
+        let job = peers.call(JOB, NodeId(node), &JobRequest { id: id.to_owned(), only }).await;
+        Ok(from_response(NodeId(node), job.map(Ok))?.ok_or(Error::UnknownJob)?.0)
     }
 
     fn is_configured(&self) -> bool {
@@ -230,35 +263,29 @@ impl Backups {
         nodes.push(peers.id());
         nodes.sort();
         for node in nodes {
-            if self.call(node, Call::IsConfigured).await.unwrap_or(false) {
+            if peers.call(IS_CONFIGURED, node, &()).await.unwrap_or(false) {
                 return node;
             }
         }
         peers.id()
     }
 
-    async fn call<T: DeserializeOwned>(&self, node: NodeId, call: Call) -> Result<T, Error> {
-        let json = match node == self.live.mail.peers().id() {
-            true => self.answer(call).await?,
-            false => {
-                let request = Request::Call(serde_json::to_string(&call).unwrap_or_default());
-                source::call(&self.live.mail, node, &request).await?
-            }
-        };
-        serde_json::from_slice(&json).map_err(|_| Error::remote(format!("node {node} runs another version")))
-    }
-
-    async fn answer(&self, call: Call) -> Result<Vec<u8>, Error> {
-        let json = match call {
-            Call::IsConfigured => serde_json::to_vec(&self.is_configured()),
-            Call::List(location, only) => serde_json::to_vec(&self.list_here(location, only).await),
-            Call::Submit(task, by) => serde_json::to_vec(&self.submit_here(task, by)?),
-            Call::Job(id, only) => {
-                let job = self.visible(only).into_iter().find(|job| job.status.lock().id == id);
-                serde_json::to_vec(&job.ok_or(Error::UnknownJob)?.describe(only))
-            }
-        };
-        Ok(json.unwrap_or_default())
+    fn serve_peers(self: &Arc<Self>) {
+        let peers = self.live.mail.peers();
+        peers.serve(IS_CONFIGURED, self, |backups, _, ()| async move { backups.is_configured() });
+        peers.serve(LIST, self, |backups, _, ListRequest { location, only }| async move {
+            AsJson(backups.list_here(location.0, only).await)
+        });
+        peers.serve(SUBMIT, self, |backups, _, SubmitRequest { task, by }| async move {
+            to_response(backups.submit_here(task.0, by).map(AsJson))
+        });
+        peers.serve(JOB, self, |backups, _, JobRequest { id, only }| async move {
+            let job = backups.visible(only).into_iter().find(|job| job.status.lock().id == id)?;
+            Some(AsJson(job.describe(only)))
+        });
+        peers.serve(SNAPSHOT, self, |backups, _, request| async move {
+            to_response(backups.live.snapshots.serve(&backups.live.mail, request).await.map(Into::into))
+        });
     }
 
     /// The jobs that a reader may see, newest first.
@@ -410,22 +437,4 @@ fn log(job: &Job, result: &Result<(), Error>) {
     }
     let result = if result.is_ok() { "done" } else { "failed" };
     metrics::counter!("estafette_backup_jobs_total", "kind" => kind, "result" => result).increment(1);
-}
-
-impl RequestHandler for Backups {
-    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move {
-            let result = match postcard::from_bytes(&request).ok() {
-                Some(Request::Call(json)) => match serde_json::from_str(&json) {
-                    Ok(call) => self.answer(call).await,
-                    Err(_) => return Bytes::new(),
-                },
-                Some(request) => self.live.snapshots.serve(&self.live.mail, request).await,
-                None => return Bytes::new(),
-            };
-            let response: Response =
-                result.map(Into::into).map_err(|error| (error.code().to_owned(), error.to_string()));
-            postcard::to_allocvec(&response).unwrap_or_default().into()
-        })
-    }
 }

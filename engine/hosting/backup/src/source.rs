@@ -8,13 +8,13 @@ use crate::format::{ITEM_MAX_BYTES, Id, Record};
 use crate::run::random;
 use bytes::Bytes;
 use estafette_mailstore::MailStore;
-use estafette_node::Service;
+use estafette_node::{CallError, PeerCall};
 use estafette_raft::{Channel, NodeId};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Direction, Family, NewBlob, Read, View};
 use estafette_types::ShardId;
+use minicbor::bytes::ByteVec;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -27,34 +27,44 @@ use tokio::time::Instant;
 const PAGE_BYTES: usize = 1 << 20;
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(20);
 const SNAPSHOT_LIFE: Duration = Duration::from_secs(180);
-const CALL_TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A request of [`Service::Backup`]. The order of the variants is part of the wire format.
-#[derive(Serialize, Deserialize)]
+/// Uses a snapshot of another node. The response holds encoded rows, or is empty.
+pub(crate) const SNAPSHOT: PeerCall<Request, Response<ByteVec>> =
+    PeerCall::new("backup-snapshot", Channel::Bulk, CALL_TIMEOUT);
+
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Request {
     /// Takes a snapshot after a read barrier on the shard, under a random name.
-    Open(u64, ShardId),
-    /// A page of rows, from the start of the range.
-    Rows(u64, String, Range<Vec<u8>>),
-    Renew(u64),
-    Close(u64),
-    /// A call to the jobs of the node, in JSON.
-    Call(String),
+    #[n(0)] Open(#[n(0)] u64, #[n(1)] ShardId),
+    /// A page of rows, from the first key up to the second.
+    #[n(1)] Rows(
+        #[n(0)] u64,
+        #[n(1)] String,
+        #[cbor(n(2), with = "as_bytes")] Vec<u8>,
+        #[cbor(n(3), with = "as_bytes")] Vec<u8>,
+    ),
+    #[n(2)] Renew(#[n(0)] u64),
+    #[n(3)] Close(#[n(0)] u64),
 }
 
-/// Encoded rows or JSON, or the code and the description of a failure.
-pub(crate) type Response = Result<ByteBuf, (String, String)>;
+/// A result, or the code and the description of a failure.
+pub(crate) type Response<T> = Result<T, (String, String)>;
 
-pub(crate) async fn call(mail: &MailStore, node: NodeId, request: &Request) -> Result<Vec<u8>, Error> {
-    let request = vec![postcard::to_allocvec(request).unwrap_or_default().into()];
-    let call = mail.peers().network().call(node, Service::Backup, Channel::Bulk, request);
-    let response = tokio::time::timeout(CALL_TIMEOUT, call).await.ok().and_then(Result::ok);
-    match response.and_then(|bytes| postcard::from_bytes::<Response>(&bytes).ok()) {
-        Some(response) => {
-            response.map(ByteBuf::into_vec).map_err(|(code, message)| Error::Remote { code, message })
-        }
-        None => Err(Error::remote(format!("node {node} did not respond"))),
-    }
+pub(crate) fn to_response<T>(result: Result<T, Error>) -> Response<T> {
+    result.map_err(|error| (error.code().to_owned(), error.to_string()))
+}
+
+pub(crate) fn from_response<T>(node: NodeId, response: Result<Response<T>, CallError>) -> Result<T, Error> {
+    let response =
+        response.map_err(|error| Error::remote(format!("node {node} did not respond: {error}")))?;
+    response.map_err(|(code, message)| Error::Remote { code, message })
+}
+
+async fn call(mail: &MailStore, node: NodeId, request: &Request) -> Result<ByteVec, Error> {
+    from_response(node, mail.peers().call(SNAPSHOT, node, request).await)
 }
 
 /// The snapshots that this node holds, with the time of their last use by another node.
@@ -77,23 +87,22 @@ impl Snapshots {
         Ok(view.clone())
     }
 
-    /// Serves any request but [`Request::Call`].
+    /// Serves the request of another node.
     pub(crate) async fn serve(&self, mail: &MailStore, request: Request) -> Result<Vec<u8>, Error> {
         match request {
             Request::Open(name, shard) => {
                 let view = view_of(mail, shard).await?;
                 self.0.lock().insert(name, (view, Some(Instant::now())));
             }
-            Request::Rows(name, family, range) => {
+            Request::Rows(name, family, start, end) => {
                 let view = self.renew(name)?;
                 let family = Family::ALL.into_iter().find(|known| known.name() == family);
                 let family = family.ok_or_else(|| Error::remote("unknown column family".to_owned()))?;
-                let page = tokio::task::spawn_blocking(move || page(&view, family, range));
+                let page = tokio::task::spawn_blocking(move || page(&view, family, start..end));
                 return page.await.map_err(|_| Error::Cancelled)?;
             }
             Request::Renew(name) => drop(self.renew(name)?),
             Request::Close(name) => drop(self.0.lock().remove(&name)),
-            Request::Call(_) => {}
         }
         Ok(Vec::new())
     }
@@ -201,7 +210,8 @@ impl Snapshot {
             }
         };
         loop {
-            let request = Request::Rows(self.name, family.name().to_owned(), range.clone());
+            let request =
+                Request::Rows(self.name, family.name().to_owned(), range.start.clone(), range.end.clone());
             let page = self.live.wait(call(&self.live.mail, node, &request))?;
             let invalid = || Error::remote(format!("node {node} sent invalid rows"));
             let records = Record::read_all(&page).ok_or_else(invalid)?;

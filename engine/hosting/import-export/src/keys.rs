@@ -5,12 +5,10 @@
 //! deletes a key when its job ends. All remaining copies of the ciphertext are then unreadable.
 
 use crate::Error;
-use bytes::Bytes;
 use estafette_directory::SealedPassword;
-use estafette_mesh::BoxFuture;
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs};
-use estafette_node::{Peers, RequestHandler, Service};
-use estafette_raft::{Channel, NodeId};
+use estafette_node::{Channel, PeerCall, Peers};
+use minicbor::bytes::ByteArray;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -26,8 +24,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const SCAN_INTERVALS: u32 = 600;
 /// How long a key may wait for its job to be committed.
 const UNUSED_MAX: Duration = Duration::from_secs(600);
-/// How long another node has to answer.
-const FETCH_TIMEOUT: Duration = Duration::from_secs(2);
+/// Asks a node for the key with this ID.
+const FETCH: PeerCall<ByteArray<32>, Option<ByteArray<32>>> =
+    PeerCall::new("import-key", Channel::Entries, Duration::from_secs(2));
 
 type KeyId = [u8; 32];
 type Key = Zeroizing<[u8; 32]>;
@@ -54,7 +53,7 @@ fn verified(id: &KeyId, bytes: &[u8]) -> Option<Key> {
 impl Keys {
     pub(crate) fn new(folder: PathBuf, peers: &Arc<Peers>) -> Arc<Keys> {
         let keys = Arc::new(Keys { folder, peers: Arc::clone(peers) });
-        peers.network().handlers().register(Service::ImportKey, &keys);
+        peers.serve(FETCH, &keys, |keys, _, id| async move { keys.read(&id).await.map(|key| (*key).into()) });
         keys
     }
 
@@ -104,19 +103,11 @@ impl Keys {
         if let Some(key) = self.read(id).await {
             return Some(key);
         }
-        for node in self.peers.connected() {
-            let request = vec![Bytes::copy_from_slice(id)];
-            let call = self.peers.network().call(node, Service::ImportKey, Channel::Entries, request);
-            if let Ok(Ok(response)) = tokio::time::timeout(FETCH_TIMEOUT, call).await
-                && let Some(key) = verified(id, &response)
-            {
-                if let Err(error) = self.write(id, key.clone()).await {
-                    tracing::warn!(%error, "cannot store the key of an IMAP import");
-                }
-                return Some(key);
-            }
+        let key = verified(id, &*self.peers.call_any(FETCH, self.peers.connected(), &(*id).into()).await?)?;
+        if let Err(error) = self.write(id, key.clone()).await {
+            tracing::warn!(%error, "cannot store the key of an IMAP import");
         }
-        None
+        Some(key)
     }
 
     fn wanted(&self) -> BTreeSet<KeyId> {
@@ -159,14 +150,5 @@ impl Keys {
             }
         }
         Ok(())
-    }
-}
-
-impl RequestHandler for Keys {
-    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move {
-            let Ok(id) = KeyId::try_from(&request[..]) else { return Bytes::new() };
-            self.read(&id).await.map_or_else(Bytes::new, |key| Bytes::copy_from_slice(key.as_slice()))
-        })
     }
 }

@@ -44,7 +44,6 @@ use bytes::Bytes;
 use estafette_delivery::Acceptor;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
-use estafette_node::Service;
 use estafette_node::job::Jobs;
 use estafette_raft::{Group, GroupClient, Proposal, Retry, Timeouts};
 use std::collections::VecDeque;
@@ -100,7 +99,7 @@ impl Reports {
             unpacking: Semaphore::new(CONCURRENT_READS_MAX),
             querying: Semaphore::new(CONCURRENT_READS_MAX),
         });
-        reports.mail.peers().network().handlers().register(Service::Reports, &reports);
+        reports.serve_peers();
         reports
     }
 

@@ -1,15 +1,12 @@
 //! Decides when the leader of the shared-state group sends reports and expires old ones.
 
 use crate::state::{Command, id_of, incoming, outgoing};
-use crate::{DAY_SECONDS, Error, Reports, to_json};
-use bytes::Bytes;
+use crate::{DAY_SECONDS, Error, Reports};
 use estafette_api_types::SentReports;
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
-use estafette_node::{RequestHandler, Service};
-use estafette_raft::{Channel, NodeId};
+use estafette_node::{AsJson, Channel, PeerCall};
 use estafette_storage::now_ms;
 use estafette_types::DomainId;
-use futures_util::future::{BoxFuture, join_all};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -27,9 +24,11 @@ const EXPIRY_MS: u64 = 6 * 60 * 60 * 1000;
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 const ROUND_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The requests between nodes. The values are part of the wire format.
-const FLUSH: &[u8] = b"f";
-const SEND: &[u8] = b"s";
+/// Asks a node to store its counts.
+const FLUSH: PeerCall<(), ()> = PeerCall::new("reports-flush", Channel::Entries, FLUSH_TIMEOUT);
+/// Asks for a round of sending. Only the leader has a result.
+const SEND: PeerCall<(), Option<AsJson<SentReports>>> =
+    PeerCall::new("reports-send", Channel::Bulk, ROUND_TIMEOUT.saturating_add(FLUSH_TIMEOUT));
 
 impl Reports {
     /// Sends all that the nodes have counted so far, and retries deferred reports. The rest of the day
@@ -41,23 +40,30 @@ impl Reports {
         if !(self.settings.load().send_dmarc || self.settings.load().send_tls) {
             return Err(Error::Disabled);
         }
-        self.ask_all(FLUSH, FLUSH_TIMEOUT).await;
+        let peers = self.mail.peers();
+        let nodes = || [peers.connected(), vec![peers.id()]].concat();
+        // The timeout of the call does not cover this node.
+        let _ = timeout(FLUSH_TIMEOUT, peers.call_all(FLUSH, nodes(), &())).await;
         self.propose(Command::Close { until: u64::MAX }.encode()).await?;
-        let responses = self.ask_all(SEND, ROUND_TIMEOUT + FLUSH_TIMEOUT).await;
-        let of_leader = responses.iter().find_map(|response| serde_json::from_slice(response).ok());
+        let (responses, _) = peers.call_all(SEND, nodes(), &()).await;
+        let of_leader = responses.into_iter().find_map(|response| Some(response?.0));
         of_leader.ok_or_else(|| {
             Error::Deferred("the leader did not finish; the reports will be sent later".to_owned())
         })
     }
 
-    async fn ask_all(self: &Arc<Self>, request: &'static [u8], within: Duration) -> Vec<Bytes> {
-        let (peers, request) = (self.mail.peers(), Bytes::from_static(request));
-        let call =
-            |node| peers.network().call(node, Service::Reports, Channel::Entries, vec![request.clone()]);
-        let others = join_all(peers.connected().into_iter().map(|node| timeout(within, call(node))));
-        let own = timeout(within, Arc::clone(self).handle(peers.id(), request.clone()));
-        let (own, others) = tokio::join!(own, others);
-        others.into_iter().flatten().flatten().chain(own).collect()
+    /// Serves the calls of [`Reports::send_now`].
+    pub(crate) fn serve_peers(self: &Arc<Self>) {
+        let peers = self.mail.peers();
+        peers.serve(FLUSH, self, |reports, _, ()| async move {
+            reports.flush().await.unwrap_or_else(|error| log_failure(&error))
+        });
+        peers.serve(SEND, self, |reports, _, ()| async move {
+            if !reports.shared_state.group().is_leader() {
+                return None;
+            }
+            reports.send_for_request().await.inspect_err(log_failure).ok().map(AsJson)
+        });
     }
 
     pub(crate) fn start_schedule(self: &Arc<Self>, jobs: &mut Jobs) {
@@ -124,20 +130,6 @@ impl Reports {
     }
 }
 
-impl RequestHandler for Reports {
-    /// Only the leader has a response, and only to `SEND`.
-    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move {
-            let response = match &request[..] {
-                FLUSH => self.flush().await.map(|()| String::new()),
-                SEND if self.shared_state.group().is_leader() => {
-                    self.send_for_request().await.map(|sent| to_json(&sent))
-                }
-                _ => Ok(String::new()),
-            };
-            let response =
-                response.inspect_err(|error| tracing::warn!(%error, "cannot send the reports now"));
-            Bytes::from(response.unwrap_or_default())
-        })
-    }
+fn log_failure(error: &Error) {
+    tracing::warn!(%error, "cannot send the reports now");
 }

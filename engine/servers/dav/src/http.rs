@@ -14,7 +14,6 @@ use estafette_mailbox::DOCUMENT_MAX_BYTES;
 use estafette_types::AccountId;
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
-use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -37,21 +36,19 @@ pub(crate) const METHODS: &str =
 const CLASSES: &str = "1, 3, extended-mkcol, addressbook, calendar-access, calendar-auto-schedule";
 
 /// A complete request.
-#[derive(Serialize, Deserialize)]
 pub(crate) struct Call {
     pub(crate) method: String,
     pub(crate) path: String,
     headers: Vec<(String, String)>,
-    /// `None` if it exceeds [`BODY_MAX_BYTES`].
-    body: Option<Vec<u8>>,
+    /// The body, which is incomplete if it exceeds [`BODY_MAX_BYTES`].
+    body: Vec<u8>,
 }
 
 /// A complete response.
-#[derive(Serialize, Deserialize)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
     headers: Vec<(String, String)>,
-    body: String,
+    body: Bytes,
 }
 
 impl Call {
@@ -61,10 +58,20 @@ impl Call {
     }
 
     pub(crate) fn body(&self) -> Result<&[u8], Error> {
-        self.body.as_deref().ok_or_else(|| Error::http(413, "the body of a request has at most 2 MiB"))
+        let body = Some(self.body.as_slice()).filter(|body| body.len() <= BODY_MAX_BYTES);
+        body.ok_or_else(|| Error::http(413, "the body of a request has at most 2 MiB"))
     }
 
-    async fn receive(request: Request) -> Result<Call, Error> {
+    /// The inverse of [`Call::receive`].
+    pub(crate) fn into_request(self) -> Result<Request, axum::http::Error> {
+        let request = Request::builder().method(self.method.as_str()).uri(self.path);
+        self.headers
+            .into_iter()
+            .fold(request, |request, (name, value)| request.header(name, value))
+            .body(self.body.into())
+    }
+
+    pub(crate) async fn receive(request: Request) -> Result<Call, Error> {
         let (head, mut body) = request.into_parts();
         let mut bytes = Vec::new();
         while let Some(frame) = body.frame().await {
@@ -83,18 +90,18 @@ impl Call {
             method: head.method.to_string(),
             path: head.uri.path().to_owned(),
             headers: HEADERS.into_iter().filter_map(header).collect(),
-            body: (bytes.len() <= BODY_MAX_BYTES).then_some(bytes),
+            body: bytes,
         })
     }
 }
 
 impl Answer {
     pub(crate) fn empty(status: u16) -> Answer {
-        Answer { status, headers: Vec::new(), body: String::new() }
+        Answer { status, headers: Vec::new(), body: Bytes::new() }
     }
 
     pub(crate) fn of(status: u16, media_type: &str, body: String) -> Answer {
-        Answer { body, ..Answer::empty(status) }.with("content-type", media_type)
+        Answer { body: body.into(), ..Answer::empty(status) }.with("content-type", media_type)
     }
 
     pub(crate) fn xml(status: u16, body: String) -> Answer {
@@ -104,6 +111,15 @@ impl Answer {
     pub(crate) fn with(mut self, name: &str, value: &str) -> Answer {
         self.headers.push((name.to_owned(), value.to_owned()));
         self
+    }
+}
+
+impl From<Response<Bytes>> for Answer {
+    fn from(response: Response<Bytes>) -> Answer {
+        let (head, body) = response.into_parts();
+        let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
+        let headers = head.headers.iter().map(|(name, value)| (name.to_string(), text(value))).collect();
+        Answer { status: head.status.as_u16(), headers, body }
     }
 }
 
@@ -121,11 +137,11 @@ impl From<Error> for Answer {
 
 /// Sends a body from a task, which frees it and `held` if the client stops reading. The connection then
 /// breaks, because the body falls short of its Content-Length.
-fn paced(body: String, held: impl Send + 'static) -> Body {
+fn paced(body: Bytes, held: impl Send + 'static) -> Body {
     let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
     tokio::spawn(async move {
         let _held = held;
-        for chunk in body.as_bytes().chunks(CHUNK_BYTES) {
+        for chunk in body.chunks(CHUNK_BYTES) {
             let chunk = Ok::<_, std::convert::Infallible>(Bytes::copy_from_slice(chunk));
             if sender.send_timeout(chunk, WAIT_TIMEOUT).await.is_err() {
                 break;
@@ -170,7 +186,7 @@ impl Dav {
         timeout(WAIT_TIMEOUT, turns.acquire_owned()).await.ok()?.ok().map(Arc::new)
     }
 
-    fn respond(&self, answer: Answer, turn: Option<Arc<OwnedSemaphorePermit>>) -> Response {
+    pub(crate) fn respond(&self, answer: Answer, turn: Option<Arc<OwnedSemaphorePermit>>) -> Response {
         let Answer { status, headers, body } = answer;
         let length = body.len();
         let mut response = if length <= CHUNK_BYTES {

@@ -23,12 +23,11 @@ mod report;
 mod target;
 
 use estafette_mailstore::MailStore;
-use estafette_node::StreamService;
 use estafette_reactor::Current;
+use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Weak};
@@ -60,14 +59,15 @@ pub struct Dav {
 }
 
 /// The author of a request.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct User {
     /// The account.
-    pub account: AccountId,
+    #[n(0)] pub account: AccountId,
     /// The client's address, for the message log.
-    pub client: IpAddr,
+    #[n(1)] pub client: IpAddr,
     /// Whether the credential allows no changes.
-    pub is_read_only: bool,
+    #[n(2)] pub is_read_only: bool,
 }
 
 impl Dav {
@@ -84,7 +84,7 @@ impl Dav {
             replies: Arc::new(Semaphore::new(REPLIES_MAX)),
             turns: Mutex::default(),
         });
-        dav.mail.peers().network().handlers().register_stream(StreamService::Dav, &dav);
+        proxy::PROXY.serve(&dav.mail, &dav, Dav::serve_proxied);
         let _ = inbound.get().observer.set(Arc::downgrade(&dav) as _);
         dav
     }

@@ -1,38 +1,34 @@
 //! Runs a job on a node that has the account's shard.
 //!
-//! The first node authenticates the client, and the second trusts that result. A job is proxied at most
-//! once, as one message in each direction over a stream of the mesh.
+//! A job for another node becomes an HTTP request again. Its response is buffered, so that the limits
+//! for slow clients apply on the node that has the client's connection.
 
 use crate::context::{Context, OrFail, busy};
 use crate::http::{Answer, Call};
 use crate::{Dav, User};
-use bytes::Bytes;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::Response;
 use estafette_dav::Error;
 use estafette_dav::multistatus::RESPONSE_MAX_BYTES;
+use estafette_http_proxy::HttpProxy;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::Location;
-use estafette_mesh::{AcceptedStream, BoxFuture, Stream};
-use estafette_node::{StreamHandler, StreamService};
-use estafette_raft::NodeId;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode};
+use futures_util::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
-/// The version of the head of a stream, which is followed by the [`User`].
-const VERSION: u8 = 1;
+/// Passes a job to a node that has the account's shard.
+pub(crate) const PROXY: HttpProxy<Caller> = HttpProxy::new("dav", Duration::from_secs(300));
 /// The timeout for a free worker.
 const WORKER_TIMEOUT: Duration = Duration::from_secs(60);
-/// The timeout for a proxied job.
-const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(300);
-/// The maximum size of a message between nodes.
-const MESSAGE_MAX_BYTES: usize = 2 * RESPONSE_MAX_BYTES;
+/// The maximum size of the response of another node.
+const PROXIED_MAX_BYTES: usize = 2 * RESPONSE_MAX_BYTES;
 
 /// Work in one account.
-#[derive(Serialize, Deserialize)]
 pub(crate) enum Job {
     Call(Call),
     /// An iTIP reply from an authenticated address.
@@ -42,18 +38,13 @@ pub(crate) enum Job {
     },
 }
 
-async fn write(stream: &mut Stream, message: &(impl Serialize + Sync)) -> Option<()> {
-    let bytes = postcard::to_allocvec(message).ok()?;
-    stream.write_u32(u32::try_from(bytes.len()).ok()?).await.ok()?;
-    stream.write_all(&bytes).await.ok()?;
-    stream.flush().await.ok()
-}
-
-async fn read<T: DeserializeOwned>(stream: &mut Stream) -> Option<T> {
-    let length = usize::try_from(stream.read_u32().await.ok()?).ok();
-    let mut bytes = vec![0; length.filter(|length| *length <= MESSAGE_MAX_BYTES)?];
-    stream.read_exact(&mut bytes).await.ok()?;
-    postcard::from_bytes(&bytes).ok()
+/// The origin of a proxied job.
+#[rustfmt::skip]
+#[derive(Clone, Encode, Decode)]
+pub(crate) struct Caller {
+    #[n(0)] user: User,
+    /// The author of a [`Job::Reply`], whose text is the body. No client can set it.
+    #[n(1)] reply_author: Option<String>,
 }
 
 impl Dav {
@@ -65,7 +56,7 @@ impl Dav {
         turn: Option<Arc<OwnedSemaphorePermit>>,
     ) -> Answer {
         let result = match self.locate(user).await {
-            Ok(Location::Remote(at)) => self.forward(user, at, &job).await,
+            Ok(Location::Remote(at)) => self.forward(user, at, job).await,
             Ok(location) => self.work(user, location, job, turn).await,
             Err(error) => Err(error),
         };
@@ -76,9 +67,8 @@ impl Dav {
         let is_served =
             self.mail.directory().read().account(user.account).is_some_and(|own| own.services.mailbox);
         let at = self.mail.account_ref(user.account).filter(|_| is_served);
-        Box::pin(self.mail.open_account(at.ok_or_else(|| Error::http(403, "the account has no mailbox"))?))
-            .await
-            .or_fail()
+        let at = at.ok_or_else(|| Error::http(403, "the account has no mailbox"))?;
+        self.mail.open_account(at).await.or_fail()
     }
 
     async fn work(
@@ -108,47 +98,35 @@ impl Dav {
         tokio::task::spawn_blocking(run).await.map_err(|_| Error::http(500, "internal error"))?
     }
 
-    async fn forward(&self, user: User, at: AccountRef, job: &Job) -> Result<Answer, Error> {
-        let head = postcard::to_allocvec(&(VERSION, user)).unwrap_or_default();
-        let opened = Box::pin(self.mail.open_proxy(StreamService::Dav, "dav", at, &head)).await;
-        let (_, mut stream) =
-            opened.ok_or_else(|| Error::http(503, "the account is unavailable; try again later"))?;
-        let exchange = async {
-            write(&mut stream, job).await?;
-            read(&mut stream).await
+    async fn forward(&self, user: User, at: AccountRef, job: Job) -> Result<Answer, Error> {
+        let (reply_author, request) = match job {
+            Job::Call(call) => (None, call.into_request()),
+            Job::Reply { author, text } => (Some(author), Request::post(crate::ROOT).body(Body::from(text))),
         };
-        timeout(EXCHANGE_TIMEOUT, exchange).await.ok().flatten().ok_or_else(|| {
-            tracing::warn!(shard = %at.shard, "a proxied DAV request failed");
-            Error::http(502, "the connection to another node failed; the request may have taken effect")
-        })
+        let request = request.map_err(|_| Error::http(400, "the request is invalid"))?;
+        let request = PROXY.request(&self.mail, at, Caller { user, reply_author }, request);
+        let response = request.buffered(PROXIED_MAX_BYTES).await;
+        response.map(Answer::from).map_err(|error| Error::http(error.status(), error.to_string()))
     }
 
-    async fn serve_node(self: Arc<Self>, user: User, mut stream: Stream) -> Option<()> {
-        let job = read(&mut stream).await?;
-        let result = match self.locate(user).await {
-            Ok(location) => self.work(user, location, job, None).await,
-            Err(error) => Err(error),
-        };
-        write(&mut stream, &result.unwrap_or_else(Answer::from)).await?;
-        // The other node closes the stream when it has the whole answer.
-        stream.read_u8().await.ok().map(drop)
-    }
-}
-
-impl StreamHandler for Dav {
-    fn accept(self: Arc<Self>, _: NodeId, head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
+    /// Runs a job for another node, which holds the account's turn.
+    pub(crate) fn serve_proxied(
+        self: Arc<Self>,
+        caller: Caller,
+        request: Request,
+    ) -> BoxFuture<'static, Response> {
         Box::pin(async move {
-            let head =
-                postcard::from_bytes::<(u8, User)>(&head).ok().filter(|(version, _)| *version == VERSION);
-            let (_, user) = head.ok_or("incompatible version of the DAV proxy protocol")?;
-            self.mail.accept_proxy(user.account).await?;
-            let serve = move |stream| async move {
-                let _ = timeout(EXCHANGE_TIMEOUT, Box::pin(self.serve_node(user, stream))).await;
+            let answer = async {
+                let call = Call::receive(request).await?;
+                let job = match caller.reply_author {
+                    Some(author) => {
+                        Job::Reply { author, text: String::from_utf8_lossy(call.body()?).into_owned() }
+                    }
+                    None => Job::Call(call),
+                };
+                self.work(caller.user, self.locate(caller.user).await?, job, None).await
             };
-            Ok(AcceptedStream {
-                response: Bytes::new(),
-                hold: Box::new(move |stream| Box::pin(serve(stream))),
-            })
+            self.respond(answer.await.unwrap_or_else(Answer::from), None)
         })
     }
 }

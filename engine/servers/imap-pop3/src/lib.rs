@@ -26,7 +26,6 @@ use estafette_auth::Authenticator;
 use estafette_imap::codec::framer::Limits;
 use estafette_mailstore::MailStore;
 use estafette_mesh::BoxFuture;
-use estafette_node::StreamService;
 use estafette_reactor::{Current, Listener, Reloading, Sessions};
 use futures_util::future::join_all;
 use imap::{GuestAcceptor, ImapProtocol};
@@ -91,7 +90,7 @@ impl Access {
         let (pop3, pop3_drained): (Vec<_>, Vec<_>) =
             [false, true].map(|tls| sessions.injector(reloading_pop3(access, tls))).into_iter().unzip();
         let acceptor = Arc::new(ProxyAcceptor { access: access.clone(), imap, pop3 });
-        access.get().mail.peers().network().handlers().register_stream(StreamService::MailSession, &acceptor);
+        access.get().mail.peers().serve_stream(proxy::SESSION, &acceptor, proxy::ProxyAcceptor::accept);
         let guests = GuestAcceptor::register(&access.get().mail);
         Box::pin(async move {
             tokio::join!(join_all(imap_drained), join_all(pop3_drained));

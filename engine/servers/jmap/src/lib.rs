@@ -43,12 +43,11 @@ pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
 use estafette_egress::Net;
 use estafette_jmap::Pool;
 use estafette_mailstore::MailStore;
-use estafette_node::StreamService;
 use estafette_node::job::Jobs;
 use estafette_reactor::Current;
+use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
-use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -72,14 +71,15 @@ pub struct Jmap {
 }
 
 /// The author of a request.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct User {
     /// The account.
-    pub account: AccountId,
+    #[n(0)] pub account: AccountId,
     /// The client's address, for the audit log and the message log.
-    pub client: IpAddr,
+    #[n(1)] pub client: IpAddr,
     /// Whether the credential allows no changes.
-    pub is_read_only: bool,
+    #[n(2)] pub is_read_only: bool,
 }
 
 /// An authenticated request, as the node that has the client's connection sees it.
@@ -106,7 +106,7 @@ impl Jmap {
             responses: Pool::new(RESPONSES_MAX_BYTES),
             slots: Arc::default(),
         });
-        jmap.mail.peers().network().handlers().register_stream(StreamService::Jmap, &jmap);
+        http::PROXY.serve(&jmap.mail, &jmap, Jmap::serve_proxied);
         submission::start_schedule(&jmap, jobs);
         jmap
     }

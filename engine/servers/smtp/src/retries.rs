@@ -13,13 +13,13 @@
 use crate::pipeline::Content;
 use bytes::Bytes;
 use estafette_mailstore::{DEFERRED_PREFIX as PREFIX, MailStore};
-use estafette_mesh::BoxFuture;
 use estafette_message_log::Message;
+use estafette_node::PeerCall;
 use estafette_node::job::{Done, Job, Jobs};
-use estafette_node::{RequestHandler, Service};
 use estafette_raft::{Channel, NewBlob, NodeId};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Batch, CHUNK_BYTES, Direction, Family, Read, now_ms, prefix_range};
+use minicbor::bytes::ByteVec;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -32,7 +32,8 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 const SEND_INTERVAL: Duration = Duration::from_millis(500);
 /// The most records that wait for one node. The oldest are dropped.
 const UNSENT_MAX: usize = 10_000;
-const ACKNOWLEDGED: &[u8] = b"1";
+/// Gives a node the key and the row of a record.
+const PUBLISH: PeerCall<ByteVec, ()> = PeerCall::new("partial-delivery", Channel::Entries, SEND_INTERVAL);
 
 /// The key of a record, which is known without reading the message.
 #[derive(Clone, Copy)]
@@ -107,7 +108,10 @@ impl Retries {
     /// Creates the records of a node, and accepts those of the others.
     pub fn new(mail: &Arc<MailStore>) -> Arc<Retries> {
         let retries = Arc::new(Retries { mail: Arc::clone(mail), unsent: Mutex::default() });
-        mail.peers().network().handlers().register(Service::PartialDelivery, &retries);
+        mail.peers().serve(PUBLISH, &retries, |retries, _, record| {
+            retries.store(&record);
+            std::future::ready(())
+        });
         retries
     }
 
@@ -199,14 +203,7 @@ impl Retries {
         for node in nodes.into_iter().filter(|node| peers.reaches(*node)) {
             let oldest = || self.unsent.lock().get(&node)?.front().cloned();
             for record in std::iter::from_fn(oldest).take(UNSENT_MAX) {
-                let call = peers.network().call(
-                    node,
-                    Service::PartialDelivery,
-                    Channel::Entries,
-                    vec![record.clone()],
-                );
-                if !matches!(tokio::time::timeout(SEND_INTERVAL, call).await, Ok(Ok(reply)) if reply == ACKNOWLEDGED)
-                {
+                if peers.call(PUBLISH, node, &record.to_vec().into()).await.is_err() {
                     break;
                 }
                 self.unsent
@@ -228,12 +225,5 @@ impl Retries {
             }
         }
         if batch.is_empty() { Ok(()) } else { store.apply_batch(batch) }
-    }
-}
-
-impl RequestHandler for Retries {
-    fn handle(self: Arc<Self>, _: NodeId, record: Bytes) -> BoxFuture<'static, Bytes> {
-        self.store(&record);
-        Box::pin(async { Bytes::from_static(ACKNOWLEDGED) })
     }
 }

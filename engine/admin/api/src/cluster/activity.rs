@@ -2,9 +2,6 @@
 //!
 //! Each node samples itself once a minute and keeps the samples in memory, so they begin anew after
 //! a restart. Longer records are the task of Prometheus.
-//!
-//! Wire format between nodes: a version byte, then a [`Period`] or a [`wire::NodeActivity`] in
-//! postcard.
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -12,39 +9,36 @@ use crate::http::extract::QueryParams;
 use crate::{Api, ApiError, Services};
 use axum::Json;
 use axum::extract::State;
-use bytes::Bytes;
 use estafette_api_types as wire;
-use estafette_mesh::BoxFuture;
 use estafette_node::job::{Job, JobResult, Jobs, Pause};
-use estafette_node::{RequestHandler, Service};
-use estafette_raft::{Channel, NodeId};
+use estafette_node::{AsJson, Channel, PeerCall};
+use estafette_record::{Decode, Encode};
 use estafette_storage::now_ms;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::spawn_blocking;
 use utoipa_axum::router::OpenApiRouter;
 
-const VERSION: u8 = 1;
 const SAMPLE_INTERVAL_MS: u64 = 60_000;
 const HOUR_MS: u64 = 3_600_000;
 const HOURS_MAX: u32 = 24;
 const SAMPLES_MAX: usize = 24 * 60;
 /// A response has about this many samples of each node, if there are as many.
 const POINTS: u64 = 96;
-/// How long a request waits for another node.
-const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Asks for the version, the disk and the recent load of a node.
+const ACTIVITY: PeerCall<Period, AsJson<wire::NodeActivity>> =
+    PeerCall::new("activity", Channel::Entries, Duration::from_secs(2));
 
 /// The samples of this process, oldest first.
 static SAMPLES: Mutex<VecDeque<wire::LoadSample>> = Mutex::new(VecDeque::new());
 
-#[derive(Clone, Copy, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Encode, Decode)]
 struct Period {
-    since_ms: u64,
-    step_ms: u64,
+    #[n(0)] since_ms: u64,
+    #[n(1)] step_ms: u64,
 }
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -101,16 +95,6 @@ fn describe(services: &Services, period: Period) -> wire::NodeActivity {
     }
 }
 
-async fn ask(services: Arc<Services>, node: NodeId, period: Period) -> Option<wire::NodeActivity> {
-    if node == services.peers.id() {
-        return spawn_blocking(move || describe(&services, period)).await.ok();
-    }
-    let request = postcard::to_extend(&period, vec![VERSION]).ok()?;
-    let call = services.peers.network().call(node, Service::Activity, Channel::Entries, vec![request.into()]);
-    let response = tokio::time::timeout(NODE_TIMEOUT, call).await.ok()?.ok()?;
-    postcard::from_bytes(response.strip_prefix(&[VERSION])?).ok()
-}
-
 /// Returns the version, the disk and the recent load of every node.
 #[utoipa::path(
     get,
@@ -135,32 +119,15 @@ async fn show(
     let length_ms = u64::from(hours) * HOUR_MS;
     let step_ms = (length_ms / POINTS).next_multiple_of(SAMPLE_INTERVAL_MS);
     let period = Period { since_ms: now_ms().saturating_sub(length_ms), step_ms };
-    let mut ids: BTreeSet<NodeId> = api.directory().nodes().map(|node| node.id).collect();
-    ids.insert(api.peers.id());
-    let responses = join_all(ids.iter().map(|id| ask(Arc::clone(&api.services), *id, period))).await;
-    let silent = ids.iter().zip(&responses).filter(|(_, response)| response.is_none());
-    let unreachable_nodes = silent.map(|(id, _)| id.0).collect();
-    let nodes = responses.into_iter().flatten().collect();
+    let (responses, silent) = api.peers.call_all(ACTIVITY, api.peers.members(), &period).await;
+    let unreachable_nodes = silent.iter().map(|node| node.0).collect();
+    let nodes = responses.into_iter().map(|activity| activity.0).collect();
     Ok(Json(wire::ClusterActivity { nodes, unreachable_nodes, step_ms }))
-}
-
-struct Handler(Arc<Services>);
-
-impl RequestHandler for Handler {
-    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        let respond = move || {
-            let period = postcard::from_bytes(request.strip_prefix(&[VERSION])?).ok()?;
-            postcard::to_extend(&describe(&self.0, period), vec![VERSION]).ok()
-        };
-        Box::pin(async move { Bytes::from(spawn_blocking(respond).await.ok().flatten().unwrap_or_default()) })
-    }
 }
 
 /// Samples this node and answers the other nodes, until the jobs stop.
 pub(crate) fn serve(services: &Arc<Services>, jobs: &mut Jobs) {
-    let handler = Arc::new(Handler(Arc::clone(services)));
-    services.peers.network().handlers().register(Service::Activity, &handler);
-    jobs.keep(handler);
+    services.peers.serve_blocking(ACTIVITY, services, |services, period| AsJson(describe(services, period)));
     jobs.add(
         Job::every("load-samples", Duration::from_millis(SAMPLE_INTERVAL_MS)).at_once(),
         services,

@@ -9,17 +9,18 @@ use estafette_directory::{
     Account, AccountInfo, Actor, Alias, Change, Directory, HostedDomain, Origin, Permission, Plan, Refusal,
     Right, Role,
 };
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, Domain, DomainId, Username};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The authenticated author of a request, and its origin.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Caller {
-    pub(crate) actor: Actor,
-    pub(crate) origin: Origin,
-    pub(crate) credential: Credential,
+    #[n(0)] pub(crate) actor: Actor,
+    #[n(1)] pub(crate) origin: Origin,
+    #[n(2)] pub(crate) credential: Credential,
 }
 
 impl Caller {

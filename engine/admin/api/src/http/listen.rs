@@ -1,12 +1,10 @@
-//! Serves the API over HTTP/1.1 on the control socket, on a TCP listener, and on streams from other
-//! nodes.
+//! Serves the API over HTTP/1.1 on the control socket and on a TCP listener.
 //!
 //! Each listener bounds its connections and closes those that are slow to send a header. Aborting a
 //! listener's task also closes its connections.
 
 use super::drain::Drain;
 use super::socket;
-use crate::http::caller::Caller;
 use crate::{Access, router};
 use crate::{Server, WebProtocols};
 use axum::Router;
@@ -77,20 +75,11 @@ pub fn serve_network(server: &Arc<Server>, protocols: &WebProtocols, listener: T
     );
 }
 
-/// Serves a request that another node proxies on behalf of `caller`.
-pub(crate) async fn serve_node<S>(stream: S, caller: Option<Caller>, router: Router)
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
-    connection(Box::new(stream), Peer::Node(caller), router).await;
-}
-
 /// The other end of a connection.
 #[derive(Clone, Copy)]
 pub(crate) enum Peer {
     Local,
     Client(SocketAddr),
-    Node(Option<Caller>),
 }
 
 pub(crate) async fn serve<S, F, A>(accept: F, router: Router)
@@ -141,10 +130,8 @@ pub(crate) async fn handle(
     let expects_continue = request.headers().contains_key(EXPECT);
     let drain = Drain::default();
     let mut request = request.map(|body| drain.wrap(body));
-    match peer {
-        Peer::Client(address) => drop(request.extensions_mut().insert(ConnectInfo(address))),
-        Peer::Node(Some(caller)) => drop(request.extensions_mut().insert(caller)),
-        Peer::Node(None) | Peer::Local => {}
+    if let Peer::Client(address) = peer {
+        request.extensions_mut().insert(ConnectInfo(address));
     }
     let response = router.call(request).await?;
     drain.discard(expects_continue).await;

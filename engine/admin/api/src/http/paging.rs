@@ -9,14 +9,17 @@ use crate::ApiError;
 use estafette_api_types as wire;
 pub(crate) use estafette_directory_index::encode_cursor;
 use estafette_directory_index::{fold, parse_cursor};
+use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 /// A value to sort by.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Key {
-    Number(u64),
+    #[n(0)] Number(#[n(0)] u64),
     /// A text in lower case and without accents.
-    Text(String),
+    #[n(1)] Text(#[n(0)] String),
 }
 
 impl From<u64> for Key {

@@ -2,9 +2,6 @@
 //!
 //! Mail sessions are not replicated, so each request is sent to every node. A node applies the caller's
 //! permissions before any other condition. The response names the nodes that did not respond.
-//!
-//! Wire format between nodes: a version byte, then a [`NodeRequest`] or a [`NodeResponse`] in
-//! postcard.
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -13,29 +10,21 @@ use crate::http::paging::{Key, decode_cursor, encode_cursor, sort_key};
 use crate::{Api, ApiError, Services};
 use axum::Json;
 use axum::extract::State;
-use bytes::Bytes;
 use estafette_api_types as wire;
 use estafette_auth::{SessionInfo, Stage, WEB_LISTENER, WebSession};
 use estafette_directory::{Directory, PAGE_MAX, Right};
-use estafette_mesh::BoxFuture;
-use estafette_node::job::Jobs;
-use estafette_node::{RequestHandler, Service};
-use estafette_raft::{Channel, NodeId};
+use estafette_node::{AsJson, Channel, PeerCall};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId, Network};
-use futures_util::future::join_all;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::spawn_blocking;
 use utoipa_axum::router::OpenApiRouter;
 
-const VERSION: u8 = 3;
 /// Stands for the node in the [`Id`] of a web session. No node has this number.
 const WEB: u64 = 0;
-/// How long a request waits for another node.
-const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Lists or ends the mail sessions of a node. The calling node has authenticated the caller.
+const SESSIONS: PeerCall<NodeRequest, NodeResponse> =
+    PeerCall::new("sessions", Channel::Entries, Duration::from_secs(2));
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, end)).routes(routes!(end_one))
@@ -44,39 +33,43 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// A node, and the number of a session on it.
 type Id = (u64, u64);
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 struct NodeRequest {
-    caller: Caller,
-    conditions: Conditions,
-    action: Action,
+    #[n(0)] caller: Caller,
+    #[n(1)] conditions: Conditions,
+    #[n(2)] action: Action,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Encode, Decode)]
 struct Conditions {
-    account: Option<AccountId>,
-    domain: Option<DomainId>,
-    client: Option<Network>,
-    id: Option<Id>,
+    #[n(0)] account: Option<AccountId>,
+    #[n(1)] domain: Option<DomainId>,
+    #[n(2)] client: Option<Network>,
+    #[n(3)] id: Option<Id>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
+#[cbor(flat)]
 enum Action {
-    List(Selection),
+    #[n(0)] List(#[n(0)] Selection),
     /// `others` spares the caller's web session.
-    End {
-        others: bool,
-    },
+    #[n(1)] End { #[n(0)] others: bool },
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
+#[cbor(index_only)]
 enum Sort {
-    Id,
-    Username,
-    Address,
-    Listener,
-    Client,
-    Login,
-    Active,
+    #[n(0)] Id,
+    #[n(1)] Username,
+    #[n(2)] Address,
+    #[n(3)] Listener,
+    #[n(4)] Client,
+    #[n(5)] Login,
+    #[n(6)] Active,
 }
 
 const SORTS: [(&str, Sort); 7] = [
@@ -93,14 +86,15 @@ const SORTS: [(&str, Sort); 7] = [
 type Position = (Key, Id);
 
 /// A page of the list. Each node selects it from its sessions, and the asking node from theirs.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
 struct Selection {
     /// In lower case.
-    search: String,
-    sort: Sort,
-    descending: bool,
-    after: Option<Position>,
-    limit: usize,
+    #[n(0)] search: String,
+    #[n(1)] sort: Sort,
+    #[n(2)] descending: bool,
+    #[n(3)] after: Option<Position>,
+    #[n(4)] limit: usize,
 }
 
 impl Selection {
@@ -130,19 +124,11 @@ impl Selection {
     }
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Debug, Default, Encode, Decode)]
 struct NodeResponse {
-    sessions: Vec<wire::Session>,
-    ended: u64,
-}
-
-fn encode(value: &impl Serialize) -> Bytes {
-    // Encoding into memory cannot fail, and the receiver would reject an empty message.
-    postcard::to_extend(value, vec![VERSION]).unwrap_or_default().into()
-}
-
-fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes.strip_prefix(&[VERSION])?).ok()
+    #[n(0)] sessions: AsJson<Vec<wire::Session>>,
+    #[n(1)] ended: u64,
 }
 
 fn parse_id(field: &'static str, text: &str) -> Result<Id, ApiError> {
@@ -241,13 +227,13 @@ async fn execute_web(api: &Api, request: &NodeRequest) -> Result<NodeResponse, A
             found.retain(|session| session.stage == Stage::SignedIn);
             let directory = api.directory();
             let sessions = found.iter().filter_map(|session| web_to_wire(&directory, *caller, session));
-            Ok(NodeResponse { sessions: selection.take(sessions), ended: 0 })
+            Ok(NodeResponse { sessions: AsJson(selection.take(sessions)), ended: 0 })
         }
         Action::End { others } => {
             let ids = found.iter().map(|session| session.id);
             let ids: Vec<u64> = ids.filter(|id| !(*others && caller.session() == Some(*id))).collect();
             api.sign_ins.end(&ids).await?;
-            Ok(NodeResponse { sessions: Vec::new(), ended: ids.len() as u64 })
+            Ok(NodeResponse { sessions: AsJson::default(), ended: ids.len() as u64 })
         }
     }
 }
@@ -263,43 +249,30 @@ fn execute(services: &Services, NodeRequest { caller, conditions, action }: Node
             && conditions.id.is_none_or(|id| id == (node, session.id.0))
     };
     let Action::List(selection) = action else {
-        return NodeResponse { sessions: Vec::new(), ended: registry.end(conditions.account, wanted) as u64 };
+        return NodeResponse {
+            sessions: AsJson::default(),
+            ended: registry.end(conditions.account, wanted) as u64,
+        };
     };
     let found = registry.list(conditions.account, wanted);
     // There can be many sessions, so changes of the directory may pass between them.
     drop(directory);
     let sessions = found.iter().map(|session| to_wire(&services.peers.directory().read(), node, session));
-    let sessions = selection.take(sessions);
+    let sessions = AsJson(selection.take(sessions));
     NodeResponse { sessions, ended: 0 }
-}
-
-async fn call(services: Arc<Services>, node: NodeId, request: NodeRequest) -> Option<NodeResponse> {
-    if node == services.peers.id() {
-        return spawn_blocking(move || execute(&services, request)).await.ok();
-    }
-    let call =
-        services.peers.network().call(node, Service::Sessions, Channel::Entries, vec![encode(&request)]);
-    decode(&tokio::time::timeout(NODE_TIMEOUT, call).await.ok()?.ok()?)
 }
 
 /// Returns the combined responses in the order of the nodes, and the nodes that did not respond.
 async fn broadcast(api: &Api, request: NodeRequest) -> Result<(NodeResponse, Vec<u64>), ApiError> {
-    let mut nodes: BTreeSet<NodeId> = api.directory().nodes().map(|node| node.id).collect();
-    nodes.insert(api.peers.id());
+    let mut nodes = api.peers.members();
     nodes.retain(|node| request.conditions.id.is_none_or(|(only, _)| only == node.0));
-    let responses =
-        join_all(nodes.iter().map(|node| call(Arc::clone(&api.services), *node, request.clone()))).await;
-    let (mut all, mut unreachable) = (execute_web(api, &request).await?, Vec::new());
-    for (node, response) in nodes.into_iter().zip(responses) {
-        match response {
-            Some(NodeResponse { sessions, ended }) => {
-                all.sessions.extend(sessions);
-                all.ended += ended;
-            }
-            None => unreachable.push(node.0),
-        }
+    let (responses, silent) = api.peers.call_all(SESSIONS, nodes, &request).await;
+    let mut all = execute_web(api, &request).await?;
+    for NodeResponse { sessions, ended } in responses {
+        all.sessions.0.extend(sessions.0);
+        all.ended += ended;
     }
-    Ok((all, unreachable))
+    Ok((all, silent.iter().map(|node| node.0).collect()))
 }
 
 /// Lists the sessions of all nodes. Domain administrators see those of their domains, and owners
@@ -329,7 +302,7 @@ pub(crate) async fn list(
     let selection = Selection { search, sort, descending: order == Some(wire::Order::Desc), after, limit };
     let action = Action::List(selection.clone());
     let (response, unreachable_nodes) = broadcast(&api, NodeRequest { caller, conditions, action }).await?;
-    let mut items = selection.take(response.sessions.into_iter());
+    let mut items = selection.take(response.sessions.0.into_iter());
     let more = items.len() > limit;
     items.truncate(limit);
     let cursor = |last: &wire::Session| match sort {
@@ -398,22 +371,7 @@ pub(crate) async fn end_one(
     Ok(Json(result))
 }
 
-/// Serves the requests of other nodes, which have authenticated the caller.
-struct Handler(Arc<Services>);
-
-impl RequestHandler for Handler {
-    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move {
-            let Some(request) = decode(&request) else { return Bytes::new() };
-            spawn_blocking(move || encode(&execute(&self.0, request))).await.unwrap_or_default()
-        })
-    }
-}
-
-/// Lets other nodes list and end the sessions of this node, until the jobs stop.
-pub(crate) fn serve(services: &Arc<Services>, jobs: &mut Jobs) {
-    let handler = Arc::new(Handler(Arc::clone(services)));
-    services.peers.network().handlers().register(Service::Sessions, &handler);
-    // The registry holds its handlers weakly.
-    jobs.keep(handler);
+/// Lets all nodes list and end the sessions of this node.
+pub(crate) fn serve(services: &Arc<Services>) {
+    services.peers.serve_blocking(SESSIONS, services, execute);
 }

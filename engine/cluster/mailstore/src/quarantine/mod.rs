@@ -10,6 +10,7 @@ pub(crate) use index::Index;
 
 use crate::{Error, Gathered, MailStore};
 use estafette_mailbox::{AccountRef, MailboxName, MailboxRef, MessageRow, read};
+use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Store, View};
 use estafette_types::{AccountId, DomainId, ShardId, UidSet};
 use futures_util::future::join_all;
@@ -28,36 +29,39 @@ const LISTED_FIELDS: [&str; 6] =
     ["From", "Subject", "X-Spam-Status", "X-Denylist-Reason", "X-Envelope-From", "X-Queue-ID"];
 
 /// The content of one account's quarantine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct QuarantineCount {
     /// The account.
-    pub account: AccountId,
+    #[n(0)] pub account: AccountId,
     /// The number of messages.
-    pub messages: u32,
+    #[n(1)] pub messages: u32,
     /// Their total size.
-    pub bytes: u64,
+    #[n(2)] pub bytes: u64,
     /// When the latest was quarantined, in ms since 1970.
-    pub newest_ms: u64,
+    #[n(3)] pub newest_ms: u64,
 }
 
 /// The place of a message in a listing. It serves as the cursor.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
 pub struct QuarantinePosition {
     /// When the message was quarantined, in ms since 1970.
-    pub time_ms: u64,
+    #[n(0)] pub time_ms: u64,
     /// The recipient.
-    pub account: AccountId,
+    #[n(1)] pub account: AccountId,
     /// The UID in the recipient's quarantine.
-    pub uid: u32,
+    #[n(2)] pub uid: u32,
 }
 
 /// The direction of a listing, and its cursor.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct QuarantineOrder {
     /// Whether the oldest messages come first.
-    pub oldest_first: bool,
+    #[n(0)] pub oldest_first: bool,
     /// The last message of the previous page.
-    pub after: Option<QuarantinePosition>,
+    #[n(1)] pub after: Option<QuarantinePosition>,
 }
 
 impl QuarantineOrder {
@@ -68,36 +72,40 @@ impl QuarantineOrder {
 }
 
 /// A quarantined message in a listing.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct QuarantineEntry {
     /// Its place.
-    pub position: QuarantinePosition,
+    #[n(0)] pub position: QuarantinePosition,
     /// Its size in bytes.
-    pub size: u64,
+    #[n(1)] pub size: u64,
     /// A header section with the sender, the subject and the filter's results, not yet decoded. It
     /// is empty if the message cannot be read.
-    pub header: Vec<u8>,
+    #[cbor(n(2), with = "as_bytes")] pub header: Vec<u8>,
     /// The blob, if the node that reads the shard does not have it.
-    #[serde(skip)]
-    missing: Option<BlobHash>,
+    #[cbor(skip)] missing: Option<BlobHash>,
 }
 
 /// A question to one shard.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Query {
-    Counts(DomainId),
+    #[n(0)] Counts(#[n(0)] DomainId),
     /// `accounts` pairs each account with a time that none of its messages exceeds.
-    Entries {
-        accounts: Vec<(AccountId, u64)>,
-        order: QuarantineOrder,
-        limit: usize,
+    #[n(1)] Entries {
+        #[n(0)] accounts: Vec<(AccountId, u64)>,
+        #[n(1)] order: QuarantineOrder,
+        #[n(2)] limit: usize,
     },
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Answer {
-    Counts(Vec<QuarantineCount>),
-    Entries(Vec<QuarantineEntry>),
+    #[n(0)] Counts(#[n(0)] Vec<QuarantineCount>),
+    #[n(1)] Entries(#[n(0)] Vec<QuarantineEntry>),
 }
 
 impl Query {

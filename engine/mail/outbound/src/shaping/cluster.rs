@@ -1,47 +1,41 @@
-//! The messages between the shapers of a cluster. The wire format is a version byte and postcard.
+//! The messages between the shapers of a cluster.
 //!
 //! A node that does not answer in time is left out, so that its failure stops no delivery.
 
 use super::report::{SiteReport, SlowDown};
 use super::shaper::{Shaper, SiteKey};
-use bytes::Bytes;
-use estafette_node::{RequestHandler, Service};
+use estafette_node::PeerCall;
 use estafette_raft::{Channel, NodeId};
-use futures_util::future::{BoxFuture, join_all};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-const VERSION: u8 = 1;
-/// The timeout for one node's response.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Shares connections, message rates and slow-downs, for the limits of destinations.
+pub(super) const SHAPING: PeerCall<Request, Response> =
+    PeerCall::new("shaping", Channel::Entries, Duration::from_secs(1));
 
-#[derive(Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Debug, Encode, Decode)]
+#[cbor(flat)]
 pub(super) enum Request {
     /// Asks for the number of connections. `is_waiting` says that an earlier claim was refused.
-    Claim {
-        site: SiteKey,
-        is_waiting: bool,
-    },
+    #[n(0)] Claim { #[n(0)] site: SiteKey, #[n(1)] is_waiting: bool },
     /// A message is being sent to a site with a rate limit.
-    Spent(SiteKey),
-    SlowDown(SiteKey, SlowDown),
+    #[n(1)] Spent(#[n(0)] SiteKey),
+    #[n(2)] SlowDown(#[n(0)] SiteKey, #[n(1)] SlowDown),
     /// Ends the slow-downs of the site with this name.
-    Resume(String),
-    Report,
+    #[n(3)] Resume(#[n(0)] String),
+    #[n(4)] Report,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Debug, Encode, Decode)]
+#[cbor(flat)]
 pub(super) enum Response {
-    Claims {
-        count: u32,
-        slow_down: Option<SlowDown>,
-    },
+    #[n(0)] Claims { #[n(0)] count: u32, #[n(1)] slow_down: Option<SlowDown> },
     /// Whether the request changed anything.
-    Done(bool),
-    Report(Vec<SiteReport>),
+    #[n(1)] Done(#[n(0)] bool),
+    #[n(2)] Report(#[n(0)] Vec<SiteReport>),
 }
 
 impl Shaper {
@@ -50,23 +44,11 @@ impl Shaper {
         let Some(peers) = self.peers.as_ref().filter(|peers| peers.is_joined()) else {
             return Default::default();
         };
-        let request = &encode(request);
         let others = peers.network().nodes().into_iter().filter(|node| *node != peers.id());
-        let calls = others.map(|node| async move {
-            if !peers.reaches(node) {
-                return Err(node);
-            }
-            let call = peers.network().call(node, Service::Shaping, Channel::Entries, vec![request.clone()]);
-            let reply = tokio::time::timeout(RESPONSE_TIMEOUT, call).await.ok().and_then(Result::ok);
-            reply.as_deref().and_then(decode).ok_or(node)
-        });
-        let (mut responses, mut missing) = (Vec::new(), Vec::new());
-        for result in join_all(calls).await {
-            match result {
-                Ok(response) => responses.push(response),
-                Err(node) => missing.push(node),
-            }
-        }
+        let (connected, mut missing): (Vec<_>, _) = others.partition(|node| peers.reaches(*node));
+        let (responses, silent) = peers.call_all(SHAPING, connected, request).await;
+        missing.extend(silent);
+        missing.sort_unstable();
         (responses, missing)
     }
 
@@ -98,24 +80,4 @@ impl Shaper {
         let (responses, _) = self.ask_others(&Request::Resume(name.to_owned())).await;
         here || responses.iter().any(|response| matches!(response, Response::Done(true)))
     }
-}
-
-impl RequestHandler for Shaper {
-    fn handle(self: Arc<Self>, from: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move {
-            match decode(&request) {
-                Some(request) => encode(&self.respond(from, request).await),
-                None => Bytes::new(),
-            }
-        })
-    }
-}
-
-fn encode<T: Serialize>(value: &T) -> Bytes {
-    // Serializing to memory cannot fail, and the decoder would reject empty output.
-    postcard::to_extend(value, vec![VERSION]).unwrap_or_default().into()
-}
-
-fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes.strip_prefix(&[VERSION])?).ok()
 }

@@ -1,51 +1,54 @@
 //! The state of the destinations, for operators.
 
-use serde::{Deserialize, Serialize};
+use estafette_record::{Decode, Encode};
 
 /// The maximum number of sites in a report, and of domains in each list of a site.
 pub(crate) const REPORTS_MAX: (usize, usize) = (1000, 20);
 
 /// A site to which mail is being sent, or that is slowed down or unreachable.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SiteReport {
     /// The provider, the MX hosts or the relay host.
-    pub name: String,
+    #[n(0)] pub name: String,
     /// The source address pool, or empty.
-    pub pool: String,
+    #[n(1)] pub pool: String,
     /// The connections that are open or being opened.
-    pub connections: u32,
+    #[n(2)] pub connections: u32,
     /// The limit in effect. For a relay host it applies to each node.
-    pub max_connections: u32,
+    #[n(3)] pub max_connections: u32,
     /// The limit in effect. 0 means none.
-    pub messages_per_connection: u32,
+    #[n(4)] pub messages_per_connection: u32,
     /// The limit in effect. 0 means none.
-    pub messages_per_minute: u32,
+    #[n(5)] pub messages_per_minute: u32,
     /// Some of the domains whose due mail waits for its turn.
-    pub waiting: Vec<String>,
+    #[n(6)] pub waiting: Vec<String>,
     /// Set while the site is slowed down.
-    pub slow_down: Option<SlowDown>,
+    #[n(7)] pub slow_down: Option<SlowDown>,
     /// Some of the domains for which delivery is suspended.
-    pub unreachable: Vec<Unreachable>,
+    #[n(8)] pub unreachable: Vec<Unreachable>,
 }
 
 /// An automatic slow-down.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SlowDown {
     /// The remaining time in ms.
-    pub left_ms: u64,
+    #[n(0)] pub left_ms: u64,
     /// The reply that caused it.
-    pub reply: String,
+    #[n(1)] pub reply: String,
 }
 
 /// A destination that could not be reached several times in a row.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Unreachable {
     /// The domain, or the relay host.
-    pub destination: String,
+    #[n(0)] pub destination: String,
     /// The last failure.
-    pub reply: String,
+    #[n(1)] pub reply: String,
     /// The time until the next connection attempt is allowed, in ms.
-    pub retry_in_ms: u64,
+    #[n(2)] pub retry_in_ms: u64,
 }
 
 impl SiteReport {

@@ -6,16 +6,16 @@
 //!   nodes that answer.
 //! - Each message to a site with a rate limit delays the next one on every node.
 
-use super::cluster::{Request, Response};
+use super::cluster::{Request, Response, SHAPING};
 use super::report::{SiteReport, SlowDown};
 use super::settings::{Limits, ShapingError, ShapingSettings};
 use crate::Source;
 use crate::settings::ms;
-use estafette_node::{Peers, Service};
+use estafette_node::Peers;
 use estafette_raft::NodeId;
+use estafette_record::{Decode, Encode};
 use estafette_types::TimeSpan;
 use parking_lot::{Mutex, RwLock};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -27,11 +27,12 @@ use tokio::time::Instant;
 const DEMAND: Duration = Duration::from_secs(1);
 
 /// A site as seen from one source address pool.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub(crate) struct SiteKey {
-    pub(crate) name: String,
+    #[n(0)] pub(crate) name: String,
     /// Empty if the system chooses the source address.
-    pub(crate) pool: String,
+    #[n(1)] pub(crate) pool: String,
 }
 
 /// What this node may do at a site now.
@@ -122,7 +123,9 @@ impl Shaper {
             router: RwLock::default(),
         });
         if let Some(peers) = &shaper.peers {
-            peers.network().handlers().register(Service::Shaping, &shaper);
+            peers.serve(SHAPING, &shaper, |shaper, from, request| async move {
+                shaper.respond(from, request).await
+            });
         }
         Ok(shaper)
     }

@@ -7,19 +7,13 @@ use super::{Handshake, HandshakeReply, Protocol, relay};
 use crate::Access;
 use crate::imap::ImapProtocol;
 use crate::pop3::Pop3Protocol;
-use bytes::Bytes;
 use estafette_mailbox::AccountRef;
-use estafette_mesh::{AcceptedStream, BoxFuture, Stream};
-use estafette_node::StreamHandler;
+use estafette_node::StreamTask;
 use estafette_raft::NodeId;
 use estafette_reactor::{Current, Error, Injector, Reloading};
-use estafette_record::{decode, encode};
 use estafette_types::AccountId;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
-
-/// Relays between a mesh stream and the new session until both have closed.
-type Relay = Box<dyn FnOnce(Stream) -> BoxFuture<'static, ()> + Send>;
 
 /// Handles the mesh streams of proxied sessions.
 pub(crate) struct ProxyAcceptor {
@@ -30,27 +24,21 @@ pub(crate) struct ProxyAcceptor {
     pub(crate) pop3: Vec<Arc<Injector<Reloading<Access, Pop3Protocol>>>>,
 }
 
-impl StreamHandler for ProxyAcceptor {
-    fn accept(
+impl ProxyAcceptor {
+    pub(crate) async fn accept(
         self: Arc<Self>,
         from: NodeId,
-        head: Bytes,
-    ) -> BoxFuture<'static, Result<AcceptedStream, String>> {
-        Box::pin(async move {
-            let head: Handshake = decode(&head).map_err(|_| "unsupported session proxy version")?;
-            let access = self.access.get();
-            let at = access.mail.accept_proxy(AccountId(head.account)).await?;
-            let answer = encode(&HandshakeReply { append_max_bytes: access.imap.max_append_size.bytes() });
-            let hold = self.start_session(&head, at).await?;
-            tracing::debug!(node = %from, client = %head.remote, account = head.account, "proxied session accepted");
-            Ok(AcceptedStream { response: answer.into(), hold })
-        })
+        head: Handshake,
+    ) -> Result<(HandshakeReply, StreamTask), String> {
+        let access = self.access.get();
+        let at = access.mail.accept_proxy(AccountId(head.account)).await?;
+        let relay = self.start_session(&head, at).await?;
+        tracing::debug!(node = %from, client = %head.remote, account = head.account, "proxied session accepted");
+        Ok((HandshakeReply { append_max_bytes: access.imap.max_append_size.bytes() }, relay))
     }
-}
 
-impl ProxyAcceptor {
     /// Starts the session and returns its relay, or the reason for rejecting it.
-    async fn start_session(&self, head: &Handshake, at: AccountRef) -> Result<Relay, String> {
+    async fn start_session(&self, head: &Handshake, at: AccountRef) -> Result<StreamTask, String> {
         let (ours, theirs) = UnixStream::pair().map_err(|error| error.to_string())?;
         let ends = (head.remote, head.local);
         let begun = match head.protocol {

@@ -15,10 +15,13 @@ use bytes::Bytes;
 use estafette_imap::codec::boundary::Boundary;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
-use estafette_node::StreamService;
+use estafette_node::PeerStream;
 use estafette_reactor::{Peer, ProxyEnd, ProxyObserver, ProxyTarget};
-use estafette_record::{Decode, Encode, decode, encode};
+use estafette_record::{Decode, Encode};
 use std::net::SocketAddr;
+
+/// A proxied IMAP or POP3 session.
+pub(crate) const SESSION: PeerStream<Handshake, HandshakeReply> = PeerStream::new("mail-session");
 
 /// Which protocol a session speaks.
 #[rustfmt::skip]
@@ -34,7 +37,7 @@ pub(crate) enum Protocol {
 /// The handshake that the proxy sends to the backend.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-struct Handshake {
+pub(crate) struct Handshake {
     #[n(0)] protocol: Protocol,
     /// The name of the listener.
     #[n(1)] listener: String,
@@ -48,7 +51,7 @@ struct Handshake {
 /// The backend's response to the handshake.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-struct HandshakeReply {
+pub(crate) struct HandshakeReply {
     #[n(0)] append_max_bytes: u64,
 }
 
@@ -69,9 +72,8 @@ pub(crate) async fn connect(
 ) -> Option<Backend> {
     let (account, remote, local) = (at.account.0, peer.remote, peer.local);
     let head = Handshake { protocol, listener: listener.to_owned(), account, remote, local };
-    let (response, stream) =
-        mail.open_proxy(StreamService::MailSession, listener, at, &Bytes::from(encode(&head))).await?;
-    let HandshakeReply { append_max_bytes } = decode(&response).ok()?;
+    let (response, stream) = mail.open_proxy(SESSION.head(&head), listener, at).await?;
+    let HandshakeReply { append_max_bytes } = SESSION.reply(&response)?;
     let observer = Box::new(ResponseTracker::new(protocol, listener));
     Some(Backend {
         append_max_bytes,
@@ -164,6 +166,7 @@ impl Drop for ResponseTracker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use estafette_record::{decode, encode};
 
     #[test]
     fn handshakes_round_trip() {
@@ -175,11 +178,11 @@ mod tests {
             local: "192.0.2.1:995".parse().unwrap(),
         };
         let bytes = encode(&head);
-        assert_eq!(decode::<Handshake>(&bytes).ok(), Some(head));
-        (0..bytes.len()).for_each(|end| assert_eq!(decode::<Handshake>(&bytes[..end]).ok(), None));
+        assert_eq!(decode(&bytes), Ok(head));
+        (0..bytes.len()).for_each(|end| assert!(decode::<Handshake>(&bytes[..end]).is_err()));
         let reply = HandshakeReply { append_max_bytes: 7 };
-        assert_eq!(decode::<HandshakeReply>(&encode(&reply)).ok(), Some(reply));
-        assert_eq!(decode::<HandshakeReply>(&[9]).ok(), None);
+        assert_eq!(SESSION.reply(&encode(&reply)), Some(reply));
+        assert_eq!(SESSION.reply(&[9]), None);
     }
 
     #[test]

@@ -1,6 +1,5 @@
 //! The HTTP resources of JMAP: the session, the API endpoint, upload, download and the event source.
 
-mod proxy;
 mod push;
 mod session;
 mod transfer;
@@ -12,6 +11,7 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use estafette_http_proxy::HttpProxy;
 use estafette_jmap::limits::{CONCURRENT_REQUESTS_MAX, CONCURRENT_UPLOADS_MAX, REQUEST_MAX_BYTES};
 use estafette_jmap::{Budget, Error, Id, Problem};
 use estafette_mailbox::AccountRef;
@@ -35,6 +35,8 @@ pub const PATH_PREFIX: &str = "/jmap/";
 /// The path of the event source (RFC 8620 §7.3).
 pub const EVENTS_PATH: &str = "/jmap/events";
 
+/// Passes a request to a node that has the account's shard. The timeout leaves room for an upload.
+pub(crate) const PROXY: HttpProxy<User> = HttpProxy::new("jmap", Duration::from_secs(590));
 /// The timeout for the next piece of a request body.
 const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for the whole body of an API request.
@@ -188,6 +190,15 @@ impl Jmap {
         })
     }
 
+    /// Answers a request that another node has authenticated.
+    pub(crate) fn serve_proxied(
+        self: Arc<Self>,
+        user: User,
+        request: Request,
+    ) -> BoxFuture<'static, Response> {
+        Box::pin(async move { respond(self.route(user, None, request).await) })
+    }
+
     /// The account's shard according to the directory, if the account has the mailbox service.
     fn account(&self, user: User) -> Result<AccountRef, Problem> {
         let is_served =
@@ -229,7 +240,9 @@ impl Jmap {
                 (Location::Local(at), None) => self.events(user, at, &head)?,
                 (Location::Remote(at), received) if login.is_some() => {
                     let (bytes, _memory) = received.unzip();
-                    self.forward(user, at, Request::from_parts(head, bytes.map_or(body, Body::from))).await?
+                    let request = Request::from_parts(head, bytes.map_or(body, Body::from));
+                    let response = PROXY.request(&self.mail, at, user, request).streamed().await;
+                    response.map_err(|error| Problem::http(error.status(), error))?
                 }
                 (Location::Remote(_), _) => {
                     return Err(Problem::http(503, "the account is moving; try again"));

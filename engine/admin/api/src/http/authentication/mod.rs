@@ -18,10 +18,10 @@ use estafette_api_types::SignInState;
 use estafette_auth::{Outcome, Purpose, Stage, TokenHash, WebSession, revocation};
 use estafette_directory::{Account, Actor, Directory, Origin};
 use estafette_mailbox::{SignInProtocol, SignInResult};
+use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use futures_util::future::BoxFuture;
 use scope::Route;
-use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
@@ -29,18 +29,20 @@ use std::sync::Arc;
 const AUTHORIZATION_MAX_BYTES: usize = 2048;
 
 /// How a caller has proved its identity.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Credential {
     /// By opening the control socket.
-    Console,
+    #[n(0)] Console,
     /// With the account's password, in HTTP Basic.
-    Password,
+    #[n(1)] Password,
     /// With an app password, in HTTP Basic.
-    AppPassword,
+    #[n(2)] AppPassword,
     /// With a session cookie. `direct` is false unless the account's own password opened it.
-    Session { id: u64, direct: bool },
+    #[n(3)] Session { #[n(0)] id: u64, #[n(1)] direct: bool },
     /// With an API token, which may be restricted to one domain.
-    Token { domain: Option<DomainId> },
+    #[n(4)] Token { #[n(0)] domain: Option<DomainId> },
 }
 
 impl Credential {

@@ -11,11 +11,10 @@ use bytes::{Buf, Bytes, BytesMut};
 use estafette_imap::session::request::Failure;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::{AccountSession, MailStore};
-use estafette_mesh::{AcceptedStream, BoxFuture};
-use estafette_node::{RequestHandler, Service, StreamHandler, StreamService};
+use estafette_node::{PeerCall, PeerStream, StreamTask};
 use estafette_raft::{Channel, NodeId};
 use estafette_reactor::Duplex;
-use estafette_record::{Record, decode, encode, encode_after};
+use estafette_record::{Record, decode, encode_after};
 use estafette_types::{AccountId, Rights};
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
@@ -31,8 +30,11 @@ const FRAME_MAX_BYTES: usize = 128 << 20;
 const IDLE_BUFFER_BYTES: usize = 256;
 /// The longest call, such as a search without an index. The mesh detects a lost node much sooner.
 const CALL_TIMEOUT: Duration = Duration::from_secs(600);
-/// How long one node may take to answer a query.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
+/// The stream of a [`Link`].
+const LINK: PeerStream<Head, ()> = PeerStream::new(LISTENER);
+/// The call of a [`query`]. The response is `None` if another replica should be asked.
+const QUERY: PeerCall<(Head, Call), Option<Result<Reply, Failure>>> =
+    PeerCall::new("shared-mailbox", Channel::Entries, Duration::from_secs(5));
 /// The label of these streams in the metrics of the session proxy.
 const LISTENER: &str = "shared-mailbox";
 
@@ -165,8 +167,7 @@ impl Link {
         let end = match mail.remote_location(at) {
             None => End::Local(Visit::new(mail, at, head.user)),
             Some(at) => {
-                let opened =
-                    mail.open_proxy(StreamService::SharedMailbox, LISTENER, at, &head.encode()).await;
+                let opened = mail.open_proxy(LINK.head(&head), LISTENER, at).await;
                 End::Remote { frames: Frames::new(opened.ok_or(Failure::Unavailable)?.1), is_notified: false }
             }
         };
@@ -213,21 +214,8 @@ pub(super) async fn query(mail: Arc<MailStore>, head: Head, call: Call) -> Resul
         return reply
             .map_err(|failure| if failure == Failure::Remote { Failure::Unavailable } else { failure });
     };
-    let request = Bytes::from(encode_after(&head.encode(), &call));
-    for node in mail.peers().replicas_of(at.shard) {
-        let reply = mail.peers().network().call(
-            node,
-            Service::SharedMailbox,
-            Channel::Entries,
-            vec![request.clone()],
-        );
-        let reply = timeout(QUERY_TIMEOUT, reply).await.ok().and_then(Result::ok);
-        match reply.and_then(|reply| decode(&reply).ok()) {
-            None | Some(Err(Failure::Remote | Failure::Unavailable)) => {}
-            Some(reply) => return reply,
-        }
-    }
-    Err(Failure::Unavailable)
+    let replicas = mail.peers().replicas_of(at.shard);
+    mail.peers().call_any(QUERY, replicas, &(head, call)).await.unwrap_or(Err(Failure::Unavailable))
 }
 
 /// Runs guests for the sessions of other nodes, which have authenticated their users.
@@ -237,9 +225,8 @@ impl GuestAcceptor {
     /// Serves other nodes until the result is dropped.
     pub(crate) fn register(mail: &Arc<MailStore>) -> Arc<GuestAcceptor> {
         let acceptor = Arc::new(GuestAcceptor(Arc::clone(mail)));
-        let handlers = mail.peers().network().handlers();
-        handlers.register(Service::SharedMailbox, &acceptor);
-        handlers.register_stream(StreamService::SharedMailbox, &acceptor);
+        mail.peers().serve(QUERY, &acceptor, GuestAcceptor::answer);
+        mail.peers().serve_stream(LINK, &acceptor, GuestAcceptor::accept);
         acceptor
     }
 
@@ -247,32 +234,26 @@ impl GuestAcceptor {
         Ok(Visit::new(&self.0, self.0.accept_proxy(head.owner).await?, head.user))
     }
 
-    async fn answer(&self, request: &[u8]) -> Option<Vec<u8>> {
-        let (head, call) = Head::decode(request)?;
-        let mut visit = self.visit(head).await.ok()?;
-        Some(encode(&visit.call(decode(call).ok()?).await))
+    async fn answer(
+        self: Arc<Self>,
+        _: NodeId,
+        (head, call): (Head, Call),
+    ) -> Option<Result<Reply, Failure>> {
+        match self.visit(head).await.ok()?.call(call).await {
+            Err(Failure::Remote | Failure::Unavailable) => None,
+            reply => Some(reply),
+        }
     }
-}
 
-impl StreamHandler for GuestAcceptor {
-    fn accept(self: Arc<Self>, _: NodeId, head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
-        Box::pin(async move {
-            let (head, _) = Head::decode(&head).ok_or("the nodes run different releases")?;
-            let visit = self.visit(head).await?;
-            let hold = move |stream: estafette_mesh::Stream| -> BoxFuture<'static, ()> {
-                Box::pin(async move {
-                    let ended = visit.serve(Frames::new(stream)).await;
-                    tracing::debug!(?ended, "link to a shared mailbox closed");
-                })
-            };
-            Ok(AcceptedStream { response: Bytes::new(), hold: Box::new(hold) })
-        })
-    }
-}
-
-impl RequestHandler for GuestAcceptor {
-    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move { self.answer(&request).await.unwrap_or_default().into() })
+    async fn accept(self: Arc<Self>, _: NodeId, head: Head) -> Result<((), StreamTask), String> {
+        let visit = self.visit(head).await?;
+        let task: StreamTask = Box::new(move |stream| {
+            Box::pin(async move {
+                let ended = visit.serve(Frames::new(stream)).await;
+                tracing::debug!(?ended, "link to a shared mailbox closed");
+            })
+        });
+        Ok(((), task))
     }
 }
 

@@ -1,7 +1,6 @@
 //! The calls that a session makes to a [`super::guest::Guest`], and their replies.
 //!
-//! They are encoded as records if the guest runs on another node. The encoding follows the types of
-//! the IMAP session, so both nodes must run the same release; [`Head`] checks that.
+//! They are encoded as records if the guest runs on another node.
 
 use bytes::Bytes;
 use estafette_imap::codec::command::{Mailbox, StoreAction};
@@ -19,8 +18,6 @@ use estafette_types::{AccountId, MailboxId, ModSeq, Rights, Uid, UidSet, UidVali
 use std::ops::Range;
 use std::sync::Arc;
 
-const RELEASE: &str = env!("CARGO_PKG_VERSION");
-
 /// The beginning of a stream or of a query.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -29,18 +26,6 @@ pub(super) struct Head {
     #[n(0)] pub(super) owner: AccountId,
     /// The authenticated account.
     #[n(1)] pub(super) user: AccountId,
-}
-
-impl Head {
-    pub(super) fn encode(self) -> Vec<u8> {
-        estafette_record::encode(&(RELEASE, self))
-    }
-
-    /// Returns the head and the bytes after it; `None` if it comes from another release.
-    pub(super) fn decode(bytes: &[u8]) -> Option<(Head, &[u8])> {
-        let ((release, head), rest) = estafette_record::decode_prefix::<(&str, Head)>(bytes).ok()?;
-        (release == RELEASE).then_some((head, rest))
-    }
 }
 
 /// An operation in the owner's account. Names are those that the owner sees.
