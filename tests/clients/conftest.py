@@ -3,9 +3,11 @@
 import os
 import pathlib
 import shutil
+import sys
 
 import pytest
 
+import programs
 import tiers
 from alone import is_alone
 from clustered import ACCOUNTS, CONFIG
@@ -17,7 +19,8 @@ DIFFICULT_MAIL = pathlib.Path(__file__).parents[1] / "data" / "mail"
 def pytest_configure(config):
     for name, meaning in tiers.MARKERS.items():
         config.addinivalue_line("markers", f"{name}: {meaning}")
-    config.addinivalue_line("markers", "needs(*programs): fails if a program is not installed")
+    config.addinivalue_line("markers", "needs(*programs): the programs that the test uses; see programs.py")
+    sys.addaudithook(programs.audit)
 
 
 def pytest_report_header():
@@ -73,6 +76,7 @@ def account(server):
 
 
 @pytest.fixture(scope="module")
+@programs.fixture_needs(*programs.INTERNET)
 def internet(tmp_path_factory):
     """A private internet, inside which all later tests of the file run; see `internet.py`."""
     from internet import Internet  # Its libraries are slow to import, and most files do not need them.
@@ -82,6 +86,7 @@ def internet(tmp_path_factory):
 
 def beside(name, variable):
     """Finds a harness program through an environment variable, or next to the server binary."""
+    programs.require(name)
     named = os.environ.get(variable)
     if named:
         return named
@@ -115,10 +120,14 @@ def cluster(shared_cluster):
 needs = pytest.mark.needs
 
 
+@pytest.hookimpl(wrapper=True)
 def pytest_runtest_setup(item):
-    programs = [program for mark in item.iter_markers("needs") for program in mark.args]
-    if missing := [program for program in programs if shutil.which(program) is None]:
-        pytest.fail(f"not installed: {missing}; deploy/test installs them", pytrace=False)
+    with programs.only(programs.declared(item)):
+        return (yield)
+
+
+# The teardown is not restricted, because it also ends the fixtures of earlier tests.
+pytest_runtest_call = pytest_runtest_setup
 
 
 @pytest.fixture(scope="session")

@@ -13,6 +13,8 @@ import subprocess
 
 import pytest
 
+import programs
+
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 COMMAND_SECONDS_MAX = 120
@@ -38,6 +40,8 @@ class Machine:
     def __init__(self, hostname):
         if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "--net", "true"]).returncode != 0:
             pytest.skip("namespaces need root")
+        for program in ("ip", "mount"):
+            programs.require(program)
         self.processes = []
         self.holder = subprocess.Popen(["unshare", "--mount", "--net", "--uts", "sh", "-ec", SET_UP, hostname],
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={"PATH": PATH})
@@ -66,6 +70,7 @@ class Machine:
 
     def run(self, *command, check=True, env=None, **options):
         """Runs a command as root."""
+        programs.check(command[0])
         done = subprocess.run([*self.enter, *map(str, command)], capture_output=True, text=True,
                               env={"PATH": PATH} | (env or {}), timeout=COMMAND_SECONDS_MAX, **options)
         assert not check or done.returncode == 0, (command, done.stdout, done.stderr)

@@ -4,7 +4,6 @@ import html.parser
 import http.cookiejar
 import json
 import os
-import pathlib
 import re
 import socket
 import subprocess
@@ -12,10 +11,11 @@ import urllib.parse
 import urllib.request
 
 import mail
+import programs
 from nodes import free_port
 
 # `deploy/test` unpacks the packages here.
-PACKAGES = pathlib.Path(os.environ.get("ESTAFETTE_CACHE", pathlib.Path.home() / ".cache/estafette")) / "roundcube"
+PACKAGES = programs.folder("roundcube")
 PROGRAM = PACKAGES / "usr/share/roundcube"
 ANSWER_SECONDS_MAX = 120
 # PHP's server runs this for every request. Returning false makes it serve a file.
@@ -50,7 +50,8 @@ class Roundcube:
 
     def __enter__(self):
         with open(self.folder / "php.log", "wb") as log:
-            self.process = subprocess.Popen(
+            programs.require("roundcube")
+        self.process = subprocess.Popen(
                 ["php", "-S", f"127.0.0.1:{self.port}", "-t", PROGRAM, self.folder / "router.php"],
                 stdout=log, stderr=log, env=os.environ | {"ROUNDCUBE_CONFIG_DIR": str(self.folder)})
         return self

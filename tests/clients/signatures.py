@@ -7,6 +7,7 @@ import subprocess
 import dkim
 
 from mail import wait_for
+from programs import require
 
 RECIPIENTS = (f"to{number}@elsewhere.test" for number in itertools.count())
 
@@ -57,6 +58,7 @@ def mail_dkim(messages, key, folder):
     paths = [folder / f"{number}.eml" for number in range(len(messages))]
     for path, message in zip(paths, messages):
         path.write_bytes(message)
+    require("Mail::DKIM")
     done = subprocess.run(["perl", "-e", MAIL_DKIM, key["record_name"], key["record_value"]], text=True, check=True,
                           input="".join(f"{path}\n" for path in paths), stdout=subprocess.PIPE, timeout=900)
     for path in paths:

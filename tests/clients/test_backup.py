@@ -436,6 +436,7 @@ def test_a_kill_during_a_backup_or_a_prune_damages_nothing(start, repository):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+@needs("mount", "umount")
 def test_a_full_target_fails_clearly_and_can_be_pruned(start, repository):
     repository.path.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=3m", "tmpfs", repository.path], check=True)
@@ -457,6 +458,7 @@ def test_a_full_target_fails_clearly_and_can_be_pruned(start, repository):
         subprocess.run(["umount", repository.path], check=True)
 
 
+@needs("gcc")
 def test_the_schedule_verifies_prunes_and_reports(start, repository, tmp_path):
     clock = Clock(tmp_path)
     time_of_day = time.strftime("%H:%M", time.gmtime(time.time() - 3600))
@@ -493,7 +495,7 @@ def test_a_new_installation_leaves_the_old_backups_alone(start, repository):
     wait_for(lambda: metrics(restored).get('estafette_backup_jobs_total{kind="scheduled",result="done"}'), "the backup", 60)
 
 
-@needs("weed")
+@needs("weed", "curl", "openssl")
 def test_s3(start, tmp_path):
     names = ("master.port", "volume.port", "filer.port", "s3.port")
     ports = {name + suffix: free_port("127.0.0.1") for name in names for suffix in ("", ".grpc")}

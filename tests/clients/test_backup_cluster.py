@@ -8,6 +8,7 @@ import clustered
 from api import metrics
 from backups import Repository, append, contents, expunge, folders, message
 from clock import Clock
+from conftest import needs
 from mail import wait_for
 from nodes import Cluster
 from tenants import Tenant, console
@@ -60,6 +61,7 @@ def test_a_cluster_is_saved_through_any_node_and_rebuilt_on_three(tmp_path):
     shutil.rmtree(tmp_path)
 
 
+@needs("gcc")
 def test_one_node_runs_the_schedule_and_another_takes_over(tmp_path):
     repository, clock = Repository(tmp_path), Clock(tmp_path)
     time_of_day = time.strftime("%H:%M", time.gmtime(time.time() - 3600))

@@ -44,6 +44,7 @@ def leaders(cluster):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+@needs("mount", "umount")
 def test_a_full_disk_does_not_stop_the_others(tmp_path):
     """Regression: the full node stayed leader, so mail for its shards was refused on every node."""
     cluster = Cluster(tmp_path, nodes=3, accounts=6, shards=3, config=CONFIG)

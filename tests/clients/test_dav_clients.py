@@ -13,12 +13,15 @@ import subprocess
 import pytest
 
 import mail
+import programs
+from conftest import needs
 from dav import Dav, calendar, card, component, event
 from nodes import free_port
 from test_dav import ann, server, tenant  # noqa: F401
 
-CACHE = pathlib.Path(os.environ.get("ESTAFETTE_CACHE", "~/.cache/estafette")).expanduser()
-PROGRAMS = pathlib.Path(os.environ.get("ESTAFETTE_DAV_VENV", CACHE / "dav-venv")) / "bin"
+PROGRAMS = pathlib.Path(os.environ.get("ESTAFETTE_DAV_VENV", programs.folder("dav-clients"))) / "bin"
+
+pytestmark = needs("dav-clients")
 
 
 def run(program, *arguments, input=None):

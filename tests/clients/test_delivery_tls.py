@@ -13,6 +13,7 @@ import types
 import pytest
 
 import mail
+from conftest import needs
 from delivering import arrival, bounce, deferral, send, transcript
 from internet import txt
 from internet_hosts import Authority
@@ -323,6 +324,7 @@ def test_each_result_is_reported_with_its_type(internet, stranger):
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["tls12", "tls13"])
 @pytest.mark.parametrize("extensions", [(), ("1.3.6.1.4.1.32473.1=critical,DER:05:00",)], ids=["v1", "critical"])
+@needs("openssl")
 def test_odd_certificates_serve_for_opportunistic_tls_and_dane(internet, node, tmp_path, version, extensions):
     context, tlsa = openssl_certificate(tmp_path, "ec -pkeyopt ec_paramgen_curve:P-256", *extensions)
     context.maximum_version = version
@@ -334,6 +336,7 @@ def test_odd_certificates_serve_for_opportunistic_tls_and_dane(internet, node, t
 
 @pytest.mark.parametrize("name, key", [("cbc", "ec -pkeyopt ec_paramgen_curve:P-256"), ("rsa1024", "rsa:1024"),
                                        ("p521", "ec -pkeyopt ec_paramgen_curve:P-521")])
+@needs("openssl")
 def test_a_failed_handshake_falls_back_to_plaintext_only_without_a_policy(internet, node, tmp_path, name, key):
     context, tlsa = openssl_certificate(tmp_path, key)
     if name == "cbc":

@@ -218,10 +218,12 @@ def assert_all_verify(node, relay, messages, folder):
     assert mail_dkim([texts[0] + b"more\r\n"], rsa, folder) == ["fail (body has been altered)"]
 
 
+@needs("Mail::DKIM")
 def test_difficult_mail_passes_two_verifiers(node, relay, difficult_mail, tmp_path):
     assert_all_verify(node, relay, [(path.name, path.read_bytes()) for path in difficult_mail], tmp_path)
 
 
 @pytest.mark.timeout(1800)
+@needs("Mail::DKIM")
 def test_the_corpus_passes_two_verifiers(node, relay, spam_assassin, tmp_path):  # noqa: F811
     assert_all_verify(node, relay, spam_assassin, tmp_path)

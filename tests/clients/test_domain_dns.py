@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from api import local
+from conftest import needs
 from internet import txt
 from mail import wait_for
 from tenants import Tenant, call, console
@@ -61,6 +62,7 @@ def assert_faults(site, exit_status, expected):
         assert faults[name].startswith(status) and text in faults[name], faults[name]
 
 
+@needs("nsd-checkzone")
 def test_the_printed_zone_loads_and_passes_the_check(internet, site, zone, values, tmp_path):
     assert_faults(site, 1, dict.fromkeys(["mx", "spf", "dkim", "dmarc"], ("missing", "not published")) | dict.fromkeys(
         ["mta-sts", "mta-sts-host", "tls-rpt", "autoconfig", "autodiscover", "srv"], ("warning", "not published")))
@@ -150,6 +152,7 @@ def test_each_fault_is_named(internet, site, zone, values):
                             "mta-sts-host": ("wrong", "is unreachable")})
 
 
+@needs("curl")
 def test_the_policy_is_fetched_as_a_sender_would(internet, site, zone):
     name = f"mta-sts.{DOMAIN}"
     internet.zone(DOMAIN, zone)

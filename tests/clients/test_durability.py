@@ -23,7 +23,8 @@ from conftest import PROGRAM, Server, beside, needs
 from mail import bodies, imap, lmtp, without_added
 
 SECONDS_MAX = 240
-needs_gcc = needs("gcc")
+
+pytestmark = needs("estafette-chaos", "gcc", "mount", "umount")
 
 
 def chaos(folder, faults, rounds, *options):
@@ -239,26 +240,22 @@ def test_a_too_small_disk_reserve_is_refused(tmp_path):
         node.start()
 
 
-@needs_gcc
 def test_syncs_that_fail(tmp_path):
     report = run(tmp_path, ["sync-fails"], 2)
     assert report["faults"]["sync-fails"]["reported"]["deferred"] > 0, "the fault had no effect"
 
 
-@needs_gcc
 def test_power_loss(tmp_path):
     """Simulates power loss by discarding unsynced writes."""
     report = run(tmp_path, ["power-loss"], 2, "--outbound")
     assert report["faults"]["power-loss"]["unsynced_bytes"] > 0, "nothing was taken away, so nothing was shown"
 
 
-@needs_gcc
 def test_an_omitted_fsync_is_detected(tmp_path):
     report, status = chaos(tmp_path, ["power-loss"], 3, "--planted", "sync-left-out")
     assert status == 1 and not report["holds"] and report["findings"]
 
 
-@needs_gcc
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 def test_three_nodes(tmp_path):
@@ -272,7 +269,6 @@ def test_three_nodes(tmp_path):
     shutil.rmtree(tmp_path / "chaos")
 
 
-@needs_gcc
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 @pytest.mark.parametrize("fault", ["upgrade", "recompress", "quorum-loss", "recover"])

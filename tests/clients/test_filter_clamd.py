@@ -1,13 +1,13 @@
 """Tests virus scanning against a real clamd with a custom test signature."""
 
 import os
-import shutil
 import subprocess
 import time
 from email.message import EmailMessage
 
 import mail
 import pytest
+from programs import fixture_needs
 from test_filter import ask, count, until
 
 SIGNED = "this text is as bad as a virus"
@@ -21,13 +21,12 @@ MaxThreads 2
 
 
 @pytest.fixture
+@fixture_needs("clamd")
 def clamd(tmp_path):
-    program = shutil.which("clamd", path=os.environ["PATH"] + ":/usr/sbin")
-    assert program, "clamd is missing (Debian package clamav-daemon)"
     (tmp_path / "own.ndb").write_text(f"Own.Test:0:*:{SIGNED.encode().hex()}\n")
     (tmp_path / "clamd.conf").write_text(CONFIG.format(folder=tmp_path))
     with open(tmp_path / "clamd.log", "wb") as log:
-        process = subprocess.Popen([program, "-c", tmp_path / "clamd.conf"], stdout=log, stderr=log)
+        process = subprocess.Popen(["clamd", "-c", tmp_path / "clamd.conf"], stdout=log, stderr=log)
     socket = tmp_path / "clamd.socket"
     for _ in range(600):
         if socket.exists() or process.poll() is not None:

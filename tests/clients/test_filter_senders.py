@@ -12,6 +12,7 @@ import pytest
 
 import mail
 from api import metrics
+from programs import fixture_needs
 from test_filter import count, until, ask
 
 ZONE = """
@@ -35,6 +36,7 @@ TEMPLATE = "From: <a@{domain}>\r\nTo: <b@x.test>\r\nSubject: {subject}\r\nDate: 
 
 
 @pytest.fixture(scope="module")
+@fixture_needs("openssl")
 def key(tmp_path_factory):
     path = tmp_path_factory.mktemp("key") / "key.pem"
     subprocess.run(["openssl", "genrsa", "-traditional", "-out", path, "2048"], check=True, capture_output=True)

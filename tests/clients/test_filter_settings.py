@@ -8,6 +8,7 @@ import pytest
 
 import mail
 from clock import Clock
+from conftest import needs
 from nodes import Server
 from tenants import Tenant, call, console, home
 from test_filter import CONFIG, await_directory, count, send
@@ -160,6 +161,7 @@ def test_the_log_tells_incoming_from_outgoing_mail(server, ours):
         assert [trace["subject"] for trace in traces] == [direction]
 
 
+@needs("gcc")
 def test_junk_is_cleaned_by_policy_and_storage_is_kept_by_day(tmp_path, new_server):
     clock = Clock(tmp_path)
     node = new_server(accounts=3, config=CONFIG, environment=clock.environment)

@@ -9,6 +9,7 @@ import pytest
 
 import mail
 from clock import Clock
+from conftest import needs
 from jmap import Jmap
 from tenants import Tenant, call, console
 
@@ -197,6 +198,7 @@ def test_a_large_history_moves_with_its_account(server, tenant):
     assert command(node, "erase", name, "--all", "--yes") == {"erased": 0, "more": False}
 
 
+@needs("gcc")
 def test_expired_junk_is_kept_until_the_history_expires(tmp_path, new_server):
     clock = Clock(tmp_path)
     node = new_server(accounts=2, environment=clock.environment,

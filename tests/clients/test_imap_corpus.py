@@ -234,13 +234,13 @@ def storable(paths):
     return [(name, message) for name, message in messages if message and b"\0" not in message]
 
 
-@needs(DOVECOT)
+@needs(DOVECOT, "/usr/sbin/dovecot")
 def test_the_corpus_is_shown_as_dovecot_shows_it(server, spam_assassin):  # noqa: F811
     found = differences(server, [(name, crlf(message)) for name, message in spam_assassin])
     assert unexpected(found) == []
 
 
-@needs(DOVECOT)
+@needs(DOVECOT, "/usr/sbin/dovecot")
 def test_difficult_mail_is_shown_as_dovecot_shows_it(server, difficult_mail):
     assert unexpected(differences(server, storable(difficult_mail))) == []
 

@@ -10,6 +10,7 @@ import dns.query
 import dns.rcode
 import pytest
 
+from conftest import needs
 from internet import BLACKHOLE, INSIDE, OUTSIDE, RESOLVER, txt
 from mail import bodies, imap, wait_for
 
@@ -38,6 +39,7 @@ def test_zones_have_their_states_and_change_at_once(internet):
 
 
 @pytest.mark.parametrize("version", [4, 6])
+@needs("curl")
 def test_hosts_are_reached_by_name(internet, version):
     domain = f"hosts{version}.test"
     with internet.batch():

@@ -21,6 +21,7 @@ from conftest import needs
 from machines import Machine
 from mail import bodies, wait_for
 from nodes import IO, PROGRAM, START_SECONDS_MAX, STOP_SECONDS_MAX
+from programs import FULL_PATH, fixture_needs
 
 ROOT = pathlib.Path(__file__).parents[2]
 UNIT = "/lib/systemd/system/estafette.service"
@@ -31,13 +32,15 @@ ADDRESS = "jane@example.org"
 
 @pytest.fixture(scope="module")
 def package(tmp_path_factory):
-    environment = os.environ | {"ESTAFETTE_PROGRAM": PROGRAM, "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
+    # The script installs its own tools.
+    environment = os.environ | {"PATH": FULL_PATH, "ESTAFETTE_PROGRAM": PROGRAM, "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
     done = subprocess.run([ROOT / "deploy/deb", tmp_path_factory.mktemp("package")], env=environment,
                           stdout=subprocess.PIPE, text=True, check=True)
     return done.stdout.strip()
 
 
 @pytest.fixture
+@fixture_needs("adduser", "ip", "mount")
 def machine(package):
     """A machine on which the package is installed."""
     with Machine("mail.example.org") as made:

@@ -20,6 +20,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 
 import mail
 from clock import Clock
+from conftest import needs
 from internet import OUTSIDE, txt
 from mail import wait_for
 from tenants import Tenant, call, console
@@ -178,6 +179,7 @@ def test_a_report_on_a_hosted_domain_stays_inside(internet, node):
     assert (stored["authenticated"], stored["failed"]) == ("provider.test", 1) and inbox(node, tenant.admin) == []
 
 
+@needs("gcc")
 def test_the_day_is_reported_once_across_restarts_and_old_reports_expire(internet, tmp_path):
     clock, noon = Clock(tmp_path), (0.5 - time.time() % DAY / DAY) % 1
     clock.ahead(noon)

@@ -7,8 +7,10 @@ import pytest
 
 import mail
 from clustered import text
+from conftest import needs
 from internet import OUTSIDE, Internet
 from nodes import Node, Server
+from programs import INTERNET
 from tenants import Tenant, call, console
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, bearer, login, path_of
 
@@ -192,6 +194,7 @@ def test_deletions_and_restores_are_in_the_history(server, tenant):
     assert [entry["action"] for entry in of_domain[:5]] == actions
 
 
+@needs(*INTERNET)
 def test_signing_in_from_the_network_needs_https(tmp_path):
     def sign_in(node, source):
         connection = http.client.HTTPConnection(*node.address("http"), timeout=60, source_address=(source, 0))
