@@ -49,23 +49,28 @@ def run(*arguments):
 
 
 def settings():
-    introduction, *entries = (ROOT / "deploy/estafette.example.toml").read_text().strip().split("\n\n")
+    introduction, body = (ROOT / "deploy/estafette.example.toml").read_text().split("\n\n", 1)
     paragraphs = [" ".join(line[2:] for line in part.splitlines()) for part in introduction.split("\n#\n")]
     blocks = ["# Settings", marker("deploy/estafette.example.toml"),
               fill("`estafette serve --config FILE` reads its settings from a TOML file at startup. Every setting is "
                    "optional, and an unknown key is an error. `estafette config check FILE` validates a file. "
                    "[The example file](../../deploy/estafette.example.toml) is a starting point."),
               *map(fill, paragraphs[2:])]
-    for entry in entries:
-        *comment, last = entry.splitlines()
+    comment = []
+    for line in filter(None, body.splitlines()):
+        if line.startswith("# "):
+            comment.append(line[2:])
+            continue
+        assert comment, f"the example file has no comment before {line}"
         # Markdown would read the asterisks of wildcards as emphasis.
-        text = re.sub(r'"[^"]*"', r"`\g<0>`", " ".join(line[2:] for line in comment))
-        if heading := re.fullmatch(r"#?(\[+([\w.]+)\]+)", last):
-            section, label = heading[2], "Example" if last.startswith("#") else "Default"
-            blocks += [f"## `{heading[1]}`", fill(text)]
+        text, comment = fill(re.sub(r'"[^"]*"', r"`\g<0>`", " ".join(comment))), []
+        if heading := re.fullmatch(r"#?(\[+([\w.]+)\]+)", line):
+            section, label = heading[2], "Example" if line.startswith("#") else "Default"
+            blocks += [f"## `{heading[1]}`", text]
         else:
-            key, value = last.removeprefix("#").split(" = ", 1)
-            blocks += [f"### `{section}.{key}`", fill(text), f"{label}: `{value}`"]
+            setting = re.fullmatch(r"#(\w+) = (.+)", line)
+            assert setting, f"this line of the example file is no comment, section or setting: {line}"
+            blocks += [f"### `{section}.{setting[1]}`", text, f"{label}: `{setting[2]}`"]
     return page(blocks)
 
 

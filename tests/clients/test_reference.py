@@ -4,11 +4,14 @@
 import collections
 import os
 import re
+import subprocess
 
 import pytest
 
 import reference
 from api import UnixConnection, network
+from conftest import PROGRAM, needs
+from test_hostile_certificates import make
 
 
 @pytest.mark.parametrize("name", reference.PAGES)
@@ -17,6 +20,24 @@ def test_the_reference_is_current(name):
     if os.environ.get("ESTAFETTE_UPDATE_DOCS") == "1":
         path.write_text(generated)
     assert path.read_text() == generated, f"{name} is out of date; run {reference.UPDATE}"
+
+
+@needs("openssl")
+def test_every_documented_setting_passes_config_check(tmp_path):
+    """A test in engine/main checks that the page lacks no setting."""
+    page, lines = (reference.ROOT / "docs/reference/settings.md").read_text(), []
+    for section in page.split("\n## `")[1:]:
+        header = section.partition("`")[0]
+        lines.append(header)
+        for entry in section.split("\n### ")[1:]:
+            table, key, value = re.fullmatch(r"`(\S+)\.(\w+)`\n\n(?:.+\n)+\n(?:Default|Example): `(.+)`\n", entry).groups()
+            assert table == header.strip("[]")
+            lines.append(f"{key} = {value}")
+    assert len(lines) == page.count("\n##") > 200
+    make(tmp_path, "mail.example.org", "mail.example.org", "*.mail.example.org")
+    (tmp_path / "all.toml").write_text("\n".join(lines).replace("/etc/estafette", str(tmp_path)))
+    done = subprocess.run([PROGRAM, "config", "check", tmp_path / "all.toml"], capture_output=True, text=True, timeout=60)
+    assert done.returncode == 0, done.stderr
 
 
 def test_the_server_routes_the_documented_endpoints(server):

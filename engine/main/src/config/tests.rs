@@ -22,7 +22,11 @@ fn the_example_shows_the_defaults() {
     let mut expected = Config::default();
     expected.tls.certificates = all.tls.certificates.clone();
     assert_eq!(all.tls.certificates.len(), 1);
-    expected.relay.routes = vec![estafette_outbound::RouteSettings::default()];
+    let recipient_domains = vec!["example.net".to_owned()];
+    expected.relay.routes =
+        vec![estafette_outbound::RouteSettings { recipient_domains, ..Default::default() }];
+    all.relay.check().unwrap();
+    all.shaping.check().unwrap();
     (expected.shaping.providers, expected.shaping.pools) =
         (all.shaping.providers.clone(), all.shaping.pools.clone());
     expected.delivery.direct = Some(true);
@@ -56,6 +60,17 @@ fn the_example_names_every_setting_with_a_comment_before_it() {
             );
         }
     }
+}
+
+#[test]
+fn the_reference_has_a_heading_for_exactly_the_known_sections_and_settings() {
+    let headings =
+        include_str!("../../../../docs/reference/settings.md").lines().filter(|line| line.starts_with("##"));
+    let named: BTreeSet<_> =
+        headings.map(|line| line.trim_matches(['#', ' ', '`', '[', ']']).to_owned()).collect();
+    let known = BTreeSet::from_iter(known::keys());
+    let differing: Vec<_> = named.symmetric_difference(&known).collect();
+    assert!(differing.is_empty(), "missing from the reference, or unknown: {differing:?}");
 }
 
 #[test]
