@@ -6,13 +6,14 @@
 //!
 //! xz is recognized and refused, because a small file can demand a dictionary of 4 GiB.
 
-use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 
 /// The number of bytes that identify a format.
 const MAGIC_MAX_BYTES: u64 = 32;
 /// The size of the buffer for compressed data.
 const BUFFER_BYTES: usize = 32 * 1024;
+/// The largest window that a zstd frame may demand, as a power of two: 128 MiB (RFC 8878 §3.1.1.1.2).
+const ZSTD_WINDOW_LOG_MAX: u32 = 27;
 /// The start of a file in Dovecot's LZ4 framing.
 const LZ4_MAGIC: &[u8] = b"Dovecot-LZ4\r*\x9b\xc5";
 /// The largest LZ4 chunk that Dovecot reads, before and after unpacking.
@@ -44,7 +45,9 @@ pub fn unpack<'a>(mut source: impl Read + 'a, limit: u64) -> io::Result<Option<B
             return Err(io::Error::new(ErrorKind::Unsupported, advice));
         }
         [0x28, 0xb5, 0x2f, 0xfd, ..] => {
-            ("zstd", Box::new(Zstd { source: buffered(whole), frame: FrameDecoder::new() }))
+            let mut decoder = zstd::Decoder::with_buffer(buffered(whole))?;
+            decoder.window_log_max(ZSTD_WINDOW_LOG_MAX)?;
+            ("zstd", Box::new(decoder))
         }
         start if start.starts_with(LZ4_MAGIC) => ("LZ4", Box::new(Lz4::open(buffered(whole))?)),
         _ => return Ok(Some(Box::new(whole))),
@@ -73,34 +76,6 @@ impl<R: Read> Read for Limited<R> {
 
 fn invalid(reason: impl ToString) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, reason.to_string())
-}
-
-/// A sequence of zstd frames (RFC 8878 §3.1). The library's own reader stops after the first frame
-/// and does not compare checksums.
-struct Zstd<R> {
-    source: R,
-    frame: FrameDecoder,
-}
-
-impl<R: BufRead> Read for Zstd<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.frame.can_collect() == 0 {
-            if !self.frame.is_finished() {
-                let one = BlockDecodingStrategy::UptoBlocks(1);
-                self.frame.decode_blocks(&mut self.source, one).map_err(invalid)?;
-                continue;
-            }
-            let stored = self.frame.get_checksum_from_data();
-            if stored.is_some() && stored != self.frame.get_calculated_checksum() {
-                return Err(invalid("wrong checksum"));
-            }
-            if self.source.fill_buf()?.is_empty() {
-                return Ok(0);
-            }
-            self.frame.reset(&mut self.source).map_err(invalid)?;
-        }
-        self.frame.read(buffer)
-    }
 }
 
 /// Dovecot's LZ4 framing: the magic, the largest unpacked size of a chunk, and then LZ4 blocks that

@@ -91,13 +91,14 @@ fn compressed_data_is_whole_or_an_error() {
     let text = b"Subject: packed\n\n0123456789 0123456789 0123456789\n";
     let mut bzip2 = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
     bzip2.write_all(text).unwrap();
-    let zstd =
-        ruzstd::encoding::compress_to_vec(text.as_slice(), ruzstd::encoding::CompressionLevel::Fastest);
+    let mut zstd = zstd::Encoder::new(Vec::new(), 1).unwrap();
+    zstd.include_checksum(true).unwrap();
+    zstd.write_all(text).unwrap();
     let block = lz4_flex::block::compress(text);
     let size = u32::try_from(block.len()).unwrap().to_be_bytes();
     let lz4 = [b"Dovecot-LZ4\r*\x9b\xc5\0\x01\0\0".as_slice(), &size, &block].concat();
     for (packed, has_checksum) in
-        [(gzip(text), true), (bzip2.finish().unwrap(), true), (zstd, true), (lz4, false)]
+        [(gzip(text), true), (bzip2.finish().unwrap(), true), (zstd.finish().unwrap(), true), (lz4, false)]
     {
         assert_eq!(unpacked(&packed, text.len() as u64).unwrap(), text);
         assert_eq!(unpacked(&packed, text.len() as u64 - 1).unwrap_err().kind(), ErrorKind::FileTooLarge);
@@ -106,6 +107,7 @@ fn compressed_data_is_whole_or_an_error() {
         }
         if has_checksum {
             assert_eq!(unpacked(&packed.repeat(2), 1000).unwrap(), text.repeat(2));
+            assert!(unpacked(&packed.repeat(2)[..packed.len() + 20], 1000).is_err());
             for at in 20..packed.len() {
                 let mut changed = packed.clone();
                 changed[at] ^= 0x10;
@@ -113,6 +115,15 @@ fn compressed_data_is_whole_or_an_error() {
             }
         }
     }
+}
+
+#[test]
+fn the_window_of_a_zstd_frame_is_limited() {
+    // The magic, a header with only the window size, and one raw block.
+    let frame = |window_log: u8| [0x28, 0xb5, 0x2f, 0xfd, 0, (window_log - 10) << 3, 9, 0, 0, b'x'];
+    assert_eq!(unpacked(&frame(27), 1000).unwrap(), b"x");
+    assert!(unpacked(&frame(28), 1000).is_err());
+    assert!(unpacked(&[frame(27), frame(28)].concat(), 1000).is_err());
 }
 
 #[test]
