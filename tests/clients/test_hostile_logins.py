@@ -2,10 +2,18 @@
 enumeration.
 """
 
+import base64
+import http.client
+import json
+import pathlib
+import re
 import statistics
 import threading
 import time
 
+import pytest
+
+import api
 import mail
 from conftest import NODES
 from hostile import CONFIG, Wire, dial, healthy, log_in, protocol_of, try_login
@@ -20,6 +28,9 @@ OTHER_ADDRESS = "127.0.0.2"
 COSTLY_HASH = "argon2_memory = '19456KiB'\nargon2_passes = 2\n"
 # By when each node knows of the failures that others counted; what comes meanwhile, each limits for itself.
 SHARED_SECONDS = 1
+# An impatient client waits this long, and a hash with the following settings takes several times as long.
+PATIENCE_SECONDS = 0.01
+SLOW_LOGINS = "[login]\nargon2_memory = '19MiB'\nargon2_passes = 8\nmax_concurrent_hashes = 2\nmax_failure_delay = '500ms'\n"
 
 
 def config(sessions="", login=""):
@@ -252,3 +263,70 @@ def test_many_failures_do_not_hold_up_a_login(new_server):
         stop.set()
         for thread in threads:
             thread.join()
+
+
+def basic(account, password):
+    token = base64.b64encode(f"{account['username']}:{password}".encode()).decode()
+    return "GET", "/api/v1/me", None, {"authorization": f"Basic {token}"}
+
+
+def sign_in(account, password):
+    body = json.dumps({"username": account["username"], "password": password})
+    return "POST", "/api/v1/session", body, {"content-type": "application/json", "x-requested-with": "estafette"}
+
+
+def abandon(node, request, count):
+    """Sends HTTPS requests, and disconnects each client before a hash can have ended."""
+    context = node.tls()
+    for _ in range(count):
+        connection = http.client.HTTPSConnection(*node.address("https"), context=context, timeout=30)
+        connection.request(*request)
+        time.sleep(PATIENCE_SECONDS)
+        connection.close()
+
+
+def logged(node, reason):
+    return len(re.findall(f'login failed .* reason="{reason}"', node.whole_log()))
+
+
+@pytest.mark.parametrize("request_of", [basic, sign_in])
+def test_abandoned_guesses_are_counted_and_logged(new_server, request_of):
+    server = new_server(config=SLOW_LOGINS, accounts=2)
+    node, account = server.nodes[0], server.accounts[1]
+    login = (account["username"], account["password"])
+    assert api.network(node, login, "GET", "/api/v1/me")[0] == 200, "the password is cached now"
+    abandon(node, request_of(account, "wrong"), 60)
+    mail.wait_for(lambda: logged(node, "invalid_credentials") >= 20 and logged(node, "rate_limited"), "the block", 120)
+    assert api.network(node, login, "GET", "/api/v1/me")[0] == 429
+
+
+def test_abandoned_guesses_stay_within_the_memory_for_hashes(new_server):
+    server = new_server(config=SLOW_LOGINS + "failures_per_address = 1000\n", accounts=2)
+    node, account = server.nodes[0], server.accounts[1]
+
+    def peak_mib():
+        return int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) // 1024
+
+    before = peak_mib()
+    abandon(node, basic(account, "wrong"), 80)
+    # This login waits behind all the others.
+    assert api.network(node, (account["username"], account["password"]), "GET", "/api/v1/me")[0] == 200
+    # Two hashes take 38 MiB, and the allocator keeps some freed memory. Eighty would take 1,520 MiB.
+    assert peak_mib() - before < 200 and logged(node, "invalid_credentials") >= 20
+
+
+def test_abandoned_guesses_count_on_the_mail_protocols(new_server):
+    server = new_server(config=SLOW_LOGINS, accounts=2)
+    token = base64.b64encode(b"\0nobody\0wrong")
+    commands = {"submissions": b"AUTH", "pop3s": b"AUTH", "imaps": b"a AUTHENTICATE"}
+    for endpoint, command in commands.items():
+        with dial(server, endpoint) as wire:
+            wire.send(command + b" PLAIN " + token + b"\r\n")
+            time.sleep(PATIENCE_SECONDS)
+    mail.wait_for(lambda: sum(logged(one, "invalid_credentials") for one in server.nodes) == len(commands), "the log lines")
+
+
+def test_an_invalid_token_is_logged(new_server):
+    node = new_server(accounts=1).nodes[0]
+    assert api.network(node, None, "GET", "/api/v1/me", headers={"authorization": "Bearer est_1-1_0"})[0] == 401
+    mail.wait_for(lambda: logged(node, "invalid_token") == 1, "the log line of the token")

@@ -149,6 +149,14 @@ mod tests {
     }
 
     #[test]
+    fn the_last_uid_is_listed_and_marked() {
+        let mut drop = maildrop(&[(1, 1), (u32::MAX - 1, u32::MAX)]);
+        assert_eq!(drop.message(3).map(|message| message.uid), Ok(Uid::MAX));
+        assert_eq!((drop.mark(3), drop.mark(4)), (Ok(()), Err(NoMessage::Unknown)));
+        assert_eq!(drop.marked_uids(), UidSet::one(Uid::MAX));
+    }
+
+    #[test]
     fn marks_count() {
         let mut drop = maildrop(&[(3, 4), (70, 200)]);
         assert_eq!((drop.count(), drop.last()), (133, 133));

@@ -356,6 +356,11 @@ mod tests {
         assert!(all.after(Uid::MAX).is_empty());
         all.insert(Uid::MAX);
         assert_eq!(all.last(), Some(Uid::MAX));
+        let mut all = all.union(&UidSet::range(Uid::MIN, Uid::MAX));
+        assert_eq!((all.sequence_of(Uid::MAX), all.count_to(Uid::MAX)), (Some(u32::MAX), u32::MAX));
+        assert_eq!(all.uid_at(u32::MAX), Some(Uid::MAX));
+        assert_eq!(all.split_off_first(u32::MAX - 1).len(), u32::MAX - 1);
+        assert_eq!(all.iter().collect::<Vec<_>>(), [Uid::MAX]);
     }
 
     /// Every operation agrees with an ordered set of numbers, over all pairs of small sets.

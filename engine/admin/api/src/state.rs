@@ -9,7 +9,7 @@ use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
 use estafette_mailstore::MailStore;
-use estafette_node::Peers;
+use estafette_node::{BlockingPool, Peers};
 use estafette_raft::Group;
 use estafette_sending_limits::Limiter;
 use estafette_spam_filter::Antispam;
@@ -94,10 +94,10 @@ pub struct Server {
     for_mail: Arc<MailServices>,
     for_cluster: Arc<ClusterServices>,
     pub(crate) started_ms: u64,
-    pub(crate) hashes: Semaphore,
+    pub(crate) hashes: BlockingPool,
     pub(crate) import_budget: Semaphore,
     /// Limits the rendering of CAPTCHAs.
-    pub(crate) captcha_rendering: Semaphore,
+    pub(crate) captcha_rendering: BlockingPool,
     pub(crate) attempts: mail::release::Attempts,
     pub(crate) recent_activity: audit::Recent,
     pub(crate) throttles: login::credentials::Throttles,
@@ -118,9 +118,9 @@ impl Server {
             for_mail: Arc::new(mail),
             for_cluster: Arc::new(cluster),
             started_ms: now_ms(),
-            hashes: Semaphore::new(CONCURRENT_HASHES_MAX),
+            hashes: BlockingPool::new(CONCURRENT_HASHES_MAX),
             import_budget: Semaphore::new(IMPORT_BUDGET_KIB),
-            captcha_rendering: Semaphore::new(1),
+            captcha_rendering: BlockingPool::new(1),
             attempts: mail::release::Attempts::default(),
             recent_activity: audit::Recent::default(),
             throttles: login::credentials::Throttles::default(),

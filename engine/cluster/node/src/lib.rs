@@ -15,6 +15,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod admission;
 mod call;
 mod error;
 mod format;
@@ -25,6 +26,7 @@ mod quorum;
 mod settings;
 mod transport;
 
+pub use admission::{BlockingPool, Permit};
 pub use call::{AsJson, CallError, PeerCall, PeerStream, StreamHead, StreamTask};
 pub use error::Error;
 pub use estafette_raft::{Channel, NodeId};

@@ -4,16 +4,21 @@
 //! A code has only a million values, so wrong ones are also limited for each account, whatever their
 //! addresses (RFC 4226 §7.3). Only somebody who has the password or a link gets as far as that.
 
+use crate::attempt::Attempt;
 use crate::limits::Subject;
-use crate::{Authenticator, Outcome, history, report};
+use crate::{Authenticator, Outcome, WEB_LISTENER, history, report};
 use estafette_directory::Account;
 use estafette_directory::password::PasswordHash;
 use estafette_mailbox::{SignInAttempt, SignInProtocol, SignInResult};
+use estafette_node::Error;
 use estafette_storage::now_ms;
-use estafette_types::{AccountId, client_network};
+use estafette_types::AccountId;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
 use zeroize::Zeroizing;
 
 /// The result of a guarded check.
@@ -53,109 +58,131 @@ impl WrongCodes {
     }
 }
 
-impl Authenticator {
-    /// Runs `check` unless `client` is blocked for `account`, or the account has had too many wrong
-    /// codes. A false result is counted, logged, recorded as a wrong code and delayed like a failed
-    /// login. `check` must not log in itself.
-    pub async fn guard(
-        &self,
-        listener: &'static str,
-        account: &Account,
-        client: IpAddr,
-        check: impl Future<Output = bool>,
-    ) -> Guarded {
-        let name = account.username.to_string();
-        let guessed = (account.id, account.password_ms);
-        let guarded =
-            if self.wrong_codes.reserve(guessed, self.window(), self.settings().failures_per_address) {
-                let guarded = self.limit(listener, &name, Subject::Account(account.id), client, check).await;
-                if guarded != Guarded::Wrong {
-                    self.wrong_codes.release(guessed);
-                }
-                guarded
-            } else {
-                report(listener, &name, client, &Outcome::RateLimited);
-                Guarded::RateLimited
-            };
-        self.record_guarded(account.id, client, guarded, SignInResult::WrongCode);
-        guarded
+/// The result of a check, and the delay after which the client may learn it.
+type Delayed<T> = (T, Duration);
+
+impl Attempt {
+    /// Runs `check` unless the client is blocked. A false result is counted, logged, and recorded as `wrong`.
+    async fn limit(&self, wrong: SignInResult, check: BoxFuture<'_, bool>) -> Delayed<Guarded> {
+        let auth = &self.auth;
+        // The permit is held until a failure is counted, which bounds parallel guesses.
+        let _permit = auth.guard_permits.acquire().await;
+        let before = auth.counts(self.pair);
+        let delay = auth.delay(before.failures.max(before.subjects));
+        // No address is familiar here: a client that guesses codes has passed the password already.
+        if before.is_blocked(&auth.settings(), false) {
+            self.conclude(&Outcome::RateLimited);
+            return (Guarded::RateLimited, delay);
+        }
+        if check.await {
+            return (Guarded::Right, Duration::ZERO);
+        }
+        auth.record_failure(self.pair);
+        report(self.listener, &self.name, self.client, &Outcome::InvalidCredentials);
+        if let Some(account) = self.subject.account() {
+            auth.record_sign_in(account, SignInProtocol::Web, self.client, wrong);
+        }
+        (Guarded::Wrong, delay)
     }
 
-    /// Checks the account's own password under the same limits as [`Authenticator::guard`].
-    pub async fn guard_password(
-        &self,
-        account: &std::sync::Arc<Account>,
+    async fn check_code(
+        self: Arc<Self>,
+        guessed: Guessed,
+        code: Zeroizing<String>,
+    ) -> Delayed<Result<Guarded, Error>> {
+        let (auth, mut failure) = (&self.auth, None);
+        if !auth.wrong_codes.reserve(guessed, auth.window(), auth.settings().failures_per_address) {
+            self.conclude(&Outcome::RateLimited);
+            return (Ok(Guarded::RateLimited), Duration::ZERO);
+        }
+        let check = Box::pin(async {
+            let verified = auth.verify_second_factor(guessed.0, &code, self.client).await;
+            // A temporary failure is not the user's fault, so it is not counted.
+            verified.map_err(|error| failure = Some(error)).unwrap_or(true)
+        });
+        let (guarded, delay) = self.limit(SignInResult::WrongCode, check).await;
+        if guarded != Guarded::Wrong {
+            auth.wrong_codes.release(guessed);
+        }
+        (failure.map_or(Ok(guarded), Err), delay)
+    }
+
+    async fn check_password(
+        self: Arc<Self>,
+        hash: Option<PasswordHash>,
+        password: Zeroizing<String>,
+    ) -> Delayed<Guarded> {
+        let hasher = self.auth.hasher();
+        let verified = self.auth.hashes.run(move || hasher.verify(hash.as_ref(), &password));
+        self.limit(SignInResult::WrongPassword, Box::pin(async { verified.await.unwrap_or(false) })).await
+    }
+
+    /// Completes a check that reports its own failure, and delays the result.
+    async fn answer<T: 'static>(self: Arc<Self>, check: BoxFuture<'static, Delayed<T>>) -> T {
+        let (result, delay) = self.complete(check, |_, _| ()).await;
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+        result
+    }
+}
+
+impl Authenticator {
+    /// Checks and uses up a TOTP code or a recovery code, unless `client` is blocked for `account`, or
+    /// the account has had too many wrong codes. A wrong code is counted, logged, recorded and delayed
+    /// like a failed login.
+    ///
+    /// # Errors
+    /// If the use of a correct code cannot be committed.
+    pub fn guard_code(
+        self: &Arc<Self>,
+        account: &Account,
+        code: &str,
+        client: IpAddr,
+    ) -> BoxFuture<'static, Result<Guarded, Error>> {
+        let (name, subject) = (account.username.as_str(), Subject::Account(account.id));
+        let attempt = self.begin(WEB_LISTENER, name, subject, client, code.len());
+        let check =
+            Arc::clone(&attempt).check_code((account.id, account.password_ms), code.to_owned().into());
+        Box::pin(attempt.answer(Box::pin(check)))
+    }
+
+    /// Checks the account's own password under the limits on failed logins.
+    pub fn guard_password(
+        self: &Arc<Self>,
+        account: &Account,
         password: &str,
         client: IpAddr,
-    ) -> Guarded {
-        let (name, check) = (account.username.as_str(), self.verify_password(account, password));
-        let guarded =
-            self.limit(crate::WEB_LISTENER, name, Subject::Account(account.id), client, check).await;
-        self.record_guarded(account.id, client, guarded, SignInResult::WrongPassword);
-        guarded
+    ) -> BoxFuture<'static, Guarded> {
+        let (name, subject) = (account.username.as_str(), Subject::Account(account.id));
+        self.guard_hash(name, subject, account.password_hash.clone(), password, client)
     }
 
     /// Checks the password of the shared sign-in `name`, whose holder and hash are `found`. This
     /// costs one hash even if there is no such sign-in.
-    pub async fn check_shared_password(
-        &self,
+    pub fn check_shared_password(
+        self: &Arc<Self>,
         name: &str,
         found: Option<(AccountId, PasswordHash)>,
         password: &str,
         client: IpAddr,
-    ) -> Guarded {
+    ) -> BoxFuture<'static, Guarded> {
         let (holder, hash) = found.unzip();
-        let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
-        let check = async {
-            let _permit = self.hash_permits.acquire().await;
-            tokio::task::spawn_blocking(move || hasher.verify(hash.as_ref(), &password))
-                .await
-                .unwrap_or(false)
-        };
         let subject = holder.map_or_else(|| Subject::of(name, None), Subject::Account);
-        let guarded = self.limit(crate::WEB_LISTENER, name, subject, client, check).await;
-        holder
-            .into_iter()
-            .for_each(|id| self.record_guarded(id, client, guarded, SignInResult::WrongPassword));
-        guarded
+        self.guard_hash(name, subject, hash, password, client)
     }
 
-    async fn limit(
-        &self,
-        listener: &'static str,
+    fn guard_hash(
+        self: &Arc<Self>,
         name: &str,
         subject: Subject,
+        hash: Option<PasswordHash>,
+        password: &str,
         client: IpAddr,
-        check: impl Future<Output = bool>,
-    ) -> Guarded {
-        let pair =
-            (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
-        // The permit is held until a failure is counted, which bounds parallel guesses.
-        let permit = self.guard_permits.acquire().await;
-        let before = self.counts(pair);
-        // No address is familiar here: a client that guesses codes has passed the password already.
-        let (guarded, outcome) = if before.is_blocked(&self.settings(), false) {
-            (Guarded::RateLimited, Outcome::RateLimited)
-        } else if check.await {
-            return Guarded::Right;
-        } else {
-            self.record_failure(pair);
-            (Guarded::Wrong, Outcome::InvalidCredentials)
-        };
-        drop(permit);
-        report(listener, name, client, &outcome);
-        tokio::time::sleep(self.delay(before.failures.max(before.subjects))).await;
-        guarded
-    }
-
-    fn record_guarded(&self, account: AccountId, client: IpAddr, guarded: Guarded, wrong: SignInResult) {
-        match guarded {
-            Guarded::Right => {}
-            Guarded::Wrong => self.record_sign_in(account, SignInProtocol::Web, client, wrong),
-            Guarded::RateLimited => {
-                self.record_sign_in(account, SignInProtocol::Web, client, SignInResult::Blocked)
-            }
-        }
+    ) -> BoxFuture<'static, Guarded> {
+        let attempt = self.begin(WEB_LISTENER, name, subject, client, password.len());
+        let check = Arc::clone(&attempt).check_password(hash, password.to_owned().into());
+        Box::pin(attempt.answer(Box::pin(check)))
     }
 
     /// Adds an attempt to the account's sign-in history, without waiting for the write.

@@ -5,7 +5,8 @@
 //! whole cluster. An attempt over a limit is rejected without a password check.
 //!
 //! A failure counts on the local node at once, before it is replicated. Parallel guesses at a node
-//! can therefore exceed the limit only by the number of hashes in progress.
+//! can therefore exceed the limit only by the number of hashes in progress. An attempt is counted
+//! and logged whether or not its client waits for the result.
 //!
 //! A credential that was verified recently is accepted from the [`CredentialCache`], on the
 //! session's thread and without Argon2.
@@ -15,6 +16,7 @@
 #![forbid(unsafe_code)]
 
 mod app_passwords;
+mod attempt;
 mod cache;
 mod failures;
 mod guard;
@@ -33,6 +35,7 @@ mod upgrade;
 mod web;
 
 pub use app_passwords::{Proof, WEB_LISTENER};
+pub use attempt::TokenAttempt;
 pub use cache::CredentialCache;
 pub use failures::{FailureMachine, FailureView};
 pub use guard::Guarded;
@@ -46,15 +49,17 @@ pub use web::{
 
 use app_passwords::{RECORD_INTERVAL, password_login};
 use arc_swap::ArcSwap;
+use attempt::{ABANDONED_MAX_BYTES, Attempt, Undecided};
 use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
 use estafette_directory::{Account, Directory, Login};
-use estafette_node::Peers;
 use estafette_node::job::{Backlog, Done, Job, Jobs};
+use estafette_node::{BlockingPool, Peers, Permit};
 use estafette_raft::Group;
 use estafette_reactor::{Peer, Revocation};
 use estafette_storage::now_ms;
-use estafette_types::{AccountId, client_network};
+use estafette_types::AccountId;
+use futures_util::future::BoxFuture;
 use limits::{Counts, Pair};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
@@ -65,7 +70,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 use zeroize::Zeroizing;
 
-/// The maximum number of concurrent checks of [`Authenticator::guard`].
+/// The maximum number of concurrent checks that end in a [`Guarded`].
 const GUARDED_CHECKS_MAX: usize = 4;
 /// The maximum number of pairs of address and account whose successful login is remembered.
 const FAMILIAR_MAX: usize = 200_000;
@@ -80,7 +85,7 @@ const EXPIRE_INTERVAL: Duration = Duration::from_secs(30);
 ///
 /// # Examples
 /// ```no_run
-/// # async fn example(authenticator: &estafette_auth::Authenticator) {
+/// # async fn example(authenticator: &std::sync::Arc<estafette_auth::Authenticator>) {
 /// use estafette_auth::Outcome;
 ///
 /// let client = std::net::IpAddr::from([192, 0, 2, 1]);
@@ -92,7 +97,10 @@ const EXPIRE_INTERVAL: Duration = Duration::from_secs(30);
 /// ```
 pub struct Authenticator {
     hasher: Hasher,
-    hash_permits: Semaphore,
+    hashes: BlockingPool,
+    undecided: Undecided,
+    /// The unused part of [`ABANDONED_MAX_BYTES`].
+    abandoned: Arc<Semaphore>,
     guard_permits: Semaphore,
     wrong_codes: guard::WrongCodes,
     attempts: history::Attempts,
@@ -113,6 +121,9 @@ pub struct Authenticator {
     shared_state: Group,
     failures: FailureView,
 }
+
+/// The check of a login's secret. It owns its data, so that it can outlive its caller.
+type Check = BoxFuture<'static, (Outcome, Proof)>;
 
 /// What a client presents at a login (RFC 4616 §2).
 #[derive(Clone, Copy)]
@@ -164,7 +175,9 @@ impl Authenticator {
         peers.directory().observe(Arc::clone(&sessions) as _);
         Ok(Arc::new(Authenticator {
             hasher: Hasher::new(parameters)?,
-            hash_permits: Semaphore::new(config.concurrent_hashes()),
+            hashes: BlockingPool::new(config.concurrent_hashes()),
+            undecided: Undecided::default(),
+            abandoned: Arc::new(Semaphore::new(ABANDONED_MAX_BYTES)),
             guard_permits: Semaphore::new(GUARDED_CHECKS_MAX),
             wrong_codes: guard::WrongCodes::default(),
             attempts: history::Attempts::default(),
@@ -251,77 +264,107 @@ impl Authenticator {
     ///
     /// `listener` names the listener in metrics and in the log. After a successful login, the
     /// `login` field of the current span holds the user name.
-    pub async fn login(&self, listener: &'static str, name: &str, password: &str, client: IpAddr) -> Outcome {
+    pub async fn login(
+        self: &Arc<Self>,
+        listener: &'static str,
+        name: &str,
+        password: &str,
+        client: IpAddr,
+    ) -> Outcome {
         self.login_once(listener, name, password, client).await.0
     }
 
     /// Checks the first step of a web sign-in as [`Authenticator::login`] does. Only the account's
     /// own password is accepted, and the caller must then ask for the second factor, if there is one.
-    pub async fn login_web(&self, name: &str, password: &str, client: IpAddr) -> Outcome {
+    pub async fn login_web(self: &Arc<Self>, name: &str, password: &str, client: IpAddr) -> Outcome {
         self.login(WEB_LISTENER, name, password, client).await
     }
 
     /// Checks HTTP Basic credentials as [`Authenticator::login`] does, and also returns which
     /// credential an accepted login has presented.
-    pub async fn login_basic(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
-        self.login_once("http", name, password, client).await
-    }
-
-    /// Like [`Authenticator::login_basic`], for JMAP, which has its own app passwords.
-    pub async fn login_jmap(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
-        self.login_once("jmap", name, password, client).await
-    }
-
-    /// Like [`Authenticator::login_basic`], for CardDAV and CalDAV, which have their own app passwords.
-    pub async fn login_dav(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
-        self.login_once("dav", name, password, client).await
-    }
-
-    async fn login_once(
-        &self,
-        listener: &'static str,
+    pub async fn login_basic(
+        self: &Arc<Self>,
         name: &str,
         password: &str,
         client: IpAddr,
     ) -> (Outcome, Proof) {
-        let admit = |directory: &Directory, account: &Arc<Account>, proof: Proof| {
-            let of_proof = proof.revocation(directory, account.id).filter(|_| listener != WEB_LISTENER);
-            revocation(directory, account, Purpose::Other).or(of_proof).map_or(Ok(()), Err)
-        };
-        self.attempt(listener, Credentials { authzid: "", authcid: name, password }, client, admit).await
+        self.login_once("http", name, password, client).await
+    }
+
+    /// Like [`Authenticator::login_basic`], for JMAP, which has its own app passwords.
+    pub async fn login_jmap(
+        self: &Arc<Self>,
+        name: &str,
+        password: &str,
+        client: IpAddr,
+    ) -> (Outcome, Proof) {
+        self.login_once("jmap", name, password, client).await
+    }
+
+    /// Like [`Authenticator::login_basic`], for CardDAV and CalDAV, which have their own app passwords.
+    pub async fn login_dav(self: &Arc<Self>, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
+        self.login_once("dav", name, password, client).await
+    }
+
+    fn login_once<'a>(
+        self: &'a Arc<Self>,
+        listener: &'static str,
+        name: &'a str,
+        password: &'a str,
+        client: IpAddr,
+    ) -> BoxFuture<'a, (Outcome, Proof)> {
+        Box::pin(async move {
+            let admit = |directory: &Directory, account: &Arc<Account>, proof: Proof| {
+                let of_proof = proof.revocation(directory, account.id).filter(|_| listener != WEB_LISTENER);
+                revocation(directory, account, Purpose::Other).or(of_proof).map_or(Ok(()), Err)
+            };
+            self.attempt(listener, Credentials { authzid: "", authcid: name, password }, client, admit).await
+        })
     }
 
     /// Whether `password` is the account's own password. The caller must limit the rate of attempts.
-    pub async fn verify_password(&self, account: &Arc<Account>, password: &str) -> bool {
-        let Ok(_permit) = self.hash_permits.acquire().await else { return false };
-        self.verify(Some(&Login { account: Arc::clone(account), block: None }), password).await
+    pub fn verify_password<'a>(
+        &'a self,
+        account: &'a Arc<Account>,
+        password: &'a str,
+    ) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let login = Login { account: Arc::clone(account), block: None };
+            self.verify(&self.hashes.acquire().await, Some(&login), password).await
+        })
     }
 
     /// Checks a login as [`Authenticator::login`] does, and registers the session if it succeeds.
     /// The signal of `session` is raised when the login is revoked.
-    pub async fn login_session(
-        &self,
-        session: &mut SessionLogin,
+    pub fn login_session<'a>(
+        self: &'a Arc<Self>,
+        session: &'a mut SessionLogin,
         listener: &'static str,
-        peer: &Peer,
-        credentials: Credentials<'_>,
-    ) -> Outcome {
-        let admit = |directory: &Directory, account: &Arc<Account>, proof| {
-            session.register(directory, account, proof, listener, peer)
-        };
-        self.attempt(listener, credentials, peer.remote.ip(), admit).await.0
+        peer: &'a Peer,
+        credentials: Credentials<'a>,
+    ) -> BoxFuture<'a, Outcome> {
+        Box::pin(async move {
+            let admit = |directory: &Directory, account: &Arc<Account>, proof| {
+                session.register(directory, account, proof, listener, peer)
+            };
+            self.attempt(listener, credentials, peer.remote.ip(), admit).await.0
+        })
     }
 
     /// Checks a login that presents its password.
     async fn attempt(
-        &self,
+        self: &Arc<Self>,
         listener: &'static str,
         Credentials { authzid, authcid, password }: Credentials<'_>,
         client: IpAddr,
         admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
     ) -> (Outcome, Proof) {
-        let check = |pair| self.check_any(listener, authcid, password, pair);
-        let (outcome, proof) = self.limited_attempt(listener, authzid, authcid, client, check, admit).await;
+        let attempt = self.begin(listener, authcid, self.subject(authcid), client, password.len());
+        let (own, secret) = (Arc::clone(&attempt), Zeroizing::new(password.to_owned()));
+        let check = || -> Check {
+            Box::pin(async move { own.auth.check_any(listener, &own.name, &secret, own.pair).await })
+        };
+        let (outcome, proof) = self.limited_attempt(&attempt, authzid, check, admit).await;
         // A SCRAM verifier names its hash, and would keep a copy of an imported one.
         if let Outcome::Accepted(account) = &outcome
             && !self.note_imported(account, proof, password)
@@ -331,27 +374,27 @@ impl Authenticator {
         (outcome, proof)
     }
 
+    fn subject(&self, name: &str) -> Subject {
+        Subject::of(name, self.peers.directory().read().login(name).as_ref())
+    }
+
     /// Runs `check` unless a limit is reached, and logs, records and delays its outcome. `check` counts
     /// its own failure.
     ///
     /// `admit` has the last word on a correct password, under the directory's read lock, because
     /// the account may have changed while the password was hashed.
-    async fn limited_attempt<Check: Future<Output = (Outcome, Proof)>>(
+    async fn limited_attempt(
         &self,
-        listener: &'static str,
+        attempt: &Arc<Attempt>,
         authzid: &str,
-        authcid: &str,
-        client: IpAddr,
-        check: impl FnOnce(Option<Pair>) -> Check,
+        check: impl FnOnce() -> Check,
         admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
     ) -> (Outcome, Proof) {
-        let subject = Subject::of(authcid, self.peers.directory().read().login(authcid).as_ref());
-        let pair =
-            (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
+        let pair = attempt.pair;
         let before = self.counts(pair);
         let (mut outcome, proof) = match self.is_blocked(pair, before) {
             true => (Outcome::RateLimited, Proof::Password),
-            false => check(pair).await,
+            false => attempt.complete(check(), |attempt, (outcome, _)| attempt.conclude(&outcome)).await,
         };
         if let Outcome::Accepted(account) = outcome {
             outcome = self.authorize(account, authzid, |directory, account| admit(directory, account, proof));
@@ -363,8 +406,7 @@ impl Authenticator {
                 _ => {}
             }
         }
-        report(listener, authcid, client, &outcome);
-        self.record_outcome(subject, listener, client, &outcome);
+        attempt.conclude(&outcome);
         if matches!(outcome, Outcome::InvalidCredentials | Outcome::NotAuthorized | Outcome::RateLimited) {
             tokio::time::sleep(self.delay(before.failures.max(before.subjects))).await;
         }
@@ -416,13 +458,15 @@ impl Authenticator {
 
     async fn check(&self, listener: &str, name: &str, password: &str, pair: Option<Pair>) -> Outcome {
         let (login, credential) = self.look_up(listener, name, password);
-        if self.verified.contains(&credential, Instant::now()) {
+        let is_cached = self.verified.contains(&credential, Instant::now());
+        if is_cached && self.may_answer_at_once(pair) {
             self.verified.count(true);
             return self
                 .recheck(listener, name, password, login.clone(), outcome_of_correct_password(login))
                 .await;
         }
-        let Ok(permit) = self.hash_permits.acquire().await else { return Outcome::InvalidCredentials };
+        let undecided = pair.filter(|_| !is_cached).map(|(network, _)| self.undecided.add(network));
+        let permit = self.hashes.acquire().await;
         // Other logins may have failed during the wait for the permit.
         if self.is_blocked(pair, self.counts(pair)) {
             return Outcome::RateLimited;
@@ -433,18 +477,30 @@ impl Authenticator {
         self.verified.count(known);
         let outcome = match known {
             true => outcome_of_correct_password(login.clone()),
-            false => self.verify_and_cache(login.clone(), password, credential).await,
+            false => self.verify_and_cache(&permit, login.clone(), password, credential).await,
         };
         let wrong = matches!(outcome, Outcome::InvalidCredentials);
         if wrong {
             self.record_failure(pair);
         }
-        drop(permit);
+        drop((undecided, permit));
         let outcome = self.recheck(listener, name, password, login, outcome).await;
         if wrong && !matches!(outcome, Outcome::InvalidCredentials) {
             self.retract_failure(pair);
         }
         outcome
+    }
+
+    /// Whether the client would stay below its limit if all its undecided passwords were wrong. A client
+    /// that gets no immediate answer knows that its guess is not the cached password, so parallel guesses
+    /// would otherwise be tested before any of them is counted.
+    fn may_answer_at_once(&self, pair: Option<Pair>) -> bool {
+        let undecided = pair.map_or(0, |(network, _)| self.undecided.count(network));
+        if undecided == 0 {
+            return true;
+        }
+        let Counts { failures, subjects, .. } = self.counts(pair);
+        failures.max(subjects).saturating_add(undecided) < self.settings().failures_per_address
     }
 
     /// Repeats a failed check after a read barrier on the directory, because the local replica may
@@ -471,17 +527,17 @@ impl Authenticator {
         if facts(&before) == facts(&login) {
             return first;
         }
-        let Ok(_permit) = self.hash_permits.acquire().await else { return first };
-        self.verify_and_cache(login, password, credential).await
+        self.verify_and_cache(&self.hashes.acquire().await, login, password, credential).await
     }
 
     async fn verify_and_cache(
         &self,
+        permit: &Permit,
         login: Option<Login>,
         password: &str,
         credential: Credential,
     ) -> Outcome {
-        if !self.verify(login.as_ref(), password).await {
+        if !self.verify(permit, login.as_ref(), password).await {
             return Outcome::InvalidCredentials;
         }
         let outcome = outcome_of_correct_password(login);
@@ -499,30 +555,36 @@ impl Authenticator {
     }
 
     /// Verifies a password. This costs one hash even if the login name is unknown.
-    async fn verify(&self, login: Option<&Login>, password: &str) -> bool {
+    async fn verify(&self, permit: &Permit, login: Option<&Login>, password: &str) -> bool {
         let hash = login.and_then(Login::password_hash).cloned();
         let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
-        let verified = tokio::task::spawn_blocking(move || hasher.verify(hash.as_ref(), &password));
-        verified.await.unwrap_or(false)
+        permit.run(move || hasher.verify(hash.as_ref(), &password)).await.unwrap_or(false)
     }
 }
 
 /// Counts and logs a login attempt.
 fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome) {
     let result = match outcome {
-        Outcome::Accepted(_) => "success",
+        Outcome::Accepted(account) => {
+            count_login(listener, "success");
+            tracing::Span::current().record("login", tracing::field::display(&account.username));
+            return tracing::debug!("login succeeded");
+        }
         Outcome::InvalidCredentials => "invalid_credentials",
         Outcome::Disabled => "account_disabled",
         Outcome::NotAuthorized => "authorization_failed",
         Outcome::RateLimited => "rate_limited",
         Outcome::Unavailable => "unavailable",
     };
+    report_failure(listener, name, client, result);
+}
+
+fn count_login(listener: &'static str, result: &'static str) {
     metrics::counter!("estafette_logins_total", "listener" => listener, "result" => result).increment(1);
-    if let Outcome::Accepted(account) = outcome {
-        tracing::Span::current().record("login", tracing::field::display(&account.username));
-        tracing::debug!("login succeeded");
-        return;
-    }
+}
+
+fn report_failure(listener: &'static str, name: &str, client: IpAddr, result: &'static str) {
+    count_login(listener, result);
     let login = name.get(..name.floor_char_boundary(LOGGED_NAME_MAX_BYTES)).unwrap_or_default();
     // The filter in `deploy/fail2ban` matches this text and the first three fields, in this order.
     // The client chose the login name, so it must come last, and be logged as a quoted string.

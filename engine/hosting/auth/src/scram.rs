@@ -10,7 +10,7 @@
 
 use crate::app_passwords::protocol;
 use crate::limits::Pair;
-use crate::{Authenticator, Outcome, Proof, SessionLogin, outcome_of_correct_password};
+use crate::{Authenticator, Check, Outcome, Proof, SessionLogin, outcome_of_correct_password};
 use estafette_directory::{
     Account, Change, CredentialChange, Digest, Directory, Login, ScramChange, ScramKeys, ScramParameters,
     ScramSecret,
@@ -19,6 +19,7 @@ use estafette_node::job::{Done, JobResult};
 use estafette_reactor::Peer;
 use estafette_sasl::scram::{Challenge, ClientFirst, ClientProof, Request, Verifier};
 use estafette_types::{AccountId, Address};
+use futures_util::future::BoxFuture;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use zeroize::Zeroizing;
@@ -84,26 +85,28 @@ impl Authenticator {
     /// Takes one step of a SCRAM exchange, under the rules of [`Authenticator::login_session`]. The
     /// attempt is logged and recorded when the proof is checked, even if the client then gives up.
     /// The session is registered by the last step.
-    pub async fn login_scram(
-        &self,
-        session: &mut SessionLogin,
+    pub fn login_scram<'a>(
+        self: &'a Arc<Self>,
+        session: &'a mut SessionLogin,
         listener: &'static str,
-        peer: &Peer,
+        peer: &'a Peer,
         request: Request,
-    ) -> ScramOutcome {
-        match (request, session.proved.take()) {
-            (Request::Start(first), _) => {
-                let challenge = self.first_challenge(*first).await;
-                challenge.map_or(ScramOutcome::Done(Outcome::Unavailable), ScramOutcome::Challenge)
+    ) -> BoxFuture<'a, ScramOutcome> {
+        Box::pin(async move {
+            match (request, session.proved.take()) {
+                (Request::Start(first), _) => {
+                    let challenge = self.first_challenge(*first).await;
+                    challenge.map_or(ScramOutcome::Done(Outcome::Unavailable), ScramOutcome::Challenge)
+                }
+                (Request::Verify(given), _) => self.verify_proof(session, listener, peer, &given).await,
+                (Request::Finish, Some((account, proof))) => {
+                    ScramOutcome::Done(self.authorize(account, "", |directory, account| {
+                        session.register(directory, account, proof, listener, peer)
+                    }))
+                }
+                (Request::Finish, None) => ScramOutcome::Done(Outcome::InvalidCredentials),
             }
-            (Request::Verify(given), _) => self.verify_proof(session, listener, peer, &given).await,
-            (Request::Finish, Some((account, proof))) => {
-                ScramOutcome::Done(self.authorize(account, "", |directory, account| {
-                    session.register(directory, account, proof, listener, peer)
-                }))
-            }
-            (Request::Finish, None) => ScramOutcome::Done(Outcome::InvalidCredentials),
-        }
+        })
     }
 
     async fn first_challenge(&self, first: ClientFirst) -> Option<Challenge> {
@@ -118,26 +121,25 @@ impl Authenticator {
     }
 
     async fn verify_proof(
-        &self,
+        self: &Arc<Self>,
         session: &mut SessionLogin,
         listener: &'static str,
         peer: &Peer,
         given: &ClientProof,
     ) -> ScramOutcome {
         let mut signature = None;
-        let signed = &mut signature;
-        let check = move |pair| async move {
+        let attempt = self.begin(listener, &given.authcid, self.subject(&given.authcid), peer.remote.ip(), 0);
+        let check = || -> Check {
             let Some((login, proof, challenge)) = self.find_verifier(listener, given) else {
-                return (self.reject_proof(pair).await, Proof::Password);
+                let (auth, pair) = (Arc::clone(self), attempt.pair);
+                return Box::pin(async move { (auth.reject_proof(pair).await, Proof::Password) });
             };
-            *signed = Some(challenge);
-            (outcome_of_correct_password(Some(login)), proof)
+            signature = Some(challenge);
+            Box::pin(std::future::ready((outcome_of_correct_password(Some(login)), proof)))
         };
         let admit =
             |directory: &Directory, account: &Arc<Account>, proof| session.admit(directory, account, proof);
-        let (outcome, proof) = self
-            .limited_attempt(listener, &given.authzid, &given.authcid, peer.remote.ip(), check, admit)
-            .await;
+        let (outcome, proof) = self.limited_attempt(&attempt, &given.authzid, check, admit).await;
         match (outcome, signature) {
             (Outcome::Accepted(account), Some(signature)) => {
                 session.proved = Some((account, proof));
@@ -214,21 +216,25 @@ impl Authenticator {
 
     /// Derives and stores the verifier of `secret`, whose text is `password`, if SCRAM is offered. A
     /// failure is only logged, because the next login with the password repeats the call.
-    pub async fn store_scram_verifier(&self, account: AccountId, secret: ScramSecret, password: &str) {
-        if !self.lacks_verifier(account, &secret) {
-            return;
-        }
-        let Some(parameters) = self.scram_parameters().await else { return };
-        let (salt, password) = (account_salt(&parameters, account), Zeroizing::new(password.to_owned()));
-        let derived = {
-            let _permit = self.hash_permits.acquire().await;
-            tokio::task::spawn_blocking(move || Verifier::derive(&password, &salt, parameters.iterations))
-                .await
-        };
-        if let Ok(Some(Verifier { stored_key, server_key })) = derived {
-            let keys = ScramKeys { stored_key: Digest(stored_key), server_key: Digest(server_key) };
-            self.change_scram(ScramChange::Store(account, secret, keys)).await;
-        }
+    pub fn store_scram_verifier<'a>(
+        &'a self,
+        account: AccountId,
+        secret: ScramSecret,
+        password: &'a str,
+    ) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if !self.lacks_verifier(account, &secret) {
+                return;
+            }
+            let Some(parameters) = self.scram_parameters().await else { return };
+            let (salt, password) = (account_salt(&parameters, account), Zeroizing::new(password.to_owned()));
+            let derived =
+                self.hashes.run(move || Verifier::derive(&password, &salt, parameters.iterations)).await;
+            if let Ok(Some(Verifier { stored_key, server_key })) = derived {
+                let keys = ScramKeys { stored_key: Digest(stored_key), server_key: Digest(server_key) };
+                self.change_scram(ScramChange::Store(account, secret, keys)).await;
+            }
+        })
     }
 
     /// Queues the password of a successful login if it lacks a verifier. The login does not wait.

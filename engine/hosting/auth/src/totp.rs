@@ -12,6 +12,7 @@ use estafette_node::Error;
 use estafette_raft::Proposal;
 use estafette_storage::{Direction, Family, Key, Read, Transaction, now_ms};
 use estafette_types::AccountId;
+use futures_util::future::BoxFuture;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::Range;
@@ -71,20 +72,22 @@ impl Authenticator {
     ///
     /// # Errors
     /// If the shared-state group cannot commit the use.
-    pub async fn use_totp_code(
-        &self,
+    pub fn use_totp_code<'a>(
+        &'a self,
         account: AccountId,
-        secret: &TotpSecret,
-        code: &str,
-    ) -> Result<bool, Error> {
-        let Some(step) = step_of(secret, code, now_ms()) else { return Ok(false) };
-        // The key names the secret too, so that a replaced generator works within the same step.
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&account.0.to_be_bytes()).update(&secret.0);
-        let mut generator = [0; 16];
-        hasher.finalize_xof().fill(&mut generator);
-        let command = FailureCommand::UseCode { step, generator }.encode().into();
-        Ok(self.shared_state.propose(Proposal { command, blobs: Vec::new() }).await? == FIRST_USE)
+        secret: &'a TotpSecret,
+        code: &'a str,
+    ) -> BoxFuture<'a, Result<bool, Error>> {
+        Box::pin(async move {
+            let Some(step) = step_of(secret, code, now_ms()) else { return Ok(false) };
+            // The key names the secret too, so that a replaced generator works within the same step.
+            let mut hasher = blake3::Hasher::new();
+            hasher.update(&account.0.to_be_bytes()).update(&secret.0);
+            let mut generator = [0; 16];
+            hasher.finalize_xof().fill(&mut generator);
+            let command = FailureCommand::UseCode { step, generator }.encode().into();
+            Ok(self.shared_state.propose(Proposal { command, blobs: Vec::new() }).await? == FIRST_USE)
+        })
     }
 
     /// Checks a TOTP code or a recovery code of an account, and uses it up. The result is false for
@@ -92,7 +95,7 @@ impl Authenticator {
     ///
     /// # Errors
     /// If the use cannot be committed.
-    pub async fn verify_second_factor(
+    pub(crate) async fn verify_second_factor(
         &self,
         account: AccountId,
         code: &str,

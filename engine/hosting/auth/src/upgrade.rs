@@ -33,11 +33,7 @@ impl Authenticator {
             return Ok(Done);
         }
         let (hasher, text) = (self.hasher(), password.clone());
-        let hashed = {
-            let _permit = self.hash_permits.acquire().await;
-            tokio::task::spawn_blocking(move || hasher.upgrade(&old, &text)).await
-        };
-        let hash = hashed??;
+        let hash = self.hashes.run(move || hasher.upgrade(&old, &text)).await??;
         let change = Change::Credential(CredentialChange::UpgradePassword(account, hash.clone()));
         self.peers.system_change(change).await?;
         self.store_scram_verifier(account, ScramSecret::Password(hash), &password).await;

@@ -14,7 +14,7 @@ use estafette_directory::{Actor, Origin};
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::job::{self, Done, JobResult, Jobs};
-use estafette_node::{AsJson, Channel, PeerCall};
+use estafette_node::{AsJson, BlockingPool, Channel, PeerCall};
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode};
 use estafette_storage::now_ms;
@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::Notify;
 
 /// The most unfinished jobs. Accounts may fill only half of the places, with one job each.
 const WAITING_MAX: usize = 16;
@@ -165,7 +165,7 @@ pub struct Backups {
     /// Oldest first.
     jobs: Mutex<VecDeque<Arc<Job>>>,
     submitted: Arc<Notify>,
-    listings: Semaphore,
+    listings: BlockingPool,
 }
 
 /// Stops the running job when the node stops.
@@ -191,7 +191,7 @@ impl Backups {
             caches: data.join("backup"),
             jobs: Mutex::default(),
             submitted: Arc::default(),
-            listings: Semaphore::new(LISTINGS_MAX),
+            listings: BlockingPool::new(LISTINGS_MAX),
         });
         backups.serve_peers();
         backups
@@ -300,8 +300,8 @@ impl Backups {
     }
 
     pub(crate) async fn describe(&self, location: wire::BackupLocation) -> Result<wire::BackupList, Error> {
-        let (_turn, environment) = (self.listings.acquire().await, self.environment.clone());
-        let list = tokio::task::spawn_blocking(move || environment.open(&location)?.describe());
+        let environment = self.environment.clone();
+        let list = self.listings.run(move || environment.open(&location)?.describe());
         list.await.map_err(|_| Error::Cancelled)?
     }
 

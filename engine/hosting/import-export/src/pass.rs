@@ -6,7 +6,9 @@
 use crate::imap::{Client, Folder, Listed, Status, WINDOW_MAX};
 use crate::{Error, Importer, SourceMessage, steps};
 use estafette_directory::{FolderProgress, ImapImport, ImapProgress};
-use estafette_mailbox::{MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, Refusal};
+use estafette_mailbox::{
+    ADOPTED_UID_NEXT_MAX, MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, Refusal,
+};
 use estafette_mailstore::Error as StoreError;
 use estafette_types::{Size, Uid};
 use parking_lot::Mutex;
@@ -205,7 +207,8 @@ impl Pass<'_> {
         name: &MailboxName,
     ) -> Result<(), Error> {
         let status = self.client().await?.examine(&folder.raw).await?;
-        let (key, uid_validity) = (self.folder_key(folder, &status), Some(status.uid_validity));
+        let key = self.folder_key(folder, &status);
+        let uid_validity = (status.uid_next.value() <= ADOPTED_UID_NEXT_MAX).then_some(status.uid_validity);
         let (special_use, subscribed) = (folder.special_use, folder.subscribed);
         let open = MirrorFolder { source, name: name.clone(), uid_validity, special_use, subscribed };
         let Mirrored { pass, keeps_uids, .. } = self.step(key, 0, MirrorStep::Open(open)).await?;

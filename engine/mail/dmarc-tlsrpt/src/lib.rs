@@ -45,11 +45,12 @@ use estafette_delivery::Acceptor;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::job::Jobs;
+use estafette_node::{BlockingPool, Permit, Service};
 use estafette_raft::{Group, GroupClient, Proposal, Retry, Timeouts};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Mutex, Notify, Semaphore, SemaphorePermit};
+use tokio::sync::{Mutex, Notify};
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 /// The most messages that are unpacked at once, and the most queries. Each needs up to about 100 MiB.
@@ -72,8 +73,8 @@ pub struct Reports {
     unconfirmed: Mutex<VecDeque<Bytes>>,
     /// Locked during a round of sending.
     progress: Mutex<send::Progress>,
-    unpacking: Semaphore,
-    querying: Semaphore,
+    unpacking: BlockingPool,
+    querying: BlockingPool,
 }
 
 impl Reports {
@@ -96,8 +97,8 @@ impl Reports {
             is_filling: Arc::default(),
             unconfirmed: Mutex::default(),
             progress: Mutex::default(),
-            unpacking: Semaphore::new(CONCURRENT_READS_MAX),
-            querying: Semaphore::new(CONCURRENT_READS_MAX),
+            unpacking: BlockingPool::new(CONCURRENT_READS_MAX),
+            querying: BlockingPool::new(CONCURRENT_READS_MAX),
         });
         reports.serve_peers();
         reports
@@ -125,9 +126,9 @@ impl std::fmt::Debug for Reports {
     }
 }
 
-async fn turn(limit: &Semaphore) -> Result<SemaphorePermit<'_>, Error> {
-    let permit = tokio::time::timeout(TURN_TIMEOUT, limit.acquire()).await.ok().and_then(Result::ok);
-    permit.ok_or_else(|| Error::Deferred("too many reports are being read; try again later".to_owned()))
+async fn turn(limit: &BlockingPool) -> Result<Permit, Error> {
+    let permit = tokio::time::timeout(TURN_TIMEOUT, limit.acquire()).await;
+    permit.map_err(|_| Error::Deferred("too many reports are being read; try again later".to_owned()))
 }
 
 /// Encodes plain data, which cannot fail.

@@ -80,8 +80,8 @@ impl Reports {
         work: impl FnOnce(&dyn Read) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
         self.shared_state.read_barrier().await?;
-        let (_permit, store) = (crate::turn(&self.querying).await?, self.mail.store().clone());
-        tokio::task::spawn_blocking(move || work(&store.view())).await?
+        let (permit, store) = (crate::turn(&self.querying).await?, self.mail.store().clone());
+        permit.run(move || work(&store.view())).await?
     }
 }
 

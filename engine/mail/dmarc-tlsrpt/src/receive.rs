@@ -9,11 +9,11 @@ use crate::{Error, Reports, to_json};
 use estafette_api_types::{Report, ReportInfo};
 use estafette_directory::Directory;
 use estafette_message::registrable_domain;
+use estafette_node::Permit;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
 use estafette_types::{Domain, DomainId};
 use std::io::Write;
-use tokio::task::spawn_blocking;
 
 /// The bounds of a domain's share of `reports.max_storage`, in bytes.
 const BUDGET_MIN: u64 = 256 * 1024;
@@ -53,11 +53,11 @@ impl Reports {
         if message.len() > MESSAGE_MAX_BYTES as u64 {
             return Err(Error::TooLarge("size"));
         }
-        let _permit = crate::turn(&self.unpacking).await?;
+        let permit = crate::turn(&self.unpacking).await?;
         let read = move || format::read_message(&message.read(0..message.len())?.concat());
         let mut result = Ok(());
-        for report in spawn_blocking(read).await?? {
-            match self.store(report, authenticated).await {
+        for report in permit.run(read).await?? {
+            match self.store(&permit, report, authenticated).await {
                 Err(error) if error.is_transient() => return Err(error),
                 stored => result = result.and(stored),
             }
@@ -65,7 +65,12 @@ impl Reports {
         result
     }
 
-    pub(crate) async fn store(&self, report: Report, authenticated: Option<&str>) -> Result<(), Error> {
+    pub(crate) async fn store(
+        &self,
+        permit: &Permit,
+        report: Report,
+        authenticated: Option<&str>,
+    ) -> Result<(), Error> {
         let (domain, (_, domains, _)) = {
             let directory = self.mail.directory().read();
             (hosted(&directory, &report.domain), directory.counts())
@@ -77,11 +82,12 @@ impl Reports {
         let authenticated =
             authenticated.and_then(|name| Domain::parse(name).ok()).map(|name| name.to_ascii());
         let store = self.mail.store().clone();
-        let (new, is_known) = spawn_blocking(move || {
-            let new = packed(&report, domain, authenticated, budget);
-            incoming::report(&store, new.domain, &new.id).map(|known| (new, known.is_some()))
-        })
-        .await??;
+        let (new, is_known) = permit
+            .run(move || {
+                let new = packed(&report, domain, authenticated, budget);
+                incoming::report(&store, new.domain, &new.id).map(|known| (new, known.is_some()))
+            })
+            .await??;
         // Neither a duplicate nor a report that can never fit is worth a log entry on every node.
         let stored = match is_known {
             true => Some(Stored::Duplicate),

@@ -218,7 +218,8 @@ impl Reports {
         };
         // Mail within the cluster does not pass the SMTP pipeline, which takes the reports.
         if let Some(own) = own {
-            match self.store(report.clone(), report.contact.rsplit('@').next()).await {
+            let permit = crate::turn(&self.unpacking).await?;
+            match self.store(&permit, report.clone(), report.contact.rsplit('@').next()).await {
                 Ok(()) if own == ReportAddress::Implicit => return Ok(None),
                 Err(error) if error.is_transient() => return Err(error),
                 _ => {}

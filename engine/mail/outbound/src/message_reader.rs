@@ -4,9 +4,11 @@ use crate::convert::{Survey, Surveying};
 use crate::dsn;
 use bytes::Bytes;
 use estafette_dkim::Digester;
+use estafette_node::Permit;
 use estafette_smtp::client::Outgoing;
 use estafette_storage::{Blob, CHUNK_BYTES, Error as StorageError};
 use estafette_types::Envelope;
+use tokio::task::JoinError;
 
 /// The bytes of a message that are buffered during sending: one chunk being read and one being
 /// written.
@@ -79,21 +81,26 @@ impl MessageReader {
     /// Applies `convert` to the whole message on a blocking thread. Returns `None` on a read error.
     pub(super) async fn converted(
         &self,
+        permit: &Permit,
         convert: impl FnOnce(&[u8]) -> Vec<u8> + Send + 'static,
     ) -> Option<Bytes> {
         let (body, start) = (self.body.clone(), self.start);
-        blocking(move || {
+        let converting = permit.run(move || {
             let whole = body.read(start..body.len())?.concat();
             Ok(convert(&whole).into())
-        })
-        .await
+        });
+        logged(converting.await)
     }
 }
 
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
 ) -> Option<T> {
-    match tokio::task::spawn_blocking(work).await {
+    logged(tokio::task::spawn_blocking(work).await)
+}
+
+fn logged<T>(result: Result<Result<T, StorageError>, JoinError>) -> Option<T> {
+    match result {
         Ok(Ok(done)) => return Some(done),
         Ok(Err(error)) => unreadable(&error),
         Err(error) => unreadable(&error),

@@ -9,33 +9,33 @@
 use crate::convert::{self, Limits};
 use crate::message_reader::MessageReader;
 use crate::origin::Origin;
+use estafette_node::{BlockingPool, Permit};
 use estafette_smtp::Reply;
 use estafette_smtp::client::{Extensions, Outgoing, Scanned};
 use estafette_types::{BodyType, ReversePath};
-use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The total size of the messages that may be held in converted form at one time, in KiB. A larger
 /// message waits until it is the only one.
 pub(super) const CONVERTING_KIB_MAX: u32 = 64 * 1024;
 
 /// A message that is ready to be sent.
-pub(super) struct Prepared<'a> {
+pub(super) struct Prepared {
     pub(super) message: Outgoing,
     /// The share of [`CONVERTING_KIB_MAX`] that a converted message holds until it is sent.
-    pub(super) memory: Option<SemaphorePermit<'a>>,
+    pub(super) memory: Option<Permit>,
 }
 
 /// Makes `message` ready for `server`.
 ///
 /// # Errors
 /// The reply with which its recipients are deferred.
-pub(super) async fn prepare<'a>(
+pub(super) async fn prepare(
     message: Outgoing,
     reader: &MessageReader,
     server: &Extensions,
-    converting: &'a Semaphore,
+    converting: &BlockingPool,
     origin: Origin<'_>,
-) -> Result<Prepared<'a>, Reply> {
+) -> Result<Prepared, Reply> {
     let unreadable = || Reply::new(451, (4, 3, 0), "Cannot read the queued message");
     let may_sign = origin.may_sign();
     let mut prepared = fit(message, reader, server, converting, may_sign).await.ok_or_else(unreadable)?;
@@ -66,13 +66,13 @@ fn deferral(text: &'static str, error: &crate::signing::Error) -> Reply {
 
 /// Converts `message` if `server` needs that, and declares its body type. Returns `None` if the
 /// message cannot be read.
-async fn fit<'a>(
+async fn fit(
     mut message: Outgoing,
     reader: &MessageReader,
     server: &Extensions,
-    converting: &'a Semaphore,
+    converting: &BlockingPool,
     may_sign: bool,
-) -> Option<Prepared<'a>> {
+) -> Option<Prepared> {
     let survey = reader.survey().await?;
     let is_binary = message.envelope.body_type == BodyType::BinaryMime;
     // Verifiers disagree about bare CR and LF, and a later hop may have to convert (RFC 6376 §5.3).
@@ -87,8 +87,8 @@ async fn fit<'a>(
     let (mut scanned, mut memory) = (survey.scanned, None);
     if must_convert {
         let kib = u32::try_from(message.size() / 1024 + 1).unwrap_or(u32::MAX);
-        memory = converting.acquire_many(kib.min(CONVERTING_KIB_MAX)).await.ok();
-        let converted = reader.converted(move |whole| convert::message(whole, limits)).await?;
+        let permit = memory.insert(converting.acquire_many(kib.min(CONVERTING_KIB_MAX)).await);
+        let converted = reader.converted(permit, move |whole| convert::message(whole, limits)).await?;
         let mut scanning = Scanned::begin();
         scanning.see(&converted);
         scanned = scanning.end();

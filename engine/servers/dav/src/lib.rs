@@ -23,6 +23,7 @@ mod report;
 mod target;
 
 use estafette_mailstore::MailStore;
+use estafette_node::BlockingPool;
 use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
@@ -50,10 +51,10 @@ pub struct Dav {
     mail: Arc<MailStore>,
     inbound: Current<Inbound>,
     runtime: tokio::runtime::Handle,
-    workers: Arc<Semaphore>,
-    reply_workers: Semaphore,
+    workers: BlockingPool,
+    reply_workers: BlockingPool,
     responses: Arc<Semaphore>,
-    replies: Arc<Semaphore>,
+    replies: BlockingPool,
     /// The turns of the accounts that have requests in progress.
     turns: Mutex<HashMap<AccountId, Weak<Semaphore>>>,
 }
@@ -78,10 +79,10 @@ impl Dav {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
             runtime: tokio::runtime::Handle::current(),
-            workers: Arc::new(Semaphore::new(WORKERS_MAX)),
-            reply_workers: Semaphore::new(REPLY_WORKERS_MAX),
+            workers: BlockingPool::new(WORKERS_MAX),
+            reply_workers: BlockingPool::new(REPLY_WORKERS_MAX),
             responses: Arc::new(Semaphore::new(RESPONSES_MAX_BYTES)),
-            replies: Arc::new(Semaphore::new(REPLIES_MAX)),
+            replies: BlockingPool::new(REPLIES_MAX),
             turns: Mutex::default(),
         });
         proxy::PROXY.serve(&dav.mail, &dav, Dav::serve_proxied);

@@ -83,19 +83,19 @@ impl Dav {
             Location::Remote(_) => return Err(Error::http(503, "the account is moving; try again")),
             Location::Deleted => return Err(Error::http(403, "the account is being deleted")),
         };
-        let _reply_worker = match job {
+        let reply_worker = match job {
             Job::Reply { .. } => {
                 Some(timeout(WORKER_TIMEOUT, self.reply_workers.acquire()).await.map_err(|_| busy())?)
             }
             Job::Call(_) => None,
         };
-        let worker = timeout(WORKER_TIMEOUT, Arc::clone(&self.workers).acquire_owned()).await;
-        let (worker, dav) = (worker.ok().and_then(Result::ok).ok_or_else(busy)?, Arc::clone(self));
+        let worker = timeout(WORKER_TIMEOUT, self.workers.acquire()).await.map_err(|_| busy())?;
+        let dav = Arc::clone(self);
         let run = move || {
-            let _held = (worker, turn);
+            let _held = (reply_worker, turn);
             Context::open(dav, user, at)?.run(&job)
         };
-        tokio::task::spawn_blocking(run).await.map_err(|_| Error::http(500, "internal error"))?
+        worker.run(run).await.map_err(|_| Error::http(500, "internal error"))?
     }
 
     async fn forward(&self, user: User, at: AccountRef, job: Job) -> Result<Answer, Error> {

@@ -76,15 +76,13 @@ impl DeliveryObserver for Dav {
         else {
             return;
         };
-        let Ok(permit) = Arc::clone(&self.replies).try_acquire_owned() else {
+        let Some(permit) = self.replies.try_acquire() else {
             return tracing::warn!("too many calendar messages at once; one is not searched for a reply");
         };
         let accounts: BTreeSet<_> = accounts.iter().copied().take(ACCOUNTS_MAX).collect();
         let authenticated = author.map(str::to_owned);
         self.runtime.clone().spawn(async move {
-            let _permit = permit;
-            let found =
-                tokio::task::spawn_blocking(move || find_reply(&pieces.concat())).await.ok().flatten();
+            let found = permit.run(move || find_reply(&pieces.concat())).await.ok().flatten();
             let is_authentic =
                 |(author, _): &(String, String)| authenticated.as_ref().is_none_or(|known| known == author);
             let Some((author, text)) = found.filter(is_authentic) else { return };

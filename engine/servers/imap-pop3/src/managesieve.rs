@@ -95,7 +95,7 @@ impl Service<Session> for ManageSieveService {
                 self.login(Credentials { authzid, authcid, password }).await
             }
             Request::Scram(step) => {
-                match Box::pin(self.access.auth.login_scram(&mut self.login, NAME, &self.peer, step)).await {
+                match self.access.auth.login_scram(&mut self.login, NAME, &self.peer, step).await {
                     ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
                     ScramOutcome::Done(outcome) => self.complete_login(outcome),
                 }

@@ -83,9 +83,7 @@ impl Service<Session> for Pop3Service {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
             }
             Request::Scram(step) => {
-                match Box::pin(self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step))
-                    .await
-                {
+                match self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
                     ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
                     ScramOutcome::Done(outcome) => self.complete_login(outcome).await,
                 }

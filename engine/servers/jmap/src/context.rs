@@ -63,8 +63,8 @@ impl Jmap {
         at: AccountRef,
         work: impl FnOnce(&mut Context) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let permit = tokio::time::timeout(REQUEST_TIMEOUT, Arc::clone(&self.workers).acquire_owned()).await;
-        let permit = permit.ok().and_then(Result::ok).ok_or_else(|| unavailable("the server is busy"))?;
+        let permit = tokio::time::timeout(REQUEST_TIMEOUT, self.workers.acquire()).await;
+        let permit = permit.map_err(|_| unavailable("the server is busy"))?;
         let mut context = Context {
             jmap: Arc::clone(self),
             user,
@@ -77,11 +77,7 @@ impl Jmap {
             deadline: Instant::now() + REQUEST_TIMEOUT,
             runtime: Handle::current(),
         };
-        let run = move || {
-            let _permit = permit;
-            work(&mut context)
-        };
-        tokio::task::spawn_blocking(run).await.map_err(|_| Error::new("serverFail", "internal error"))
+        permit.run(move || work(&mut context)).await.map_err(|_| Error::new("serverFail", "internal error"))
     }
 }
 

@@ -44,6 +44,7 @@ use estafette_egress::Net;
 use estafette_jmap::Pool;
 use estafette_mailstore::MailStore;
 use estafette_node::job::Jobs;
+use estafette_node::{BlockingPool, StreamService};
 use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
@@ -64,7 +65,7 @@ pub struct Jmap {
     mail: Arc<MailStore>,
     inbound: Current<Inbound>,
     net: Net,
-    workers: Arc<Semaphore>,
+    workers: BlockingPool,
     bodies: Arc<Semaphore>,
     responses: Arc<Pool>,
     slots: Arc<http::Slots>,
@@ -101,7 +102,7 @@ impl Jmap {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
             net: net.clone(),
-            workers: Arc::new(Semaphore::new(WORKERS_MAX)),
+            workers: BlockingPool::new(WORKERS_MAX),
             bodies: Arc::new(Semaphore::new(BODIES_MAX_BYTES)),
             responses: Pool::new(RESPONSES_MAX_BYTES),
             slots: Arc::default(),

@@ -97,9 +97,7 @@ impl Service<Session> for SmtpService {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
             }
             Request::Scram(step) => {
-                match Box::pin(self.inbound.auth.login_scram(&mut self.login, self.name, &self.peer, step))
-                    .await
-                {
+                match self.inbound.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
                     ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
                     ScramOutcome::Done(outcome) => Self::login_response(outcome),
                 }

@@ -65,9 +65,9 @@ pub(crate) fn decode(block: u32, bytes: &[u8]) -> Option<UidSet> {
     }
     let bitmap = reader.raw(BITMAP_BYTES)?;
     let mut uids = Vec::new();
-    for (bit, at) in (base..).zip(0..BLOCK_UIDS) {
+    for at in 0..BLOCK_UIDS {
         if bitmap.get((at / 8) as usize)? >> (at % 8) & 1 == 1 {
-            let uid = Uid::new(bit)?;
+            let uid = Uid::new(base.checked_add(at)?)?;
             uids.push((uid, uid));
         }
     }

@@ -97,7 +97,8 @@ pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged,
 pub use lookup::Lookup;
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
 pub use mirror::{
-    Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored, UNIQUE_ID_MAX_BYTES, unique_ids,
+    ADOPTED_UID_NEXT_MAX, Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored,
+    UNIQUE_ID_MAX_BYTES, unique_ids,
 };
 pub use objects::{
     ANNOTATION_MAX_BYTES, ANNOTATION_NAME_MAX_BYTES, ANNOTATIONS_MAX, ANNOTATIONS_MAX_BYTES, HeldBlob,

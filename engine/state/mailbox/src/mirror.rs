@@ -10,6 +10,8 @@
 //! - Only copies that came from the source are ever expunged.
 //! - If a mailbox has the source's UIDVALIDITY, then after `Close` every UID below the source's
 //!   UIDNEXT names the same message as in the source, or none.
+//! - A source cannot raise UIDNEXT above [`ADOPTED_UID_NEXT_MAX`]. A step that would is rejected with
+//!   [`crate::Refusal::MailboxFull`].
 
 pub(crate) use crate::codec::{decode, encode};
 use crate::command::NewMessage;
@@ -23,6 +25,8 @@ use estafette_storage::Read;
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidValidity};
 use serde::{Deserialize, Serialize};
 
+/// The highest UIDNEXT of a folder whose UIDs are kept. It leaves room for 268 million messages.
+pub const ADOPTED_UID_NEXT_MAX: u32 = 0xF000_0000;
 /// The longest POP3 unique ID that is kept. RFC 1939 §7 allows 70 bytes, but file names are longer.
 pub const UNIQUE_ID_MAX_BYTES: usize = 255;
 /// The first byte of the key suffix of a [`FolderRow`], and of an [`OriginRow`].
@@ -86,7 +90,8 @@ pub struct MirrorFolder {
     #[cbor(n(0), with = "as_bytes")] pub source: MirrorKey,
     /// The name of the mailbox.
     #[n(1)] pub name: MailboxName,
-    /// The folder's UIDVALIDITY. The mailbox takes it if it is empty at the first pass.
+    /// The folder's UIDVALIDITY. The mailbox takes it if it is empty at the first pass. It must be
+    /// `None` if the folder's UIDNEXT is above [`ADOPTED_UID_NEXT_MAX`].
     #[n(2)] pub uid_validity: Option<UidValidity>,
     /// The folder's special use. The mailbox takes it unless one that was ever used has it.
     #[n(3)] pub special_use: Option<SpecialUse>,

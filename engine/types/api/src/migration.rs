@@ -46,7 +46,7 @@ pub struct MirrorRequest {
     pub subscribed: bool,
     /// The messages, for `compare`.
     pub messages: Vec<MirrorEntry>,
-    /// The folder's UIDNEXT, for `close`.
+    /// The folder's UIDNEXT, for `open` and `close`.
     pub uid_next: u32,
 }
 

@@ -45,8 +45,7 @@ impl Api {
         };
         let generated = is_generated.then(|| password.clone());
         let (hasher, text) = (self.auth.hasher(), password.clone());
-        let _permit = self.hashes.acquire().await.map_err(|_| ApiError::Unexpected)?;
-        let hash = tokio::task::spawn_blocking(move || hasher.hash(&password)).await??;
+        let hash = self.hashes.run(move || hasher.hash(&password)).await??;
         Ok(NewPassword { hash: Some(hash), generated, text })
     }
 

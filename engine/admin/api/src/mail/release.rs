@@ -118,10 +118,12 @@ pub(crate) async fn release(
     let Some((arrival_ms, challenge)) = find(&api, &name) else { return texts.outcome(Outcome::Gone) };
     let period = now_ms() / PERIOD_MS;
     if !api.attempts.may_try(&challenge.id, period) {
+        tracing::info!(queue_id = challenge.trace, "too many attempts at a CAPTCHA");
         return texts.outcome(Outcome::TooManyAttempts);
     }
     let given: String = answer.captcha.to_lowercase().split_whitespace().collect();
     if ![period, period.saturating_sub(1)].iter().any(|period| solution(&challenge, *period) == given) {
+        tracing::info!(queue_id = challenge.trace, "wrong solution of a CAPTCHA");
         return texts.challenge(&challenge, true);
     }
     let delivered = match remote_location(&api, AccountId(challenge.account)) {
@@ -190,9 +192,9 @@ async fn render_media(
 ) -> Response {
     let gone = || Texts::ENGLISH.outcome(Outcome::Gone);
     let Some((_, challenge)) = find(api, name) else { return gone() };
-    let Ok(_turn) = api.captcha_rendering.acquire().await else { return gone() };
+    let permit = api.captcha_rendering.acquire().await;
     let solution = solution(&challenge, now_ms() / PERIOD_MS);
-    match tokio::task::spawn_blocking(move || make(solution)).await {
+    match permit.run(move || make(solution)).await {
         Ok(Some(bytes)) => {
             ([(header::CONTENT_TYPE, kind), (header::CACHE_CONTROL, "no-store")], bytes).into_response()
         }

@@ -251,6 +251,7 @@ impl Pass<'_> {
             let open = wire::MirrorRequest {
                 name: name.to_owned(),
                 uid_validity: header.as_ref().map_or(0, |header| header.uid_validity.0.get()),
+                uid_next: header.as_ref().map_or(0, |header| header.uid_next.value()),
                 special_use: special_name(name).filter(is_free).map(|default| format!("\\{default}")),
                 subscribed: folder.subscribed,
                 ..self.request(MirrorStep::Open)
@@ -279,7 +280,8 @@ impl Pass<'_> {
             }
         };
         if !opened.keeps_uids && listing.header.is_some() {
-            let reason = "the UIDs are not kept, because the mailbox was not empty or was imported before";
+            let reason = "the UIDs are not kept, because the mailbox was not empty or was imported before, \
+                          or because they leave no room for new mail";
             self.summary.notes.push(remark(&folder.path, reason));
         }
         let missing = if opened.new { (0..listing.files.len()).collect() } else { self.compare(&listing)? };

@@ -5,15 +5,15 @@
 //! slices other searches get their turn, and a search whose session has ended stops. A search of a
 //! few rows or cached headers runs on the calling thread, without the index.
 
-use super::{AccountSession, Candidate, Snapshot, blocking};
+use super::{AccountSession, Candidate, Snapshot};
 use crate::{Error, MailStore};
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{AccountView, KeywordTable, MailboxRef};
+use estafette_node::BlockingPool;
 use estafette_search_index::{Candidates, Filter};
 use estafette_storage::View;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
-use std::sync::Arc;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use std::sync::{Arc, LazyLock};
 
 /// Concurrent searches on blocking threads. Further ones wait.
 const SEARCHES_MAX: usize = 8;
@@ -37,7 +37,7 @@ const INDEX_WASTE: u64 = 128;
 /// Reading the row of one email costs as much as scanning this many message rows.
 const EMAIL_LOOKUP_COST: u32 = 8;
 
-pub(super) static PERMITS: Semaphore = Semaphore::const_new(SEARCHES_MAX);
+pub(super) static SEARCHES: LazyLock<BlockingPool> = LazyLock::new(|| BlockingPool::new(SEARCHES_MAX));
 
 /// How much of each message a query reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,12 +117,13 @@ impl AccountSession {
             }
             // Start again, so that no snapshot is held while waiting for a permit.
         }
-        let permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
+        let permit = SEARCHES.acquire().await;
         let mut search =
-            blocking(move || Search { _permit: Some(permit), ..begin()? }.consult_index()).await?;
+            permit.run(move || begin()?.consult_index()).await.map_err(|_| Error::Unexpected)??;
         while !search.rest.is_empty() {
             super::progress::report(search.rest.len());
-            search = blocking(move || search.slice(Thread::Blocking)).await?;
+            search =
+                permit.run(move || search.slice(Thread::Blocking)).await.map_err(|_| Error::Unexpected)??;
         }
         Ok(search.matches)
     }
@@ -148,8 +149,6 @@ struct Search<Q> {
     /// The emails that the index proposes, if they were too many to look up their UIDs.
     proposed: Option<Candidates>,
     matches: Matches,
-    /// A step on a blocking thread goes on if the session ends, so the permit travels with it.
-    _permit: Option<SemaphorePermit<'static>>,
 }
 
 impl<Q: Query> Search<Q> {
@@ -171,7 +170,7 @@ impl<Q: Query> Search<Q> {
         let matches =
             Matches { uids, first_modseq: None, last_modseq: None, highest_modseq: None, mailbox_modseq };
         let view = snapshot.view;
-        Ok(Search { mail, view, at, keywords, query, rest, proposed: None, matches, _permit: None })
+        Ok(Search { mail, view, at, keywords, query, rest, proposed: None, matches })
     }
 
     /// Removes the candidates that the search index rules out.

@@ -3,7 +3,7 @@
 //!
 //! Reading the message rows would cost more than all the rest, so their constant fields are cached.
 
-use super::search::{PERMITS, rows};
+use super::search::{SEARCHES, rows};
 use super::{AccountSession, Snapshot};
 use crate::Error;
 use estafette_mailbox::read::{self, Message};
@@ -105,10 +105,8 @@ impl AccountSession {
         mut map: impl FnMut(&Listed, &SortKeys<'_>) -> T + Send + 'static,
     ) -> Result<Vec<T>, Error> {
         let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
-        let permit = PERMITS.acquire().await.map_err(|_| Error::Unexpected)?;
-        let read = move |snapshot: &Snapshot<'_>| {
-            // The work goes on if the session ends, so it keeps the permit.
-            let _permit = permit;
+        let read = move || {
+            let snapshot = &Snapshot::now(&mail);
             let row = snapshot.mailbox(at)?;
             let account = AccountView::new(snapshot.view.clone(), at.owner())?;
             let account = account.ok_or_else(|| snapshot.missing(at.owner(), Error::MailboxGone))?;
@@ -134,6 +132,6 @@ impl AccountSession {
                 Ok(results)
             })
         };
-        self.read(true, read).await
+        SEARCHES.run(read).await.map_err(|_| Error::Unexpected)?
     }
 }

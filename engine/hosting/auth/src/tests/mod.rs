@@ -1,5 +1,6 @@
 //! Tests of the authenticator against a directory in a real Raft group.
 
+mod abandoned;
 mod limits;
 mod scram;
 mod sessions;
@@ -74,9 +75,7 @@ impl Fixture {
     /// Returns the outcome if the login completes without waiting, while all hash permits are
     /// taken.
     fn login_at_once(&self, password: &str) -> Option<&'static str> {
-        let hash_permits = &self.auth.hash_permits;
-        let _taken =
-            hash_permits.try_acquire_many(u32::try_from(hash_permits.available_permits()).unwrap()).unwrap();
+        let _taken: Vec<_> = std::iter::from_fn(|| self.auth.hashes.try_acquire()).collect();
         let login = pin!(self.auth.login("imap", NAME, password, from()));
         match login.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(outcome) => Some(label(&outcome)),
@@ -193,7 +192,7 @@ async fn without_the_cache_every_login_is_checked() {
 async fn the_cache_is_consulted_again_after_waiting_for_a_permit() {
     let fixture = Fixture::new(Settings { max_concurrent_hashes: 1, ..quick() }).await;
     let auth = Arc::clone(&fixture.auth);
-    let permit = auth.hash_permits.acquire().await.unwrap();
+    let permit = auth.hashes.acquire().await;
     let mut waiting = pin!(auth.login("imap", NAME, RIGHT, from()));
     let mut context = Context::from_waker(Waker::noop());
     assert!(waiting.as_mut().poll(&mut context).is_pending());

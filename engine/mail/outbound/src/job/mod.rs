@@ -14,6 +14,7 @@ use crate::scheduler::{LaneRef, Place};
 use crate::settings::Settings;
 use crate::{Error, Route};
 use estafette_delivery::Acceptor;
+use estafette_node::BlockingPool;
 use estafette_queue::{
     Command, Destination, Entry, EntryId, EntryKey, LastReply, LocalAction, Recipient, State,
 };
@@ -31,7 +32,7 @@ pub(crate) struct Context {
     pub(crate) acceptor: Acceptor,
     pub(crate) settings: Settings,
     memory: Semaphore,
-    converting: Semaphore,
+    converting: BlockingPool,
 }
 
 /// What a job is to do.
@@ -103,7 +104,7 @@ impl Order {
 impl Context {
     pub(crate) fn new(store: Store, acceptor: Acceptor, settings: Settings) -> Context {
         let memory = Semaphore::new(usize::try_from(SENDING_KIB_MAX).unwrap_or(usize::MAX));
-        let converting = Semaphore::new(usize::try_from(CONVERTING_KIB_MAX).unwrap_or(usize::MAX));
+        let converting = BlockingPool::new(usize::try_from(CONVERTING_KIB_MAX).unwrap_or(usize::MAX));
         Context { store, acceptor, settings, memory, converting }
     }
 

@@ -6,10 +6,10 @@ use estafette_directory::{
     SigningSecret,
 };
 use estafette_dkim::{Algorithm, Digest, PrivateKey};
+use estafette_node::BlockingPool;
 use estafette_storage::now_ms;
 use estafette_types::Domain;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
 
 impl Keyring {
     /// Returns all keys of a domain or domain alias, oldest first. Makes the first RSA key if there
@@ -138,16 +138,10 @@ fn stored(selector: String, key: &PrivateKey) -> NewDkimKey {
     NewDkimKey { selector, algorithm, private_key, public_key: key.public_key() }
 }
 
-/// Runs `work` on a blocking thread. The thread holds the permit, because it outlives a caller that
-/// is cancelled.
+/// Runs `work` on a blocking thread of `pool`.
 async fn blocking<T: Send + 'static>(
-    limit: &Arc<Semaphore>,
+    pool: &BlockingPool,
     work: impl FnOnce() -> Result<T, estafette_dkim::Error> + Send + 'static,
 ) -> Result<T, Error> {
-    let permit = Arc::clone(limit).acquire_owned().await.map_err(|_| Error::Interrupted)?;
-    let task = tokio::task::spawn_blocking(move || {
-        let _permit = permit;
-        work()
-    });
-    Ok(task.await.map_err(|_| Error::Interrupted)??)
+    Ok(pool.run(work).await.map_err(|_| Error::Interrupted)??)
 }

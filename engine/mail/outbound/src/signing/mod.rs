@@ -20,12 +20,12 @@ pub use rotation::{Checked, check_record, is_removable, record_name, record_valu
 
 use estafette_dkim::PrivateKey;
 use estafette_egress::Resolver;
-use estafette_node::Peers;
+use estafette_node::{BlockingPool, Peers};
 use estafette_types::{OutOfRange, TimeSpan, check_range};
 use quick_cache::sync::Cache;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Mutex;
 
 /// The number of parsed keys that a node keeps. Each takes about 4 KiB.
 const PARSED_KEYS_MAX: usize = 4096;
@@ -88,8 +88,8 @@ pub struct Keyring {
     parsed: Cache<Vec<u8>, Arc<PrivateKey>>,
     /// Held while a first key is made, so that a burst of messages makes only one.
     initializing: Mutex<()>,
-    generating: Arc<Semaphore>,
-    signing: Arc<Semaphore>,
+    generating: BlockingPool,
+    signing: BlockingPool,
 }
 
 impl Keyring {
@@ -103,8 +103,8 @@ impl Keyring {
             resolver: resolver.uncached(),
             parsed: Cache::new(PARSED_KEYS_MAX),
             initializing: Mutex::new(()),
-            generating: Arc::new(Semaphore::new(1)),
-            signing: Arc::new(Semaphore::new(processors)),
+            generating: BlockingPool::new(1),
+            signing: BlockingPool::new(processors),
         })
     }
 

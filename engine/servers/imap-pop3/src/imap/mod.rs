@@ -171,9 +171,7 @@ impl Service<Session> for ImapService {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
             }
             (Request::Scram(step), _) => {
-                match Box::pin(self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step))
-                    .await
-                {
+                match self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
                     ScramOutcome::Challenge(challenge) => Ok(Response::Challenge(challenge)),
                     ScramOutcome::Done(outcome) => Box::pin(self.complete_login(outcome)).await,
                 }

@@ -118,7 +118,7 @@ impl Drop for Slot {
 }
 
 /// Keeps a request counted until its response body is sent or dropped.
-fn holding(response: Response, slot: Slot) -> Response {
+fn holding(response: Response, slot: Arc<Slot>) -> Response {
     response.map(|body| {
         Body::new(body.map_frame(move |frame| {
             let _ = &slot;
@@ -215,7 +215,7 @@ impl Jmap {
         request: Request,
     ) -> Result<Response, Problem> {
         let resource = Resource::of(&request, user)?;
-        let slot = self.slots.acquire(user.account, resource)?;
+        let slot = Arc::new(self.slots.acquire(user.account, resource)?);
         let (head, mut body) = request.into_parts();
         let mut received = None;
         if resource == Resource::Api {
@@ -235,7 +235,7 @@ impl Jmap {
                     self.upload(user, at, &head, body).await?
                 }
                 (Location::Local(at), None) if resource == Resource::Download => {
-                    self.download(user, at, &head).await?
+                    self.download(user, at, &head, Arc::clone(&slot)).await?
                 }
                 (Location::Local(at), None) => self.events(user, at, &head)?,
                 (Location::Remote(at), received) if login.is_some() => {
@@ -312,7 +312,7 @@ impl Jmap {
         user: User,
         at: AccountRef,
         body: Bytes,
-        held: (Slot, OwnedSemaphorePermit),
+        held: (Arc<Slot>, OwnedSemaphorePermit),
     ) -> Result<Response, Problem> {
         let session_state = self.session_state(user);
         let work = move |context: &mut crate::context::Context| {
@@ -343,7 +343,7 @@ impl Jmap {
 /// A response that counts as a request in progress, and against its budget, while it is in memory.
 struct Counted {
     text: String,
-    _held: (Slot, Budget),
+    _held: (Arc<Slot>, Budget),
 }
 
 impl AsRef<[u8]> for Counted {

@@ -1,6 +1,6 @@
 //! Upload and download of blobs (RFC 8620 §6.1 and §6.2). Only one chunk of a blob is in memory.
 
-use super::{declared_size, json, next_piece, paced, parameter};
+use super::{Slot, declared_size, json, next_piece, paced, parameter};
 use crate::blob::Content;
 use crate::context::Context;
 use crate::error::{OrFail, failure, problem, refused};
@@ -134,6 +134,7 @@ impl Jmap {
         user: User,
         at: AccountRef,
         head: &Parts,
+        slot: Arc<Slot>,
     ) -> Result<Response, Problem> {
         // Clients do not encode the name, so it may have slashes or be cut short.
         let mut segments = head.uri.path().splitn(6, '/').skip(4);
@@ -145,8 +146,10 @@ impl Jmap {
         let range = head.headers.get(header::RANGE).filter(|_| is_current && head.method == Method::GET);
         let range = range.and_then(|value| value.to_str().ok());
         let needs_size = range.is_some();
-        let found = self.work(user, at, move |context| find(context, &id, needs_size)).await;
-        let (content, size, budget) = found.and_then(|found| found).map_err(problem)?;
+        // The slot travels with the blocking work, which goes on if the client leaves.
+        let found = self.work(user, at, move |context| (find(context, &id, needs_size), slot));
+        let (found, slot) = found.await.map_err(problem)?;
+        let (content, size, budget) = found.map_err(problem)?;
         let mut headers = download_headers(name, parameter(&head.uri, "type"));
         let mut set = |name: HeaderName, text: String| {
             if let Ok(value) = HeaderValue::try_from(text) {
@@ -172,7 +175,7 @@ impl Jmap {
         if size.is_some() {
             set(header::CONTENT_LENGTH, (range.end - range.start).to_string());
         }
-        let unread = Box::new((content.decoded_range(range), budget));
+        let unread = Box::new((content.decoded_range(range), budget, slot));
         let chunks = futures_util::stream::try_unfold(unread, |mut unread| async move {
             let read = spawn_blocking(move || {
                 unread.0.next().transpose().map(|chunk| chunk.map(|chunk| (chunk, unread)))

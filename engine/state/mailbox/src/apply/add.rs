@@ -288,7 +288,7 @@ impl Applier<'_> {
         let first = planted_uid(first);
         let next = first.value().checked_add(count).and_then(Uid::new).ok_or(Refusal::MailboxFull)?;
         let modseq = open.next_modseq();
-        for (uid, message) in (first.value()..).filter_map(Uid::new).zip(messages) {
+        for (uid, message) in (first.value()..next.value()).filter_map(Uid::new).zip(messages) {
             let email = self.email_with_room(message.email, blob_refs)?;
             let EmailRow { thread, blob, size, received_ms, .. } = *self.email_row(email)?;
             let row = MessageRow {

@@ -232,10 +232,12 @@ impl Applier<'_> {
         name: &MailboxName,
         special_use: Option<SpecialUse>,
     ) -> Result<(MailboxRef, MailboxRow), Abort> {
+        // A UIDVALIDITY is never reused, so an account that has had the last one gets no further mailbox.
+        let unused = self.account.last_uid_validity.checked_add(1).ok_or(Refusal::TooManyMailboxes)?;
         let id = self.account.next_mailbox;
         self.account.next_mailbox = MailboxId(id.0.saturating_add(1));
         let seconds = u32::try_from(self.context.time_ms / 1000).unwrap_or(u32::MAX);
-        let validity = seconds.max(self.account.last_uid_validity.saturating_add(1));
+        let validity = seconds.max(unused);
         self.account.last_uid_validity = validity;
         let validity = UidValidity(NonZeroU32::new(validity).unwrap_or(NonZeroU32::MIN));
         let at = self.at.mailbox(id);

@@ -6,8 +6,8 @@ use crate::command::{COMMAND_MESSAGES_MAX, FlagChange, MAILBOXES_MAX, Refusal, R
 use crate::flags::Flags;
 use crate::key::{Kind, after};
 use crate::mirror::{
-    FolderRow, Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored, OriginRow,
-    UNIQUE_ID_MAX_BYTES, decode, encode, folder_key, origin_key, unique_id_key,
+    ADOPTED_UID_NEXT_MAX, FolderRow, Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored,
+    OriginRow, UNIQUE_ID_MAX_BYTES, decode, encode, folder_key, origin_key, unique_id_key,
 };
 use crate::read;
 use crate::rows::{NameRow, SpecialUse};
@@ -48,6 +48,11 @@ impl FolderRow {
 fn difference(flags: &Flags, other: &Flags) -> Flags {
     let keywords = flags.keywords.iter().filter(|keyword| !other.keywords.contains(keyword));
     Flags { system: flags.system.without(other.system), keywords: keywords.cloned().collect() }
+}
+
+/// Refuses a UIDNEXT that would leave too few UIDs for new mail.
+fn with_room(uid_next: Uid) -> Result<Uid, Refusal> {
+    if uid_next.value() <= ADOPTED_UID_NEXT_MAX { Ok(uid_next) } else { Err(Refusal::MailboxFull) }
 }
 
 fn is_unique_id(text: &str) -> bool {
@@ -268,7 +273,7 @@ impl Applier<'_> {
             }
             if let Some(uid) = wanted {
                 pass.row.account_for(next.value());
-                pass.row.accounted = Uid(uid.0.saturating_add(1));
+                pass.row.accounted = with_room(Uid(uid.0.saturating_add(1)))?;
                 if uid > next {
                     self.add_run(&mut open, &mut run)?;
                     (open.row.uid_next, run_bytes) = (uid, 0);
@@ -307,7 +312,7 @@ impl Applier<'_> {
         };
         row.account_for(open.row.uid_next.value());
         if uid_next > open.row.uid_next {
-            (open.row.uid_next, row.accounted) = (uid_next, uid_next);
+            (open.row.uid_next, row.accounted) = (with_room(uid_next)?, uid_next);
             open.next_modseq();
             self.close(open);
         }

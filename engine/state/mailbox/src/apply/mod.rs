@@ -25,6 +25,8 @@ mod mirror;
 mod objects;
 mod purge;
 mod request;
+#[cfg(test)]
+mod uid_range_tests;
 
 use crate::block;
 use crate::command::{Action, COMMAND_MESSAGES_MAX, Command, Context, Refusal, Response};

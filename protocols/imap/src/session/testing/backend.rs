@@ -35,7 +35,7 @@ pub(in crate::session) struct Mail {
 pub(in crate::session) struct Folder {
     pub(super) id: u32,
     pub(super) modseq: u64,
-    pub(super) next: u32,
+    pub(in crate::session) next: u32,
     /// The first unclaimed UID. While it is `None`, no message is `\Recent`.
     pub(in crate::session) first_recent: Option<u32>,
     pub(in crate::session) mails: BTreeMap<u32, Mail>,

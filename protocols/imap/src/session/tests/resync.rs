@@ -103,3 +103,29 @@ fn a_deferred_expunge_holds_back_the_highest_mod_sequence() {
     assert!(output.contains("MODSEQ (12)") && output.contains("* OK [HIGHESTMODSEQ 9] "), "{output}");
     assert_eq!(client.run("a NOOP"), "* VANISHED 1\r\na OK [HIGHESTMODSEQ 12] NOOP completed\r\n");
 }
+
+#[test]
+fn the_last_uids_are_served() {
+    let world = world(&[]);
+    world.borrow_mut().folder("INBOX").next = u32::MAX - 2;
+    for _ in 0..2 {
+        world.borrow_mut().deliver("INBOX", b"x");
+    }
+    let mut client = enabled(&world);
+    for (command, expected) in [
+        ("CREATE Other", "OK"),
+        ("SELECT INBOX", "[UIDNEXT 4294967295]"),
+        ("UID FETCH 4294967295:* BODY.PEEK[]", "UID 4294967294"),
+        ("UID SEARCH UID 1:4294967295", "SEARCH 4294967293 4294967294"),
+        ("UID SEARCH RETURN (MAX) NOT UID 4294967295", "MAX 4294967294"),
+        ("UID SORT (REVERSE SIZE) UTF-8 ALL", "SORT 4294967293 4294967294"),
+        ("UID STORE 1:4294967295 +FLAGS (\\Deleted)", "UID 4294967294"),
+        ("UID COPY 1:* Other", "4294967293:4294967294 1:2"),
+        ("UID MOVE 4294967294:4294967295 Other", "VANISHED 4294967294"),
+        ("UID EXPUNGE 1:4294967295", "VANISHED 4294967293"),
+        ("SELECT INBOX (QRESYNC (1001 1 4294967293:4294967295))", "(EARLIER) 4294967293:4294967294"),
+    ] {
+        let output = client.run(&format!("a {command}"));
+        assert!(output.contains(expected) && output.contains("a OK"), "{command}: {output}");
+    }
+}

@@ -12,7 +12,9 @@ use axum::extract::{Request, State};
 use estafette_api_types as wire;
 use estafette_api_types::batch;
 use estafette_import_export::SourceMessage;
-use estafette_mailbox::{MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, SpecialUse};
+use estafette_mailbox::{
+    ADOPTED_UID_NEXT_MAX, MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, SpecialUse,
+};
 use estafette_types::{AccountId, Uid, UidValidity};
 use std::num::NonZeroU32;
 use utoipa_axum::router::OpenApiRouter;
@@ -61,7 +63,9 @@ async fn step(
         wire::MirrorStep::Open => MirrorStep::Open(MirrorFolder {
             source: key(&input.source)?,
             name: MailboxName::parse(&input.name)?,
-            uid_validity: NonZeroU32::new(input.uid_validity).map(UidValidity),
+            uid_validity: NonZeroU32::new(input.uid_validity)
+                .filter(|_| input.uid_next <= ADOPTED_UID_NEXT_MAX)
+                .map(UidValidity),
             special_use: SpecialUse::ALL
                 .into_iter()
                 .find(|one| input.special_use.as_deref() == Some(one.attribute())),

@@ -49,10 +49,7 @@ async fn set(
     };
     if outcome == wire::PasswordImportOutcome::Set && !input.dry_run {
         let (hasher, imported) = (api.auth.hasher(), PasswordHash::imported(&input.hash)?);
-        let hash = {
-            let _permit = api.hashes.acquire().await.map_err(|_| ApiError::Unexpected)?;
-            tokio::task::spawn_blocking(move || hasher.admit(imported)).await??
-        };
+        let hash = api.hashes.run(move || hasher.admit(imported)).await??;
         let change = Change::SetPassword { account: account.id, password_hash: Some(hash) };
         api.peers.change(caller.actor, caller.origin, change).await?;
     }

@@ -6,10 +6,10 @@ use estafette_api_types as wire;
 use estafette_directory::Refusal;
 use estafette_mailbox::{AccountRef, Action, MailboxName, MessageRow, Response, SpecialUse, read};
 use estafette_mailstore::MailStore;
+use estafette_node::BlockingPool;
 use estafette_spam_checks::{Message, READ_MAX_BYTES};
 use estafette_storage::{BlobHash, Store};
-use std::sync::Arc;
-use tokio::sync::Semaphore;
+use std::sync::{Arc, LazyLock};
 
 /// The first read of a message, which nearly always covers its header.
 const HEADER_BYTES: u64 = 16 * 1024;
@@ -18,7 +18,7 @@ const FIELD_MAX_CHARS: usize = 300;
 /// The most scans of mailboxes that run at once. Further ones wait.
 const SCANS_MAX: usize = 2;
 
-static SCANS: Semaphore = Semaphore::const_new(SCANS_MAX);
+static SCANS: LazyLock<BlockingPool> = LazyLock::new(|| BlockingPool::new(SCANS_MAX));
 
 /// Locates the mailboxes of an account that the caller manages, after a read barrier.
 pub(super) async fn locate(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
@@ -32,13 +32,8 @@ pub(super) async fn scan<T: Send + 'static>(
     api: &Api,
     work: impl FnOnce(&Arc<MailStore>) -> Result<T, ApiError> + Send + 'static,
 ) -> Result<T, ApiError> {
-    let permit = SCANS.acquire().await.map_err(|_| ApiError::Unexpected)?;
     let mail = Arc::clone(&api.mail);
-    tokio::task::spawn_blocking(move || {
-        let _permit = permit;
-        work(&mail)
-    })
-    .await?
+    SCANS.run(move || work(&mail)).await?
 }
 
 /// Commits an action, and turns a refusal into an error.

@@ -176,6 +176,7 @@ const SESSIONS: &[Metric] = &[
                 &[
                     "success",
                     "invalid_credentials",
+                    "invalid_token",
                     "account_disabled",
                     "authorization_failed",
                     "rate_limited",

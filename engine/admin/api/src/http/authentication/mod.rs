@@ -15,7 +15,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_api_types::SignInState;
-use estafette_auth::{Outcome, Purpose, Stage, TokenHash, WebSession, revocation};
+use estafette_auth::{Outcome, Purpose, Stage, TokenAttempt, TokenHash, WebSession, revocation};
 use estafette_directory::{Account, Actor, Directory, Origin};
 use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_record::{Decode, Encode};
@@ -146,6 +146,7 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
 type Authenticated = (AccountId, Credential, Proof);
 
 async fn by_token(api: &Api, route: &Route, text: &str, from: IpAddr) -> Result<Authenticated, ApiError> {
+    let attempt = TokenAttempt::begin(from);
     let presented = token::Presented::parse(text).ok_or_else(token::invalid)?;
     if presented.scope(&api.directory()).is_none() {
         // The token may be newer than this node's directory.
@@ -153,6 +154,7 @@ async fn by_token(api: &Api, route: &Route, text: &str, from: IpAddr) -> Result<
     }
     let directory = api.directory();
     let scope = presented.scope(&directory).ok_or_else(token::invalid)?;
+    attempt.accept();
     api.auth.record_sign_in(presented.account, SignInProtocol::Token, from, SignInResult::Success);
     route.allow_token(&directory, scope)?;
     Ok((presented.account, Credential::Token { domain: scope.domain }, Proof::Token(presented)))

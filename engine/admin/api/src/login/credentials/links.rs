@@ -3,7 +3,7 @@
 //! A token stands in the fragment of its URL, which browsers do not send, and reaches the server
 //! only in the body of a POST. Opening a link therefore does not use it, and no log contains it.
 
-use super::{LISTENER, client, login_name, status, wrong_code};
+use super::{client, login_name, status, wrong_code};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
@@ -172,14 +172,9 @@ async fn set_password(
 }
 
 async fn check_code(api: &Api, account: &Arc<Account>, code: &str, origin: Origin) -> Result<(), ApiError> {
-    let mut failure = None;
-    let check = async {
-        let verified = api.auth.verify_second_factor(account.id, code, client(origin)).await;
-        verified.map_err(|error| failure = Some(error)).unwrap_or(false)
-    };
-    match api.auth.guard(LISTENER, account, client(origin), check).await {
+    match api.auth.guard_code(account, code, client(origin)).await? {
         Guarded::Right => Ok(()),
-        Guarded::Wrong => Err(failure.map_or_else(|| wrong_code().into(), ApiError::from)),
+        Guarded::Wrong => Err(wrong_code().into()),
         Guarded::RateLimited => Err(ApiError::TooManyFailures),
     }
 }

@@ -34,9 +34,6 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 
-/// The name under which wrong codes appear in metrics and in the log.
-const LISTENER: &str = "web";
-
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .routes(routes!(show))

@@ -8,7 +8,7 @@ mod tokens;
 use crate::http::error::Coded;
 use crate::{Api, ApiError};
 use axum::http::StatusCode;
-use estafette_auth::{Guarded, Outcome, WEB_LISTENER};
+use estafette_auth::{Guarded, Outcome};
 use estafette_directory::{Account, Directory, LoginBlock};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -70,21 +70,11 @@ async fn check_code(
             "the account has a second factor; give a code",
         ))
     })?;
-    let mut failure = None;
-    let check = async {
-        // A temporary failure is not the user's fault, so it is not counted.
-        api.auth.verify_second_factor(account.id, code, client).await.unwrap_or_else(|error| {
-            failure = Some(error);
-            true
-        })
-    };
-    let guarded = api.auth.guard(WEB_LISTENER, account, client, check).await;
-    match (failure, guarded) {
-        (Some(error), _) => Err(error.into()),
-        (None, Guarded::Right) => Ok(()),
-        (None, Guarded::Wrong) => {
+    match api.auth.guard_code(account, code, client).await? {
+        Guarded::Right => Ok(()),
+        Guarded::Wrong => {
             Err(Coded::invalid("code", "wrong-code", "the code is wrong, or was used already").into())
         }
-        (None, Guarded::RateLimited) => Err(ApiError::TooManyFailures),
+        Guarded::RateLimited => Err(ApiError::TooManyFailures),
     }
 }
