@@ -94,13 +94,7 @@ impl Fill {
             })
         };
         writer.apply(Change::SetShards { shards: (1..=SHARDS).map(ShardId).collect() })?;
-        let plan = PlanFields {
-            name: "unlimited".into(),
-            storage_bytes: None,
-            mailboxes: None,
-            subdomains: None,
-            aliases: None,
-        };
+        let plan = PlanFields { name: "unlimited".into(), ..PlanFields::default() };
         let Reply::Plan(plan) = writer.apply(Change::CreatePlan(plan))? else {
             return Err(failed("no plan"));
         };

@@ -4,7 +4,7 @@
   lists every setting with its default.
 - The command line and the manual page come from the program itself.
 - The API comes from the program's OpenAPI document, which is derived from the annotations of the
-  handlers in engine/admin/api and from the types in engine/types/api.
+  handlers in engine/admin/api and from the types in engine/types.
 """
 
 import collections

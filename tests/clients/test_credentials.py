@@ -274,6 +274,14 @@ def test_the_settings_are_sent_in_the_accounts_language_and_not_without_limit(se
     assert any(error(call(server.nodes[0], tenant.ann, "POST", at(tenant.ann, "welcome"), {})) == (429, "too-many-mails") for _ in range(21))
 
 
+def test_the_listeners_of_a_node_share_the_limit_on_mails(server, tenant):
+    node, path = server.nodes[0], at(tenant.ann, "welcome")
+    browser = Browser(node, tenant.ann)
+    # HTTPS is tried twice after a refusal on HTTP, because a counting window may end in between.
+    refused = (None for _ in range(30) if call(node, tenant.ann, "POST", path, {})[0] == 429)
+    assert any(error(browser.call("POST", path, {})) == (429, "too-many-mails") for _ in zip(range(2), refused))
+
+
 def test_a_temporary_password_must_be_replaced(server, tenant):
     ann = tenant.ann | cli(server, "account", "password", tenant.ann["username"], "--must-change")
     browser, proof = Browser(server, ann), {"current_password": ann["password"]}

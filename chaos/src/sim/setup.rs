@@ -120,7 +120,7 @@ pub(super) async fn build(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
 
 async fn create_accounts(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
     let name = "all".to_owned();
-    let plan = PlanFields { name, storage_bytes: None, mailboxes: None, subdomains: None, aliases: None };
+    let plan = PlanFields { name, ..PlanFields::default() };
     insist(cluster, Change::CreatePlan(plan)).await?;
     let domain = NewDomain {
         name: Domain::parse(DOMAIN).map_err(|error| error.to_string())?,

@@ -160,13 +160,7 @@ async fn create_demo_domain(
     let plan = match known {
         Some(plan) => plan,
         None => {
-            let fields = PlanFields {
-                name: DEMO_PLAN.to_owned(),
-                storage_bytes: None,
-                mailboxes: None,
-                subdomains: None,
-                aliases: None,
-            };
+            let fields = PlanFields { name: DEMO_PLAN.to_owned(), ..PlanFields::default() };
             match services.peers.system_change(Change::CreatePlan(fields)).await? {
                 Reply::Plan(plan) => plan,
                 _ => return Err(StartError::UnexpectedReply),

@@ -35,11 +35,6 @@ fn to_wire(directory: &Directory, entry: AuditEntry) -> wire::AuditEntry {
         Origin::LocalSocket => "local".to_owned(),
         Origin::Client(address) => address.to_string(),
     };
-    let fields = entry.fields.into_iter().map(|field| wire::AuditField {
-        name: field.name,
-        before: field.before,
-        after: field.after,
-    });
     let address = |name: &str| Some(directory.primary_address(&directory.login(name)?.account)?.to_string());
     wire::AuditEntry {
         time_ms: entry.time_ms,
@@ -51,7 +46,7 @@ fn to_wire(directory: &Directory, entry: AuditEntry) -> wire::AuditEntry {
         action: entry.action,
         object: entry.object,
         domain: entry.domain.and_then(|id| directory.domain(id)).map(|domain| domain.name.to_string()),
-        fields: fields.collect(),
+        fields: entry.fields,
     }
 }
 

@@ -17,7 +17,7 @@ use estafette_api_types as wire;
 use estafette_delivery::notices::Notice;
 use estafette_directory::{Directory, Permission, Refusal, Right};
 use estafette_directory_index::fold;
-use estafette_tickets::{self as tickets, Answer, Command, Comment, Query, Response, Scope, Transition};
+use estafette_tickets::{self as tickets, Answer, Command, Comment, Query, Response, Scope, TicketAction};
 use estafette_types::{AccountId, Address};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -183,7 +183,7 @@ async fn open(
         let error = Coded::new(StatusCode::CONFLICT, "tickets-replaced", format!("ask for support at {url}"));
         return Err(error.value("url", url).into());
     }
-    let transition = api.directory().administers(account.id, domain).then_some(Transition::Escalate);
+    let transition = api.directory().administers(account.id, domain).then_some(TicketAction::Escalate);
     let comment = new_comment(&api, caller, account.id, transition, description)?;
     let command = Command::Open { account: account.id, domain, subject, category: input.category, comment };
     Ok((StatusCode::CREATED, change(&api, caller, &command).await?))
@@ -218,15 +218,10 @@ async fn comment(
     JsonBody(input): JsonBody<wire::NewTicketComment>,
 ) -> Result<Json<wire::Ticket>, ApiError> {
     let ticket = find(&api, caller, number).await?.summary;
-    let transition = match input.action {
-        None => None,
-        Some(wire::TicketAction::Close) => Some(Transition::Close),
-        Some(wire::TicketAction::Reopen) => Some(Transition::Reopen),
-        Some(wire::TicketAction::Escalate) if is_staff(&api.directory(), caller, &ticket) => {
-            Some(Transition::Escalate)
-        }
-        Some(wire::TicketAction::Escalate) => return Err(Refusal::NotAllowed.into()),
-    };
+    let transition = input.action;
+    if transition == Some(TicketAction::Escalate) && !is_staff(&api.directory(), caller, &ticket) {
+        return Err(Refusal::NotAllowed.into());
+    }
     let text = text("text", &input.text, TEXT_MAX_CHARS, transition.is_none())?;
     let comment = new_comment(&api, caller, ticket.account, transition, text)?;
     change(&api, caller, &Command::Comment { number, comment }).await
@@ -241,7 +236,7 @@ async fn show_settings(
     State(api): State<Api>,
     caller: Caller,
 ) -> Result<Json<wire::SupportSettings>, ApiError> {
-    let tickets::Settings { url, address } = settings(&api).await?;
+    let tickets::SupportSettings { url, address } = settings(&api).await?;
     Ok(Json(wire::SupportSettings { url, address: address.filter(|_| caller.is_operator(&api.directory())) }))
 }
 
@@ -265,12 +260,11 @@ async fn set_settings(
         return Err(Coded::invalid("url", "support-url", "url: must begin with https://").into());
     }
     input.address.as_deref().map(|address| extract::address("address", address)).transpose()?;
-    let settings = tickets::Settings { url: input.url.clone(), address: input.address.clone() };
-    api.mail.change_ticket(&Command::Configure(settings)).await?;
+    api.mail.change_ticket(&Command::Configure(input.clone())).await?;
     Ok(Json(input))
 }
 
-async fn settings(api: &Api) -> Result<tickets::Settings, ApiError> {
+async fn settings(api: &Api) -> Result<tickets::SupportSettings, ApiError> {
     match api.mail.tickets(Query::Settings).await? {
         Answer::Settings(settings) => Ok(settings),
         _ => Err(ApiError::Unexpected),
@@ -327,7 +321,7 @@ fn new_comment(
     api: &Api,
     caller: Caller,
     asker: AccountId,
-    transition: Option<Transition>,
+    transition: Option<TicketAction>,
     text: String,
 ) -> Result<Comment, ApiError> {
     let mut id = [0; 16];
@@ -365,9 +359,9 @@ async fn announce(api: &Api, caller: Caller, tickets::Ticket { summary, comments
     let template = match last.transition {
         _ if comments.len() == 1 => "ticket-opened",
         None => "ticket-comment",
-        Some(Transition::Close) => "ticket-closed",
-        Some(Transition::Reopen) => "ticket-reopened",
-        Some(Transition::Escalate) => "ticket-escalated",
+        Some(TicketAction::Close) => "ticket-closed",
+        Some(TicketAction::Reopen) => "ticket-reopened",
+        Some(TicketAction::Escalate) => "ticket-escalated",
     };
     let mut recipients: Vec<(Address, Option<AccountId>)> = {
         let directory = api.directory();
@@ -420,11 +414,7 @@ fn details(directory: &Directory, caller: Caller, ticket: tickets::Ticket) -> wi
         author: comment.author,
         staff: comment.is_staff,
         time_ms: comment.time_ms,
-        action: comment.transition.map(|transition| match transition {
-            Transition::Close => wire::TicketAction::Close,
-            Transition::Reopen => wire::TicketAction::Reopen,
-            Transition::Escalate => wire::TicketAction::Escalate,
-        }),
+        action: comment.transition,
         text: comment.text,
     };
     let is_waiting = ticket.summary.is_open && !ticket.summary.is_escalated;

@@ -21,7 +21,7 @@ pub enum DelegateCommand {
         #[command(flatten)]
         member: Member,
         /// Any of accounts, aliases, filter, quarantine, log and tickets, separated by commas
-        #[arg(long, required = true, value_delimiter = ',', value_parser = right)]
+        #[arg(long, required = true, value_delimiter = ',', value_enum)]
         rights: Vec<wire::Right>,
         /// Let the delegate open locked accounts too
         #[arg(long)]
@@ -75,11 +75,6 @@ pub struct PermissionOptions {
     /// The number of aliases that an owner may create
     #[arg(long, value_name = "NUMBER|inherit", value_parser = count)]
     aliases: Option<Choice<u32>>,
-}
-
-fn right(text: &str) -> Result<wire::Right, &'static str> {
-    serde_json::from_value(text.into())
-        .map_err(|_| "expected accounts, aliases, filter, quarantine, log or tickets")
 }
 
 fn switch(text: &str) -> Result<Choice<bool>, &'static str> {

@@ -4,36 +4,15 @@ use crate::account_settings::{AddressCommand, Forward, Members, Services};
 use crate::acl::AclCommand;
 use crate::client::{Client, escape, with_query};
 use crate::credentials::{CredentialCommand, OnboardingOptions, onboarding_lines};
-use crate::lists::{AccountState, ListOptions, accounts_path};
+use crate::lists::{ListOptions, accounts_path};
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
 use crate::send_as::SendAsCommand;
 use crate::sieve_scripts::SieveScriptCommand;
 use crate::user_rules::{AutoReplyCommand, Bcc, FileCommand, Sieve};
 use crate::{CliError, Context};
 use crate::{confirm, password_from_stdin, units, with_password};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-
-/// The permissions of a login.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub enum Role {
-    /// May manage its own account
-    Owner,
-    /// May manage its domain and the subdomains
-    DomainAdministrator,
-    /// May manage everything
-    Operator,
-}
-
-impl From<Role> for wire::Role {
-    fn from(role: Role) -> wire::Role {
-        match role {
-            Role::Owner => wire::Role::Owner,
-            Role::DomainAdministrator => wire::Role::DomainAdministrator,
-            Role::Operator => wire::Role::Operator,
-        }
-    }
-}
 
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
@@ -49,7 +28,7 @@ pub enum AccountCommand {
         domain: Option<String>,
         /// List only the accounts in this state
         #[arg(long, value_enum)]
-        state: Option<AccountState>,
+        state: Option<wire::AccountState>,
         #[command(flatten)]
         options: ListOptions,
     },
@@ -174,7 +153,7 @@ pub struct Create {
     quota: wire::Quota,
     /// The permissions of the login
     #[arg(long, value_enum, default_value = "owner")]
-    role: Role,
+    role: wire::Role,
     /// Read the password from standard input
     #[arg(long)]
     password_stdin: bool,
@@ -194,7 +173,7 @@ pub struct Change {
     name: Option<String>,
     /// The permissions of the login
     #[arg(long, value_enum)]
-    role: Option<Role>,
+    role: Option<wire::Role>,
     /// Make this address of the account the primary one
     #[arg(long, value_name = "ADDRESS")]
     primary: Option<String>,
@@ -350,7 +329,7 @@ impl Create {
             real_name: self.name,
             quota: Some(self.quota),
             password: if self.no_password { Some(None) } else { given.map(Some) },
-            role: Some(self.role.into()),
+            role: Some(self.role),
             onboarding: self.onboarding.body(),
         };
         let created: wire::CreatedAccount = client.post("/accounts", &body)?;
@@ -367,7 +346,7 @@ impl Change {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let update = wire::AccountUpdate {
             real_name: self.name,
-            role: self.role.map(Into::into),
+            role: self.role,
             primary: self.primary,
             ..Default::default()
         };

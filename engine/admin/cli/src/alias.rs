@@ -70,14 +70,14 @@ pub struct Options {
     everyone: Option<bool>,
 }
 
-const COLUMNS: [Column<wire::Alias>; 4] = [
+const COLUMNS: [Column<wire::AliasInfo>; 4] = [
     ("ADDRESS", |v| v.address.clone()),
     ("DESTINATIONS", |v| joined(&v.destinations)),
     ("OPTIONS", options),
     ("DEFAULT", |v| yes_no(v.default)),
 ];
 
-fn options(alias: &wire::Alias) -> String {
+fn options(alias: &wire::AliasInfo) -> String {
     let wire::AliasOptions { deliver_locally, bounce, everyone } = alias.options;
     set_flags(&[(bounce, "bounce"), (deliver_locally, "deliver-locally"), (everyone, "everyone")])
 }
@@ -86,7 +86,7 @@ impl AliasCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
         let path = |address: &str| format!("/aliases/{}", escape(address));
-        let print = |address: &str, alias: wire::Alias| {
+        let print = |address: &str, alias: wire::AliasInfo| {
             context.output.done(&alias, &format!("{address} expands to {}", joined(&alias.destinations)))
         };
         match self {

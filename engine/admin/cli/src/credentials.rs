@@ -4,7 +4,7 @@ use crate::account::{AccountArgument, Role};
 use crate::client::Client;
 use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use estafette_api_types as wire;
 use hyper::Method;
 
@@ -97,7 +97,7 @@ pub enum AppPasswordCommand {
         name: String,
         /// The protocols that accept it
         #[arg(long, value_enum, value_delimiter = ',', default_value = "imap,pop3,submission")]
-        protocols: Vec<Protocol>,
+        protocols: Vec<wire::AppProtocol>,
     },
     /// Revoke an app password and end its sessions
     Revoke {
@@ -106,19 +106,6 @@ pub enum AppPasswordCommand {
         /// The ID that `list` shows
         id: u32,
     },
-}
-
-/// A protocol that accepts app passwords.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub enum Protocol {
-    Imap,
-    Pop3,
-    Submission,
-    Http,
-    #[value(name = "managesieve")]
-    ManageSieve,
-    Jmap,
-    Dav,
 }
 
 /// How the owner of a new account learns of it.
@@ -274,7 +261,7 @@ impl AppPasswordCommand {
                 context.output.list(&all.items, &APP_PASSWORDS)
             }
             AppPasswordCommand::Create { account, name, protocols } => {
-                let protocols = Some(protocols.into_iter().map(Into::into).collect());
+                let protocols = Some(protocols);
                 let body = wire::NewAppPassword { name, protocols, current_password: None };
                 let created: wire::CreatedAppPassword = client.post(&path(&account), &body)?;
                 let sentence =
@@ -285,20 +272,6 @@ impl AppPasswordCommand {
                 let done: wire::Empty = client.delete(&format!("{}/{id}", path(&account)))?;
                 context.output.done(&done, &format!("app password {id} revoked"))
             }
-        }
-    }
-}
-
-impl From<Protocol> for wire::AppProtocol {
-    fn from(protocol: Protocol) -> wire::AppProtocol {
-        match protocol {
-            Protocol::Imap => wire::AppProtocol::Imap,
-            Protocol::Pop3 => wire::AppProtocol::Pop3,
-            Protocol::Submission => wire::AppProtocol::Submission,
-            Protocol::Http => wire::AppProtocol::Http,
-            Protocol::ManageSieve => wire::AppProtocol::ManageSieve,
-            Protocol::Jmap => wire::AppProtocol::Jmap,
-            Protocol::Dav => wire::AppProtocol::Dav,
         }
     }
 }

@@ -3,21 +3,11 @@
 use crate::client::{escape, with_query};
 use crate::output::bytes;
 use crate::{CliError, Context};
-use clap::{Args, ValueEnum};
+use clap::Args;
 use estafette_api_types as wire;
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Format {
-    /// Maildir++, with Dovecot's files for UIDs, keywords and subscriptions
-    Maildir,
-    /// One mboxrd file for each folder
-    Mbox,
-    /// One file for each message
-    Eml,
-}
 
 #[derive(Args, Debug)]
 pub struct ExportArguments {
@@ -27,16 +17,12 @@ pub struct ExportArguments {
     file: PathBuf,
     /// The format of the mail
     #[arg(long, value_enum, default_value = "maildir")]
-    format: Format,
+    format: wire::ExportFormat,
 }
 
 impl ExportArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let format = match self.format {
-            Format::Maildir => wire::ExportFormat::Maildir,
-            Format::Mbox => wire::ExportFormat::Mbox,
-            Format::Eml => wire::ExportFormat::Eml,
-        };
+        let format = self.format;
         let path = format!("/accounts/{}/messages/export", escape(&self.account));
         let (path, mut client) = (with_query(&path, &wire::ExportQuery { format })?, context.client()?);
         if self.file.as_os_str() == "-" {

@@ -3,7 +3,7 @@
 use crate::client::{Client, with_query};
 use crate::output::{Column, print_json};
 use crate::{CliError, Context};
-use clap::{Args, ValueEnum};
+use clap::Args;
 use estafette_api_types as wire;
 
 /// The options that all these lists share.
@@ -27,25 +27,9 @@ impl ListOptions {
     }
 }
 
-/// A state by which accounts are selected.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub enum AccountState {
-    /// Logins are allowed
-    Enabled,
-    /// Logins are rejected
-    Disabled,
-    /// Closed to some delegates
-    Locked,
-    /// The mailbox holds at least 90% of its quota
-    NearlyFull,
-}
-
 /// Returns the path of the accounts in `state`.
-pub(crate) fn accounts_path(state: Option<AccountState>) -> String {
-    match state.and_then(|state| state.to_possible_value()) {
-        Some(state) => format!("/accounts?state={}", state.get_name()),
-        None => "/accounts".to_owned(),
-    }
+pub(crate) fn accounts_path(state: Option<wire::AccountState>) -> String {
+    state.map_or_else(|| "/accounts".to_owned(), |state| format!("/accounts?state={state}"))
 }
 
 #[derive(Debug, Args)]

@@ -20,7 +20,7 @@ pub enum MailboxCommand {
     Empty(own_account::Empty),
 }
 
-const COLUMNS: [Column<wire::Mailbox>; 6] = [
+const COLUMNS: [Column<wire::MailboxInfo>; 6] = [
     ("NAME", |v| v.name.clone()),
     ("USE", |v| optional(v.special_use.as_ref())),
     ("MESSAGES", |v| optional(v.selectable.then_some(v.messages))),

@@ -62,7 +62,7 @@ pub(super) fn start(
         return context.output.done(&started, &format!("{account} is migrating from shard {from} to {to}"));
     }
     let path = format!("/accounts/{}", escape(account));
-    let id = client.get::<wire::Account>(&path)?.id;
+    let id = client.get::<wire::AccountInfo>(&path)?.id;
     loop {
         let status: wire::ClusterStatus = client.get("/cluster")?;
         if !status.migrations.iter().any(|migration| migration.account == id) {
@@ -70,7 +70,7 @@ pub(super) fn start(
         }
         std::thread::sleep(POLL_INTERVAL);
     }
-    let current = client.get::<wire::Account>(&path)?.shard;
+    let current = client.get::<wire::AccountInfo>(&path)?.shard;
     let shard = &optional(current);
     let sentence = if current == Some(to) {
         format!("{account} has migrated to shard {to}")

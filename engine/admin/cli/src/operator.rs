@@ -32,7 +32,7 @@ pub enum OperatorCommand {
     List(ListOptions),
 }
 
-const COLUMNS: [Column<wire::Account>; 4] = [
+const COLUMNS: [Column<wire::AccountInfo>; 4] = [
     ("USERNAME", |v| v.username.clone()),
     ("DOMAIN", |v| optional(v.domain.as_ref())),
     ("NAME", |v| v.real_name.clone()),

@@ -6,7 +6,7 @@ use crate::client::{Client, escape};
 use crate::output::{Column, bytes, joined, optional, print_json, timestamp, yes_no};
 use crate::user_rules::{read, time_ms};
 use crate::{CliError, Context, confirm, units};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use estafette_api_types as wire;
 use std::path::PathBuf;
 
@@ -122,20 +122,10 @@ pub struct Empty {
     account: AccountArgument,
     /// The mail to delete
     #[arg(value_enum)]
-    target: EmptyTarget,
+    target: wire::EmptyTarget,
     /// Repeat the username to skip the prompt of 'all'
     #[arg(long, value_name = "USERNAME")]
     confirm: Option<String>,
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum EmptyTarget {
-    /// The messages in Trash
-    Trash,
-    /// The messages in Junk
-    Junk,
-    /// All messages of an account whose mailbox service is off
-    All,
 }
 
 const PREFERENCES: [Column<wire::Preferences>; 3] = [
@@ -345,14 +335,14 @@ pub(super) fn largest(
 
 impl Empty {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let (target, confirm) = match self.target {
-            EmptyTarget::Trash => (wire::EmptyTarget::Trash, String::new()),
-            EmptyTarget::Junk => (wire::EmptyTarget::Junk, String::new()),
-            EmptyTarget::All => {
+        let target = self.target;
+        let confirm = match target {
+            wire::EmptyTarget::Trash | wire::EmptyTarget::Junk => String::new(),
+            wire::EmptyTarget::All => {
                 let details: wire::AccountDetails = client.get(&self.account.path())?;
                 let username = details.account.username;
                 confirm::confirm(&username, &format!("all mail of {username}"), self.confirm)?;
-                (wire::EmptyTarget::All, username)
+                username
             }
         };
         let (path, body) =

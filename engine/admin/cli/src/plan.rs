@@ -57,7 +57,7 @@ pub struct Limits {
     overcommit: Option<bool>,
 }
 
-const COLUMNS: [Column<wire::Plan>; 7] = [
+const COLUMNS: [Column<wire::PlanInfo>; 7] = [
     ("NAME", |v| v.name.clone()),
     ("STORAGE", |v| limit(v.storage_bytes.map(bytes))),
     ("OVERCOMMIT", |v| crate::output::yes_no(v.overcommit)),
@@ -73,7 +73,7 @@ impl PlanCommand {
         let path = |name: &str| format!("/plans/{}", escape(name));
         match self {
             PlanCommand::Create { name, limits } => {
-                let body = wire::NewPlan {
+                let body = wire::PlanFields {
                     name,
                     storage_bytes: limits.storage.and_then(|limit| limit.0),
                     mailboxes: limits.mailboxes.and_then(|limit| limit.0),
@@ -81,7 +81,7 @@ impl PlanCommand {
                     aliases: limits.aliases.and_then(|limit| limit.0),
                     overcommit: limits.overcommit.unwrap_or(false),
                 };
-                let plan: wire::Plan = client.post("/plans", &body)?;
+                let plan: wire::PlanInfo = client.post("/plans", &body)?;
                 context.output.done(&plan, &format!("plan {} created", body.name))
             }
             PlanCommand::List(options) => {
@@ -97,7 +97,7 @@ impl PlanCommand {
                     aliases: limits.aliases.map(|limit| limit.0),
                     overcommit: limits.overcommit,
                 };
-                let plan: wire::Plan = client.patch(&path(&name), &update)?;
+                let plan: wire::PlanInfo = client.patch(&path(&name), &update)?;
                 context.output.done(&plan, &format!("plan {} changed", plan.name))
             }
             PlanCommand::Delete { name } => {

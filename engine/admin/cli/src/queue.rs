@@ -129,7 +129,7 @@ pub struct Removal {
     yes: bool,
 }
 
-const COLUMNS: [Column<wire::QueueEntry>; 7] = [
+const COLUMNS: [Column<wire::EntryInfo>; 7] = [
     ("ID", |v| v.id.clone()),
     ("SENDER", sender),
     ("RECIPIENTS", recipients),
@@ -139,7 +139,7 @@ const COLUMNS: [Column<wire::QueueEntry>; 7] = [
     ("NEXT (UTC)", |v| if v.hold.is_some() { "held".to_owned() } else { next_attempt(v.next_ms) }),
 ];
 
-const FIELDS: [Column<wire::QueueEntry>; 9] = [
+const FIELDS: [Column<wire::EntryInfo>; 9] = [
     ("queue ID", |v| v.queue_id.clone()),
     ("entry", |v| v.id.clone()),
     ("sender", sender),
@@ -153,7 +153,7 @@ const FIELDS: [Column<wire::QueueEntry>; 9] = [
     }),
 ];
 
-const RECIPIENTS: [Column<wire::QueueRecipient>; 6] = [
+const RECIPIENTS: [Column<wire::RecipientInfo>; 6] = [
     ("RECIPIENT", |v| v.address.clone()),
     ("STATE", |v| v.state.clone()),
     ("REROUTED TO", |v| optional(v.route.as_ref())),
@@ -162,7 +162,7 @@ const RECIPIENTS: [Column<wire::QueueRecipient>; 6] = [
     ("REPLY", |v| optional(v.last_reply.as_ref())),
 ];
 
-fn sender(entry: &wire::QueueEntry) -> String {
+fn sender(entry: &wire::EntryInfo) -> String {
     if entry.sender.is_empty() { "<>".to_owned() } else { entry.sender.clone() }
 }
 
@@ -170,7 +170,7 @@ fn next_attempt(time_ms: u64) -> String {
     if time_ms == 0 { "now".to_owned() } else { timestamp(time_ms) }
 }
 
-fn recipients(entry: &wire::QueueEntry) -> String {
+fn recipients(entry: &wire::EntryInfo) -> String {
     let mut waiting = entry.recipients.iter().filter(|recipient| recipient.state == "waiting");
     let shown = optional(waiting.next().or(entry.recipients.first()).map(|recipient| &recipient.address));
     match waiting.count() {
@@ -327,14 +327,14 @@ fn list(
 
 fn show(context: &Context, client: &mut Client, id: String) -> Result<(), CliError> {
     let output = context.output;
-    let entry: wire::QueueEntry = client.get(&format!("/queue/{}", escape(&id)))?;
+    let entry: wire::EntryInfo = client.get(&format!("/queue/{}", escape(&id)))?;
     output.fields(&entry, &FIELDS)?;
     if output.is_json() {
         return Ok(());
     }
     output.line("")?;
     output.list(&entry.recipients, &RECIPIENTS)?;
-    for wire::QueueTranscript { destination, time_ms, text } in &entry.transcripts {
+    for wire::Transcript { destination, time_ms, text } in &entry.transcripts {
         output.line("")?;
         output.line(&format!("Last attempt for {destination}, {} UTC:", timestamp(*time_ms)))?;
         text.lines().try_for_each(|line| output.line(&format!("  {line}")))?;

@@ -3,7 +3,7 @@
 use crate::client::{escape, with_query};
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use estafette_api_types as wire;
 
 #[derive(Debug, Subcommand)]
@@ -35,7 +35,7 @@ pub struct Selection {
     domain: String,
     /// Only reports of this kind
     #[arg(long, value_enum)]
-    kind: Option<Kind>,
+    kind: Option<wire::ReportKind>,
     /// Only reports that arrived within this number of days
     #[arg(long)]
     days: Option<u32>,
@@ -47,21 +47,9 @@ pub struct Selection {
     limit: Option<usize>,
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Kind {
-    /// DMARC aggregate reports
-    Dmarc,
-    /// TLS reports
-    Tls,
-}
-
 impl Selection {
     fn path(&self, suffix: &str, after: Option<String>) -> Result<String, CliError> {
-        let kind = self.kind.map(|kind| match kind {
-            Kind::Dmarc => wire::ReportKind::Dmarc,
-            Kind::Tls => wire::ReportKind::Tls,
-        });
-        let Selection { days, authenticated, limit, .. } = *self;
+        let Selection { kind, days, authenticated, limit, .. } = *self;
         let query = wire::ReportQuery { kind, days, authenticated, after, limit };
         with_query(&format!("/domains/{}/reports{suffix}", escape(&self.domain)), &query)
     }

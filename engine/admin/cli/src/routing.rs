@@ -41,12 +41,7 @@ pub(super) fn test(context: &Context, client: &mut Client, address: String) -> R
     }
     print_below(context, &test.steps, None, 0)?;
     let more = if test.truncated { " (further steps are left out)" } else { "" };
-    context.output.line(&format!("verdict: {}{more}", word(test.verdict)))
-}
-
-/// The name that JSON uses for a code.
-fn word(code: impl serde::Serialize) -> String {
-    serde_json::to_string(&code).unwrap_or_default().replace('"', "")
+    context.output.line(&format!("verdict: {}{more}", test.verdict))
 }
 
 fn print_below(
@@ -58,11 +53,11 @@ fn print_below(
     for (index, step) in
         steps.iter().enumerate().filter(|(index, step)| step.parent == parent && parent < Some(*index))
     {
-        let reason = parent.map_or_else(String::new, |_| format!("{} → ", word(step.reason)));
+        let reason = parent.map_or_else(String::new, |_| format!("{} → ", step.reason));
         let taken = step.taken_by.as_ref().zip(step.matched);
-        let taken = taken.map_or_else(String::new, |(by, how)| format!(" ({}: {by})", word(how)));
+        let taken = taken.map_or_else(String::new, |(by, how)| format!(" ({how}: {by})"));
         let indent = "  ".repeat(depth);
-        context.output.line(&format!("{indent}{reason}{}{taken}: {}", step.address, word(step.outcome)))?;
+        context.output.line(&format!("{indent}{reason}{}{taken}: {}", step.address, step.outcome))?;
         print_below(context, steps, Some(index), depth + 1)?;
     }
     Ok(())

@@ -5,8 +5,6 @@ use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin, units};
 use clap::Subcommand;
 use estafette_api_types as wire;
-use serde::de::IntoDeserializer;
-use serde::{Deserialize, Serialize};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 #[derive(Debug, Subcommand)]
@@ -27,7 +25,7 @@ pub enum TokenCommand {
         read_only: bool,
         /// Allow only these areas: accounts, aliases, domains, filter, logs, mail, queue, cluster,
         /// tickets, metrics, jmap [default: all but jmap]
-        #[arg(long, value_parser = area, value_delimiter = ',')]
+        #[arg(long, value_enum, value_delimiter = ',')]
         area: Vec<wire::TokenArea>,
         /// Allow only this domain and its subdomains
         #[arg(long)]
@@ -80,30 +78,21 @@ pub enum LinkedAccountCommand {
     },
 }
 
-fn area(text: &str) -> Result<wire::TokenArea, serde::de::value::Error> {
-    wire::TokenArea::deserialize(text.into_deserializer())
-}
-
-/// The name that a value of an enum has in the API.
-fn word(value: impl Serialize) -> String {
-    serde_json::to_string(&value).unwrap_or_default().trim_matches('"').to_owned()
-}
-
 const TOKENS: [Column<wire::ApiToken>; 7] = [
     ("ID", |v| v.id.clone()),
     ("ACCOUNT", |v| v.account.clone()),
     ("NAME", |v| v.name.clone()),
     ("READ-ONLY", |v| yes_no(v.read_only)),
-    ("AREAS", |v| v.areas.as_ref().map_or_else(|| "all".to_owned(), |areas| joined(areas.iter().map(word)))),
+    ("AREAS", |v| v.areas.as_ref().map_or_else(|| "all".to_owned(), joined)),
     ("DOMAIN", |v| optional(v.domain.as_ref())),
     ("EXPIRES (UTC)", |v| optional(v.expires_ms.map(timestamp))),
 ];
 
 const SIGN_INS: [Column<wire::SignInEntry>; 6] = [
     ("LAST (UTC)", |v| timestamp(v.last_ms)),
-    ("PROTOCOL", |v| word(v.protocol)),
+    ("PROTOCOL", |v| v.protocol.to_string()),
     ("CLIENT", |v| v.client.clone()),
-    ("RESULT", |v| word(v.result)),
+    ("RESULT", |v| v.result.to_string()),
     ("COUNT", |v| v.count.to_string()),
     ("FIRST (UTC)", |v| timestamp(v.first_ms)),
 ];

@@ -27,7 +27,7 @@ pub enum DkimCommand {
         #[command(flatten)]
         name: Name,
         /// The type of the key: rsa, or ed25519 for a second signature
-        #[arg(long, default_value = "rsa", value_parser = algorithm)]
+        #[arg(long, default_value = "rsa", value_enum, ignore_case = true)]
         algorithm: wire::DkimAlgorithm,
         /// The selector [default: derived from the date]
         #[arg(long)]
@@ -113,11 +113,6 @@ const SRS: [Column<wire::Srs>; 3] = [
     ("domain", |v| v.domain.clone().unwrap_or_else(|| "that of the forwarding address".to_owned())),
     ("secrets", |v| v.secrets.to_string()),
 ];
-
-fn algorithm(text: &str) -> Result<wire::DkimAlgorithm, &'static str> {
-    let all = [wire::DkimAlgorithm::Rsa, wire::DkimAlgorithm::Ed25519];
-    all.into_iter().find(|known| text.eq_ignore_ascii_case(known.as_str())).ok_or("use rsa or ed25519")
-}
 
 impl Name {
     fn path(&self, rest: &str) -> String {

@@ -2,10 +2,10 @@
 
 use crate::client::with_query;
 use crate::output::{Column, bytes, print_json};
-use crate::trace::{named, print_unreachable, time_ms};
+use crate::trace::{print_unreachable, time_ms};
 use crate::{CliError, Context};
 use clap::Args;
-use estafette_api_types::{self as wire, StatisticsGrouping};
+use estafette_api_types::{self as wire, Grouping};
 
 #[derive(Args, Debug)]
 pub struct StatsArguments {
@@ -19,8 +19,8 @@ pub struct StatsArguments {
     #[arg(long)]
     address: Option<String>,
     /// Show one row for each day, address or domain
-    #[arg(long, default_value = "day", value_parser = named::<StatisticsGrouping>)]
-    by: StatisticsGrouping,
+    #[arg(long, default_value = "day", value_enum)]
+    by: Grouping,
     /// The first day: an age such as 7d, or a UTC date such as 2027-01-31. The default gives 30 days
     #[arg(long, value_name = "TIME", value_parser = time_ms)]
     since: Option<u64>,
@@ -58,9 +58,9 @@ impl StatsArguments {
             return print_json(&found);
         }
         let heading = match by {
-            StatisticsGrouping::Day => "DAY (UTC)",
-            StatisticsGrouping::Address => "ADDRESS",
-            StatisticsGrouping::Domain => "DOMAIN",
+            Grouping::Day => "DAY (UTC)",
+            Grouping::Address => "ADDRESS",
+            Grouping::Domain => "DOMAIN",
         };
         let mut columns: Vec<Column<wire::StatisticsRow>> = vec![
             (heading, |v| v.name.clone()),

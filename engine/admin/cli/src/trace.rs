@@ -6,7 +6,6 @@ use crate::output::{bytes, joined, print_json, timestamp};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types::{self as wire, MessageOrigin};
-use serde::de::DeserializeOwned;
 use std::fmt::Write as _;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -31,12 +30,11 @@ pub struct TraceArguments {
     /// Show only mail with a recipient or forwarding address that contains this text
     #[arg(long, value_name = "TEXT")]
     recipient: Option<String>,
-    /// Show only mail with a recipient in this state: delivered, junk, quarantined, released,
-    /// discarded, forwarded, queued, held, deferred, sent, bounced, cancelled, rejected or greylisted
-    #[arg(long, value_parser = named::<wire::DeliveryStatus>)]
+    /// Show only mail with a recipient in this state
+    #[arg(long, value_enum)]
     status: Option<wire::DeliveryStatus>,
     /// Show only mail that was received (in) or sent (out)
-    #[arg(long, value_parser = named::<wire::MailDirection>)]
+    #[arg(long, value_enum)]
     direction: Option<wire::MailDirection>,
     /// Show only mail from this time on: an age such as 2h, or a UTC time such as "2027-01-31 09:00"
     #[arg(long, value_name = "TIME", value_parser = time_ms)]
@@ -56,11 +54,6 @@ pub struct TraceArguments {
     /// Also show the verdict without this stage; can be repeated
     #[arg(long, value_name = "STAGE")]
     without: Vec<String>,
-}
-
-/// Parses the name that an enumeration has in JSON.
-pub(crate) fn named<T: DeserializeOwned>(name: &str) -> Result<T, serde_json::Error> {
-    serde_json::from_value(name.into())
 }
 
 /// Parses an age, or a UTC date with an optional time, into milliseconds since the Unix epoch.

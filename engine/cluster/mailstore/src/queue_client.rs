@@ -299,7 +299,7 @@ impl QueueClient {
                 _ => None,
             };
             for (id, entry) in read::list(rows, shard, after, limit.saturating_sub(page.entries.len()))? {
-                page.entries.push(EntryInfo::new(EntryKey { shard, id }, &entry));
+                page.entries.push(entry.info(EntryKey { shard, id }));
             }
             if page.entries.len() >= limit {
                 page.next = page.entries.last().map(|entry| entry.id.clone());
@@ -314,7 +314,7 @@ impl QueueClient {
     /// # Errors
     /// [`Error::Queue`] if its row cannot be read.
     pub fn entry<R: Read + ?Sized>(&self, rows: &R, key: EntryKey) -> Result<Option<EntryInfo>, Error> {
-        Ok(read::entry(rows, key.shard, key.id)?.map(|entry| EntryInfo::new(key, &entry)))
+        Ok(read::entry(rows, key.shard, key.id)?.map(|entry| entry.info(key)))
     }
 
     /// Sums the queue counters of the local shards.

@@ -6,6 +6,7 @@
 use crate::{Error, MailStore, quarantine};
 use estafette_mailbox::read::{self as mailboxes, Listed};
 use estafette_mailbox::{AccountRef, Lookup, MailboxName, SignInHistory};
+pub use estafette_model::MailboxInfo;
 use estafette_node::PeerCall;
 use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
 use estafette_raft::{Channel, NodeId};
@@ -21,50 +22,6 @@ pub(crate) const QUERY: PeerCall<Request, Option<Response>> =
     PeerCall::new("shard-query", Channel::Entries, Duration::from_secs(3));
 /// The maximum number of accounts per query.
 const ACCOUNTS_MAX: usize = 4096;
-
-/// A mailbox as administrators see it.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct MailboxInfo {
-    /// The full name, with `/` between levels.
-    #[n(0)] pub name: String,
-    /// Its special-use attribute, such as `\Junk` (RFC 6154).
-    #[n(1)] pub special_use: Option<String>,
-    /// Whether the name is subscribed.
-    #[n(2)] pub subscribed: bool,
-    /// False for a name that only has children.
-    #[n(3)] pub selectable: bool,
-    /// The number of messages.
-    #[n(4)] pub messages: u64,
-    /// The number of messages without `\Seen`.
-    #[n(5)] pub unseen: u64,
-    /// The total size of the messages.
-    #[n(6)] pub bytes: u64,
-    /// `None` if it is not selectable.
-    #[n(7)] pub uid_validity: Option<u32>,
-    /// `None` if it is not selectable.
-    #[n(8)] pub uid_next: Option<u32>,
-    /// `None` if it is not selectable.
-    #[n(9)] pub highest_modseq: Option<u64>,
-}
-
-impl From<Listed> for MailboxInfo {
-    fn from(listed: Listed) -> MailboxInfo {
-        let row = listed.mailbox.map(|(_, row)| row);
-        MailboxInfo {
-            name: listed.name.as_str().to_owned(),
-            special_use: listed.special_use.map(|special_use| special_use.attribute().to_string()),
-            subscribed: listed.subscribed,
-            selectable: row.is_some(),
-            messages: row.as_ref().map_or(0, |row| row.exists.into()),
-            unseen: row.as_ref().map_or(0, |row| row.unseen.into()),
-            bytes: row.as_ref().map_or(0, |row| row.bytes),
-            uid_validity: row.as_ref().map(|row| row.uid_validity.0.get()),
-            uid_next: row.as_ref().map(|row| row.uid_next.value()),
-            highest_modseq: row.as_ref().map(|row| row.highest_modseq.0),
-        }
-    }
-}
 
 /// The total size in bytes and the number of an account's messages.
 pub type Usage = (u64, u64);
@@ -403,7 +360,7 @@ impl MailStore {
                 Query::Mailboxes(account) => {
                     let listed = mailboxes::mailboxes(&view, at(account))?;
                     let usage = mailboxes::usage(&view, at(account))?;
-                    Response::Mailboxes(listed.into_iter().map(MailboxInfo::from).collect(), usage)
+                    Response::Mailboxes(listed.into_iter().map(mailbox_info).collect(), usage)
                 }
                 Query::Lookups(account, lookups) => {
                     let answer =
@@ -422,7 +379,7 @@ impl MailStore {
                 Query::QueuePage { after, limit } => {
                     let items =
                         read::list(&view, shard, after, usize::try_from(limit).unwrap_or(usize::MAX))?;
-                    let info = |(id, item)| EntryInfo::new(EntryKey { shard, id }, &item);
+                    let info = |(id, item): (_, estafette_queue::Entry)| item.info(EntryKey { shard, id });
                     Response::QueuePage(items.into_iter().map(info).collect())
                 }
                 Query::QueueSelect { filter, after, limit } => {
@@ -433,9 +390,7 @@ impl MailStore {
                 }
                 Query::QueueEntry(id) => {
                     let key = EntryKey { shard, id };
-                    Response::QueueEntry(
-                        read::entry(&view, shard, id)?.map(|item| EntryInfo::new(key, &item)),
-                    )
+                    Response::QueueEntry(read::entry(&view, shard, id)?.map(|item| item.info(key)))
                 }
             })
         };
@@ -475,6 +430,22 @@ pub(crate) async fn serve(mail: Arc<MailStore>, _: NodeId, request: Request) -> 
         // The account or the replica has just moved.
         Err(Error::NoShard(_)) => None,
         result => result.inspect_err(|error| tracing::warn!(%error, "remote query failed")).ok(),
+    }
+}
+
+fn mailbox_info(listed: Listed) -> MailboxInfo {
+    let row = listed.mailbox.map(|(_, row)| row);
+    MailboxInfo {
+        name: listed.name.as_str().to_owned(),
+        special_use: listed.special_use.map(|special_use| special_use.attribute().to_string()),
+        subscribed: listed.subscribed,
+        selectable: row.is_some(),
+        messages: row.as_ref().map_or(0, |row| row.exists.into()),
+        unseen: row.as_ref().map_or(0, |row| row.unseen.into()),
+        bytes: row.as_ref().map_or(0, |row| row.bytes),
+        uid_validity: row.as_ref().map(|row| row.uid_validity.0.get()),
+        uid_next: row.as_ref().map(|row| row.uid_next.value()),
+        highest_modseq: row.as_ref().map(|row| row.highest_modseq.0),
     }
 }
 

@@ -13,7 +13,9 @@ pub mod syntax;
 mod tests;
 mod zone;
 
+pub use autoconfig::Ports;
 use estafette_api_types::DomainDns;
+pub use estafette_directory::DkimState;
 use estafette_egress::Net;
 use std::net::IpAddr;
 
@@ -65,20 +67,9 @@ pub struct Key {
     /// The text of the TXT record.
     pub value: String,
     /// The key's place in a rotation.
-    pub state: KeyState,
+    pub state: DkimState,
     /// The check of the published record.
     pub check: KeyCheck,
-}
-
-/// The place of a DKIM key in a rotation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum KeyState {
-    /// The key will sign once its record is published.
-    Pending,
-    /// The key signs.
-    Active,
-    /// Mail in transit may still carry the key's signatures.
-    Retired,
 }
 
 /// An MTA-STS policy (RFC 8461 §3.2).
@@ -88,23 +79,6 @@ pub struct Policy {
     pub id: String,
     /// The policy file.
     pub text: String,
-}
-
-/// The ports of the services for clients; `None` if a service is not offered.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Ports {
-    /// IMAP with implicit TLS.
-    pub imaps: Option<u16>,
-    /// POP3 with implicit TLS.
-    pub pop3s: Option<u16>,
-    /// ManageSieve.
-    pub managesieve: Option<u16>,
-    /// Submission with implicit TLS.
-    pub submissions: Option<u16>,
-    /// Submission with STARTTLS.
-    pub submission: Option<u16>,
-    /// HTTPS.
-    pub https: Option<u16>,
 }
 
 /// Returns the records to publish. This asks DNS only if there are so many sending hosts that SPF

@@ -1,6 +1,6 @@
 //! Derives the records to publish from the server's set-up.
 
-use crate::{Key, KeyState, Sender, Setup};
+use crate::{DkimState, Key, Sender, Setup};
 use estafette_api_types::{DnsHost, DnsPurpose, DnsRecord};
 use estafette_egress::Net;
 use futures_util::future::join_all;
@@ -94,14 +94,14 @@ pub(crate) fn of(setup: &Setup, spf: String) -> Vec<DnsRecord> {
 
 fn dkim(key: &Key) -> DnsRecord {
     let description = match key.state {
-        KeyState::Active => "Holds the public key for the signatures on the domain's mail.",
-        KeyState::Pending => "Holds the next public key, which is used once this record is published.",
-        KeyState::Retired => {
+        DkimState::Active => "Holds the public key for the signatures on the domain's mail.",
+        DkimState::Pending => "Holds the next public key, which is used once this record is published.",
+        DkimState::Retired => {
             "Holds a retired public key. Keep it while mail that it signed may be in transit."
         }
     };
     let record = record(DnsPurpose::Dkim, key.name.clone(), "TXT", key.value.clone(), description);
-    DnsRecord { required: key.state == KeyState::Active, ..record }
+    DnsRecord { required: key.state == DkimState::Active, ..record }
 }
 
 fn alias(setup: &Setup, purpose: DnsPurpose, label: &str, description: &str) -> Option<DnsRecord> {

@@ -10,6 +10,7 @@ use estafette_mailbox::read::{self, Listed, Message};
 use estafette_mailbox::{AccountView, KeywordTable, MailboxRef, MailboxRow, SystemFlags, unique_ids};
 use estafette_mailfile::write;
 use estafette_mailstore::{Error as StoreError, MailStore};
+pub use estafette_model::ExportFormat;
 use estafette_types::Uid;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -28,23 +29,12 @@ const READER_TIMEOUT: Duration = Duration::from_secs(120);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 const BLOCK_BYTES: u64 = 512;
 
-/// The format of the mail in an archive.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// `Maildir/`, in the Maildir++ layout, with Dovecot's files for UIDs, keywords and subscriptions.
-    Maildir,
-    /// `mail/FOLDER.mbox`.
-    Mbox,
-    /// `mail/FOLDER/UID.eml`.
-    Eml,
-}
-
 /// Starts an export on a blocking thread, and returns the pieces of the archive. `None` follows the
 /// last piece; a stream that closes without it has failed. `permit` is held until the end.
 pub fn export(
     mail: Arc<MailStore>,
     view: AccountView,
-    format: Format,
+    format: ExportFormat,
     permit: impl Send + 'static,
 ) -> mpsc::Receiver<Option<Bytes>> {
     let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
@@ -177,7 +167,7 @@ struct Source<'a> {
 }
 
 impl Source<'_> {
-    fn write_all(&self, archive: &mut Archive, format: Format) -> Result<(), Error> {
+    fn write_all(&self, archive: &mut Archive, format: ExportFormat) -> Result<(), Error> {
         let now_ms = i64::try_from(estafette_storage::now_ms()).unwrap_or(0);
         let mut folders = read::mailboxes(self.view.rows(), self.view.at())?;
         folders.retain(|folder| !folder.name.is_hidden());
@@ -187,9 +177,11 @@ impl Source<'_> {
             let levels: Vec<String> = folder.name.as_str().split('/').map(safe_level).collect();
             let path = unique(&mut paths, &format!("mail/{}", levels.join("/")));
             match format {
-                Format::Maildir => self.maildir(archive, folder, (at, &row), now_ms)?,
-                Format::Mbox => archive.file(&format!("{path}.mbox"), now_ms, |out| self.mbox(at, out))?,
-                Format::Eml => {
+                ExportFormat::Maildir => self.maildir(archive, folder, (at, &row), now_ms)?,
+                ExportFormat::Mbox => {
+                    archive.file(&format!("{path}.mbox"), now_ms, |out| self.mbox(at, out))?
+                }
+                ExportFormat::Eml => {
                     archive.begin(&path, tar::EntryType::Directory, now_ms, 0)?;
                     for message in self.messages(at)? {
                         let message = message?;
@@ -198,7 +190,7 @@ impl Source<'_> {
                 }
             }
         }
-        if format == Format::Maildir {
+        if format == ExportFormat::Maildir {
             let subscribed = folders.iter().filter(|folder| folder.subscribed);
             let lines = subscribed.map(|folder| write::maildir_levels(&folder.name).join("\t") + "\n");
             let text = format!("V\t2\n\n{}", lines.collect::<String>());

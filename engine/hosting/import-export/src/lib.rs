@@ -15,7 +15,7 @@ mod keys;
 mod pass;
 mod steps;
 
-pub use export::{Format, export};
+pub use export::{ExportFormat, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
 pub use steps::{SourceMessage, add, apply};

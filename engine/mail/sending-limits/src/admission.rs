@@ -4,7 +4,7 @@
 //! reserving are one step, so that concurrent sessions cannot pass a limit together.
 
 use crate::Limiter;
-use crate::usage::{Activity, Counts, Subject};
+use crate::usage::{Activity, SentCounts, Subject};
 use estafette_directory::SendingLimit;
 use estafette_raft::NewBlob;
 use estafette_spam_checks::state::ContactHash;
@@ -41,7 +41,7 @@ struct Allowance {
 
 impl Allowance {
     /// A limit that `more` does not add to is no obstacle, even if it is exceeded already.
-    fn check(&self, before: Activity, more: Counts) -> Result<(), Exceeded> {
+    fn check(&self, before: Activity, more: SentCounts) -> Result<(), Exceeded> {
         let after = before.plus(more);
         for (limit, allowed) in SendingLimit::RATES.into_iter().zip(self.allowed) {
             let used = after.used(limit);
@@ -61,7 +61,7 @@ pub struct Admission<'a> {
     limiter: &'a Limiter,
     account: AccountId,
     allowances: Vec<Allowance>,
-    counts: Counts,
+    counts: SentCounts,
     new_contacts: HashSet<ContactHash>,
     is_committed: bool,
 }
@@ -98,14 +98,14 @@ impl Limiter {
         &self,
         account: AccountId,
         recipient: &Address,
-        transaction: &mut Counts,
+        transaction: &mut SentCounts,
     ) -> Result<(), Exceeded> {
         if !self.settings.load().enabled {
             return Ok(());
         }
         let new_recipients = self.new_contacts(account, &[recipient]).len().try_into().unwrap_or(1);
-        let more = transaction.plus(Counts { recipients: 1, new_recipients, ..Counts::default() });
-        let more = Counts { messages: 1, ..more };
+        let more = transaction.plus(SentCounts { recipients: 1, new_recipients, ..SentCounts::default() });
+        let more = SentCounts { messages: 1, ..more };
         for allowance in self.allowances(account) {
             allowance.check(self.activity(allowance.subject), more)?;
         }
@@ -129,7 +129,7 @@ impl Limiter {
         let (new_contacts, allowances) = (self.new_contacts(account, remote), self.allowances(account));
         let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
         let (recipients, new_recipients) = (count(remote.len()), count(new_contacts.len()));
-        let counts = Counts { messages: 1, recipients, new_recipients, ..Counts::default() };
+        let counts = SentCounts { messages: 1, recipients, new_recipients, ..SentCounts::default() };
         {
             let mut unreplicated = self.unreplicated.lock();
             for allowance in &allowances {
@@ -155,7 +155,7 @@ impl Limiter {
         let (new_contacts, allowances) = (self.new_contacts(account, &remote), self.allowances(account));
         let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
         let (recipients, new_recipients) = (count(remote.len()), count(new_contacts.len()));
-        let counts = Counts { messages: 1, recipients, new_recipients, ..Counts::default() };
+        let counts = SentCounts { messages: 1, recipients, new_recipients, ..SentCounts::default() };
         {
             let mut unreplicated = self.unreplicated.lock();
             allowances.iter().for_each(|allowance| unreplicated.reserve(allowance.subject, counts));
@@ -175,7 +175,7 @@ impl Limiter {
         if !self.settings.load().enabled {
             return Ok(());
         }
-        let more = Counts { messages: 1, recipients: 1, ..Counts::default() };
+        let more = SentCounts { messages: 1, recipients: 1, ..SentCounts::default() };
         self.allowances(account)
             .iter()
             .try_for_each(|allowance| allowance.check(self.activity(allowance.subject), more))

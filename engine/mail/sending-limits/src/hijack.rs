@@ -3,7 +3,7 @@
 //! Every rule requires many first-time recipients, so mail to an account's usual correspondents
 //! never triggers a hold, whatever its volume, content or bounces.
 
-use crate::usage::{Activity, Counts, HISTORY_DAYS, Subject};
+use crate::usage::{Activity, HISTORY_DAYS, SentCounts, Subject};
 use crate::{Limiter, Settings};
 use estafette_directory::Change;
 use estafette_storage::now_ms;
@@ -36,8 +36,8 @@ fn burst(activity: &Activity, settings: &Settings) -> Option<String> {
 }
 
 /// Requiring new recipients spares a program that keeps writing to one wrong address.
-fn bounces(counts: &Counts, activity: &Activity, window: &str, settings: &Settings) -> Option<String> {
-    let Counts { bounces, recipients, .. } = *counts;
+fn bounces(counts: &SentCounts, activity: &Activity, window: &str, settings: &Settings) -> Option<String> {
+    let SentCounts { bounces, recipients, .. } = *counts;
     // A bounce can arrive long after its message has left the hour.
     let recipients = if recipients < bounces { activity.day.recipients.max(bounces) } else { recipients };
     let percent = (u64::from(bounces) * 100).checked_div(recipients.into())?;
@@ -47,8 +47,8 @@ fn bounces(counts: &Counts, activity: &Activity, window: &str, settings: &Settin
 }
 
 /// Requiring half of the new recipients spares a large sender the filter's false positives.
-fn spam(day: &Counts, settings: &Settings) -> Option<String> {
-    let Counts { spam_recipients: spam, new_recipients: new, .. } = *day;
+fn spam(day: &SentCounts, settings: &Settings) -> Option<String> {
+    let SentCounts { spam_recipients: spam, new_recipients: new, .. } = *day;
     (reaches(spam, settings.hijack_spam_recipients) && spam >= new / 2)
         .then(|| format!("mail to {spam} of {new} new recipients in the last 24 hours scored as spam"))
 }
@@ -98,7 +98,7 @@ mod tests {
     /// The verdict on one hour with these recipients, new recipients, bounces and spam recipients.
     fn verdict(figures: [u32; 4], busiest_day: u32) -> Option<String> {
         let [recipients, new_recipients, bounces, spam_recipients] = figures;
-        let counts = Counts { messages: 1, recipients, new_recipients, bounces, spam_recipients };
+        let counts = SentCounts { messages: 1, recipients, new_recipients, bounces, spam_recipients };
         suspicion(&Activity { busiest_day, ..Activity::default() }.plus(counts), &Settings::default())
     }
 
@@ -130,8 +130,8 @@ mod tests {
 
     #[test]
     fn late_bounces_are_compared_with_the_whole_day() {
-        let hour = Counts { bounces: 25, ..Counts::default() };
-        let day = |recipients| Counts { recipients, new_recipients: 50, ..hour };
+        let hour = SentCounts { bounces: 25, ..SentCounts::default() };
+        let day = |recipients| SentCounts { recipients, new_recipients: 50, ..hour };
         let late = |recipients| Activity { hour, day: day(recipients), busiest_day: 0 };
         assert!(suspicion(&late(50), &Settings::default()).is_some());
         assert_eq!(suspicion(&late(900), &Settings::default()), None);

@@ -40,7 +40,7 @@ pub use dsn::failed_recipients;
 pub use holds::QueueUpdate;
 pub use machine::{UsageMachine, UsageView};
 pub use settings::Settings;
-pub use usage::{Activity, Counts, Subject};
+pub use usage::{Activity, SentCounts, Subject};
 
 use arc_swap::ArcSwap;
 use estafette_directory::View;

@@ -4,7 +4,7 @@
 //! batch of each node, so a batch that is proposed again counts once. All rows are also held in
 //! memory.
 
-use crate::usage::{Counts, DAY_MS, Subject, Usage};
+use crate::usage::{DAY_MS, SentCounts, Subject, Usage};
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
 use estafette_record::{Decode, Encode, decode, decode_after, encode, encode_after};
@@ -27,7 +27,7 @@ pub(crate) struct Batch {
     #[n(0)] pub(crate) node: u64,
     /// The node's clock in ms since 1970. It also identifies the batch among those of the node.
     #[n(1)] pub(crate) time_ms: u64,
-    #[n(2)] pub(crate) counts: BTreeMap<Subject, Counts>,
+    #[n(2)] pub(crate) counts: BTreeMap<Subject, SentCounts>,
 }
 
 #[rustfmt::skip]
@@ -211,8 +211,8 @@ mod tests {
     use crate::usage::HISTORY_DAYS;
 
     const ACCOUNT: Subject = Subject::Account(AccountId(7));
-    const COUNTS: Counts =
-        Counts { messages: 1, recipients: 2, new_recipients: 3, bounces: 4, spam_recipients: 5 };
+    const COUNTS: SentCounts =
+        SentCounts { messages: 1, recipients: 2, new_recipients: 3, bounces: 4, spam_recipients: 5 };
 
     fn batch(node: u64, time_ms: u64, subject: Subject) -> Command {
         Command::Add(Batch { node, time_ms, counts: [(subject, COUNTS)].into() })

@@ -5,7 +5,7 @@
 
 use crate::Limiter;
 use crate::machine::{Batch, Command, State};
-use crate::usage::{Counts, Subject};
+use crate::usage::{SentCounts, Subject};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Error, Proposal};
 use estafette_storage::now_ms;
@@ -22,37 +22,37 @@ const BATCH_SUBJECTS_MAX: usize = 10_000;
 #[derive(Default)]
 pub(crate) struct Unreplicated {
     /// Messages that were admitted, and are being committed.
-    reserved: BTreeMap<Subject, Counts>,
-    pending: BTreeMap<Subject, Counts>,
+    reserved: BTreeMap<Subject, SentCounts>,
+    pending: BTreeMap<Subject, SentCounts>,
     /// Proposed again, unchanged, until it is committed.
     proposed: Option<Batch>,
     last_batch_ms: u64,
 }
 
 impl Unreplicated {
-    pub(crate) fn counts(&self, subject: Subject, replicated: &State) -> Counts {
+    pub(crate) fn counts(&self, subject: Subject, replicated: &State) -> SentCounts {
         let proposed = self.proposed.as_ref().filter(|batch| !replicated.includes(batch));
         let maps = [&self.reserved, &self.pending].into_iter().chain(proposed.map(|batch| &batch.counts));
-        maps.filter_map(|map| map.get(&subject).copied()).fold(Counts::default(), Counts::plus)
+        maps.filter_map(|map| map.get(&subject).copied()).fold(SentCounts::default(), SentCounts::plus)
     }
 
     pub(crate) fn subjects(&self) -> impl Iterator<Item = Subject> {
         self.pending.keys().chain(self.proposed.iter().flat_map(|batch| batch.counts.keys())).copied()
     }
 
-    pub(crate) fn reserve(&mut self, subject: Subject, counts: Counts) {
+    pub(crate) fn reserve(&mut self, subject: Subject, counts: SentCounts) {
         let reserved = self.reserved.entry(subject).or_default();
         *reserved = reserved.plus(counts);
     }
 
-    pub(crate) fn unreserve(&mut self, subject: Subject, counts: Counts) {
+    pub(crate) fn unreserve(&mut self, subject: Subject, counts: SentCounts) {
         let left = self.reserved.remove(&subject).unwrap_or_default().minus(counts);
-        if left != Counts::default() {
+        if left != SentCounts::default() {
             self.reserved.insert(subject, left);
         }
     }
 
-    pub(crate) fn add(&mut self, subject: Subject, counts: Counts) {
+    pub(crate) fn add(&mut self, subject: Subject, counts: SentCounts) {
         let pending = self.pending.entry(subject).or_default();
         *pending = pending.plus(counts);
     }

@@ -4,7 +4,7 @@
 //! Invariant: no session and no delivery waits here. One job examines messages, and those that do
 //! not fit into its queue are skipped.
 
-use crate::usage::{Counts, Subject};
+use crate::usage::{SentCounts, Subject};
 use crate::{Limiter, failed_recipients};
 use bytes::Bytes;
 use estafette_delivery::SentObserver;
@@ -74,7 +74,7 @@ impl Limiter {
         if !self.antispam.has_spam_content(message, is_whole).await {
             return count_scan("ham");
         }
-        self.count(account, Counts { spam_recipients, ..Counts::default() });
+        self.count(account, SentCounts { spam_recipients, ..SentCounts::default() });
         count_scan("spam");
     }
 
@@ -96,12 +96,12 @@ impl Limiter {
                 self.counted.get(&contact).is_some() || self.antispam.state().read().has_written(&contact);
             if has_written && blames_sender(550, Some(status), "") && self.bounced.get(&contact).is_none() {
                 self.bounced.insert(contact, ());
-                self.count(account, Counts { bounces: 1, ..Counts::default() });
+                self.count(account, SentCounts { bounces: 1, ..SentCounts::default() });
             }
         }
     }
 
-    fn count(&self, account: AccountId, counts: Counts) {
+    fn count(&self, account: AccountId, counts: SentCounts) {
         self.unreplicated.lock().add(Subject::Account(account), counts);
     }
 }
@@ -131,7 +131,7 @@ impl SentObserver for Limiter {
 
     fn failed(&self, account: AccountId, _: &Address, code: u16, status: Option<EnhancedStatus>, text: &str) {
         if self.settings.load().enabled && blames_sender(code, status, text) {
-            self.count(account, Counts { bounces: 1, ..Counts::default() });
+            self.count(account, SentCounts { bounces: 1, ..SentCounts::default() });
         }
     }
 }

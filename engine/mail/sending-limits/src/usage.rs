@@ -5,6 +5,7 @@
 //! than its name says. These types are stored in rows and in the Raft log.
 
 use estafette_directory::SendingLimit;
+pub use estafette_model::SentCounts;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeMap;
@@ -27,56 +28,20 @@ pub enum Subject {
     #[n(1)] Domain(#[n(0)] DomainId),
 }
 
-/// Counts of mail to other servers.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Counts {
-    /// Messages with at least one remote recipient.
-    #[n(0)] pub messages: u32,
-    /// Their remote recipients.
-    #[n(1)] pub recipients: u32,
-    /// The recipients that the sending account had not written to before.
-    #[n(2)] pub new_recipients: u32,
-    /// The recipients that were refused permanently.
-    #[n(3)] pub bounces: u32,
-    /// The first-time recipients of messages whose content scored as spam.
-    #[n(4)] pub spam_recipients: u32,
-}
-
-impl Counts {
-    fn combine(self, other: Counts, with: fn(u32, u32) -> u32) -> Counts {
-        Counts {
-            messages: with(self.messages, other.messages),
-            recipients: with(self.recipients, other.recipients),
-            new_recipients: with(self.new_recipients, other.new_recipients),
-            bounces: with(self.bounces, other.bounces),
-            spam_recipients: with(self.spam_recipients, other.spam_recipients),
-        }
-    }
-
-    pub(crate) fn plus(self, other: Counts) -> Counts {
-        self.combine(other, u32::saturating_add)
-    }
-
-    pub(crate) fn minus(self, other: Counts) -> Counts {
-        self.combine(other, u32::saturating_sub)
-    }
-}
-
 /// The recent mail of an account or a domain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Activity {
     /// The last hour.
-    pub hour: Counts,
+    pub hour: SentCounts,
     /// The last 24 hours.
-    pub day: Counts,
+    pub day: SentCounts,
     /// The most first-time recipients on one day before that.
     pub busiest_day: u32,
 }
 
 impl Activity {
     /// Adds mail that is sent now.
-    pub(crate) fn plus(self, now: Counts) -> Activity {
+    pub(crate) fn plus(self, now: SentCounts) -> Activity {
         Activity { hour: self.hour.plus(now), day: self.day.plus(now), ..self }
     }
 
@@ -99,7 +64,7 @@ impl Activity {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Usage {
     /// By slot number since 1970.
-    #[n(0)] slots: BTreeMap<u64, Counts>,
+    #[n(0)] slots: BTreeMap<u64, SentCounts>,
     /// The first-time recipients of expired slots, by day since 1970.
     #[n(1)] days: BTreeMap<u64, u32>,
 }
@@ -109,7 +74,7 @@ impl Usage {
         self.slots.is_empty() && self.days.is_empty()
     }
 
-    pub(crate) fn add(&mut self, time_ms: u64, counts: Counts) {
+    pub(crate) fn add(&mut self, time_ms: u64, counts: SentCounts) {
         self.expire(time_ms);
         let slot = self.slots.entry(time_ms / SLOT_MS).or_default();
         *slot = slot.plus(counts);
@@ -168,8 +133,8 @@ mod tests {
     const HOUR_MS: u64 = HOUR_SLOTS * SLOT_MS;
     const START_MS: u64 = 20_000 * DAY_MS;
 
-    fn new(count: u32) -> Counts {
-        Counts { messages: 1, recipients: count, new_recipients: count, ..Counts::default() }
+    fn new(count: u32) -> SentCounts {
+        SentCounts { messages: 1, recipients: count, new_recipients: count, ..SentCounts::default() }
     }
 
     fn figures(usage: &Usage, now_ms: u64, from_ms: u64) -> (u32, u32, u32) {

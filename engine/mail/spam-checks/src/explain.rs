@@ -5,6 +5,7 @@
 //! stage observed. Names that come from a message are shortened and made safe to display.
 
 use crate::verdict::{BAYES, Class, DENYLIST, Effect, Rounded, StageResult, Verdict};
+pub use estafette_model::Advice;
 
 /// The most characters of a name from a message that are shown.
 const NAME_MAX_CHARS: usize = 80;
@@ -12,15 +13,6 @@ const NAME_MAX_CHARS: usize = 80;
 const ATTACHMENTS_MAX: usize = 3;
 /// The most characters of the reason in the warning before tagged spam.
 const REASON_MAX_CHARS: usize = 400;
-
-/// What can be done about a message that was classified as spam or as a virus.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Advice {
-    /// One or two sentences for the owner of the mailbox.
-    pub owner: String,
-    /// One or two sentences for an administrator, which name the stage or the policy concerned.
-    pub administrator: String,
-}
 
 /// Returns the advice for a verdict that was computed from `results`, or `None` for ham.
 pub fn advice<'a>(

@@ -7,6 +7,7 @@
 use crate::bayes::LEVELS;
 use crate::explain::score_reason;
 use crate::stages::{BULK, BULK_STRICT};
+pub use estafette_model::Class;
 use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::fmt::{self, Display, Write as _};
@@ -113,21 +114,6 @@ impl Default for EffectivePolicy {
     fn default() -> EffectivePolicy {
         EffectivePolicy { threshold: THRESHOLD, level: LEVEL, off: Vec::new(), listed: None }
     }
-}
-
-/// The classification of a message for one recipient.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-#[serde(rename_all = "snake_case")]
-#[cbor(index_only)]
-pub enum Class {
-    /// Legitimate mail.
-    #[serde(rename = "good")]
-    #[n(0)] Ham,
-    /// Spam, which is handled as the recipient's policy says.
-    #[n(1)] Spam,
-    /// Malware, which is always quarantined.
-    #[n(2)] Virus,
 }
 
 /// The classification for one recipient, with its reason.

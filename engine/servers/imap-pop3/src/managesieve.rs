@@ -197,11 +197,11 @@ fn warnings(directory: &Directory, account: AccountId, script: &Script) -> Vec<&
     let mut responders =
         directory.user_rules(account).into_iter().flat_map(|rules| rules.responders.values());
     let mut warnings = Vec::new();
-    if !services.redirect && !script.redirects().is_empty() {
+    if !services.forward && !script.redirects().is_empty() {
         warnings.push("redirect and notify have no effect while forwarding is switched off");
     }
     if script.has_vacation() {
-        if !services.autoresponders {
+        if !services.auto_reply {
             warnings.push("vacation has no effect while auto-replies are switched off for the account");
         } else if responders.any(|responder| responder.is_due(estafette_storage::now_ms())) {
             warnings.push("the account also has an auto-reply, so a sender may get two replies");

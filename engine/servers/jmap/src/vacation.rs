@@ -90,7 +90,7 @@ fn update(context: &mut Context, patch: Object) -> Result<Object, Error> {
     let changes = patched(&expected, patch)?;
     let new = changed(&old, &changes, names_html)?;
     let is_served =
-        context.mail().directory().read().account(account).is_some_and(|own| own.services.autoresponders);
+        context.mail().directory().read().account(account).is_some_and(|own| own.services.auto_reply);
     if new.enabled && !is_served {
         return Err(Error::new("forbidden", "auto-replies are switched off for this account"));
     }

@@ -11,7 +11,7 @@ use crate::pipeline::{Pipeline, Recipients};
 use estafette_delivery::Route;
 use estafette_directory::{Directory, Right, SendingLimit, UNLIMITED, Via};
 use estafette_raft::NewBlob;
-use estafette_sending_limits::{Admission, Counts, Exceeded};
+use estafette_sending_limits::{Admission, Exceeded, SentCounts};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
 use estafette_types::{AccountId, Address, DomainId, Envelope, ForwardPath, Recipient, ReversePath, Size};
@@ -162,7 +162,7 @@ impl Inbound {
         &self,
         (path, route): (&ForwardPath, &Route),
         client: &Client,
-        transaction: &mut Counts,
+        transaction: &mut SentCounts,
     ) -> Result<(), Reply> {
         let Some(identity) = &client.identity else { return Ok(()) };
         let addresses = remote(&self.mail.directory().read(), identity.account, (path, route));

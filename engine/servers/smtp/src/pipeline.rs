@@ -33,7 +33,7 @@ pub(crate) struct Transaction {
     pub(crate) id: Option<QueueId>,
     pub(crate) greylist: MailTransaction,
     /// The remote recipients so far, as the sending limits count them.
-    pub(crate) sending: estafette_sending_limits::Counts,
+    pub(crate) sending: estafette_sending_limits::SentCounts,
     /// The first accepted recipients, in order.
     routes: Vec<(ForwardPath, Route)>,
     targets: usize,

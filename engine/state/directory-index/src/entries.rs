@@ -3,6 +3,7 @@
 use crate::fold;
 use crate::table::{Entry, Key, Term};
 use estafette_directory::{Account, Alias, Directory, HostedDomain, PlanId};
+pub use estafette_model::AccountState;
 use estafette_types::DomainId;
 
 /// The share of its quota from which a mailbox is nearly full.
@@ -58,19 +59,6 @@ pub enum AccountSort {
     LastSignIn,
     /// The last mail received.
     LastReceived,
-}
-
-/// A state by which accounts can be selected. An account can be in several.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum AccountState {
-    /// It may sign in.
-    Enabled,
-    /// It may not sign in.
-    Disabled,
-    /// It is locked.
-    Locked,
-    /// Its mailbox holds at least [`NEARLY_FULL_PERCENT`] of its quota.
-    NearlyFull,
 }
 
 /// A sort key of aliases.

@@ -35,7 +35,7 @@ struct World {
 }
 
 fn plan(name: &str) -> PlanFields {
-    PlanFields { name: name.into(), storage_bytes: None, mailboxes: None, subdomains: None, aliases: None }
+    PlanFields { name: name.into(), ..PlanFields::default() }
 }
 
 fn new_account(local: &str, real_name: &str) -> NewAccount {

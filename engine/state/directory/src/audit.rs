@@ -11,6 +11,7 @@ use crate::command::Origin;
 use crate::error::Error;
 use crate::store::encoding::decode;
 use crate::store::rows::{RowSource, audit_index_key, audit_key, audit_range};
+pub use estafette_model::AuditField;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use std::ops::Range;
@@ -48,18 +49,6 @@ pub struct AuditEntry {
     #[n(7)] pub domain: Option<DomainId>,
     /// The changed fields.
     #[n(8)] pub fields: Vec<AuditField>,
-}
-
-/// The old and new value of one field.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct AuditField {
-    /// The field's name, such as `quota-bytes`.
-    #[n(0)] pub name: String,
-    /// `None` if the field was unset.
-    #[n(1)] pub before: Option<String>,
-    /// `None` if the field is now unset.
-    #[n(2)] pub after: Option<String>,
 }
 
 /// The entries that an index lists.

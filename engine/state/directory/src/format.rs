@@ -74,7 +74,6 @@ cluster_formats!(HostingChange {
         PurgeAccount,
         PurgeDomain,
         KeepDeleted,
-        Overcommit,
         StorageFull,
         ManagerHost,
         AddressBook,

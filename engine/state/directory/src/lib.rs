@@ -79,7 +79,7 @@ pub use error::Error;
 pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION};
 pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
 pub use info::{
-    AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, PlanInfo, UsageInfo,
+    AccountInfo, AddressInfo, AliasInfo, DomainDetails, DomainInfo, PAGE_MAX, PlanInfo, PlanUsage,
 };
 pub use login::credentials::{
     APP_PASSWORDS_MAX, AccountCredentials, AppPassword, AppProtocol, CredentialChange, CredentialEdit,

@@ -1,9 +1,9 @@
 //! The directory's records, as held in memory and stored in rows.
 
 use crate::login::password::PasswordHash;
+pub use estafette_model::{AliasOptions, PlanFields, Role, Services};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
-use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The local parts that every domain must have (RFC 2142; RFC 5321 §4.5.1).
@@ -33,22 +33,6 @@ impl fmt::Display for AliasId {
     }
 }
 
-/// The name and limits of a hosting plan. A limit that is `None` is unlimited.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct PlanFields {
-    /// The plan's name, unique without regard to case.
-    #[n(0)] pub name: String,
-    /// The sum of the quotas of all mailboxes, in bytes.
-    #[n(1)] pub storage_bytes: Option<u64>,
-    /// The number of accounts with the mailbox service enabled.
-    #[n(2)] pub mailboxes: Option<u32>,
-    /// The number of subdomains.
-    #[n(3)] pub subdomains: Option<u32>,
-    /// The number of aliases, excluding default addresses.
-    #[n(4)] pub aliases: Option<u32>,
-}
-
 /// A hosting plan.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -57,8 +41,6 @@ pub struct Plan {
     #[n(0)] pub id: PlanId,
     /// The name and limits.
     #[n(1)] pub fields: PlanFields,
-    /// Whether the storage limits real use instead of the sum of quotas.
-    #[n(2)] pub overcommit: bool,
 }
 
 impl Plan {
@@ -70,6 +52,7 @@ impl Plan {
             mailboxes: Some(mailboxes),
             subdomains: Some(subdomains),
             aliases: None,
+            overcommit: false,
         };
         [plan("simple", 3, 1, 1), plan("recommended", 30, 10, 5), plan("large", 300, 100, 15)]
     }
@@ -145,51 +128,6 @@ pub enum CatchAll {
     #[n(0)] Account(#[n(0)] AccountId),
     /// An alias of the same domain.
     #[n(1)] Alias(#[n(0)] AliasId),
-}
-
-/// The permissions of an account, in ascending order.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
-#[serde(rename_all = "kebab-case")]
-#[cbor(index_only)]
-pub enum Role {
-    /// May manage its own account.
-    #[n(0)] Owner,
-    /// May manage its domain and that domain's subdomains.
-    #[n(1)] DomainAdministrator,
-    /// May manage everything.
-    #[n(2)] Operator,
-}
-
-/// The services that can be enabled or disabled per account.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-pub struct Services {
-    /// Mail is stored. Without this service, the account only forwards.
-    #[n(0)] pub mailbox: bool,
-    /// The account's forward and Bcc recipients are active.
-    #[n(1)] pub redirect: bool,
-    /// Mail is distributed to the group's members.
-    #[n(2)] pub group: bool,
-    /// Autoresponders send replies.
-    #[n(3)] pub autoresponders: bool,
-    /// Mail is filtered for spam.
-    #[n(4)] pub filter: bool,
-    /// Mail is scanned for viruses.
-    #[n(5)] pub antivirus: bool,
-}
-
-impl Default for Services {
-    fn default() -> Services {
-        Services {
-            mailbox: true,
-            redirect: true,
-            group: false,
-            autoresponders: true,
-            filter: true,
-            antivirus: true,
-        }
-    }
 }
 
 /// An address of an account, within the account's domain.
@@ -275,7 +213,7 @@ impl Account {
     /// The active destinations: group members first, then those of the forward.
     pub(crate) fn passes_to(&self) -> impl Iterator<Item = (&Destination, Pass)> {
         let group = self.group.as_deref().filter(|_| self.services.group);
-        let forwarding = self.forwarding.as_deref().filter(|_| self.services.redirect);
+        let forwarding = self.forwarding.as_deref().filter(|_| self.services.forward);
         let members = group.into_iter().flat_map(|g| g.members.iter().map(|m| (m, Pass::Group)));
         members.chain(forwarding.into_iter().flat_map(|r| r.to.iter().map(|d| (d, Pass::Forwarding))))
     }
@@ -283,7 +221,7 @@ impl Account {
     /// Whether incoming mail is delivered to the account's own mailbox.
     pub(crate) fn keeps(&self) -> bool {
         let group = self.group.as_deref().filter(|g| self.services.group && !g.members.is_empty());
-        let forwarding = self.forwarding.as_deref().filter(|r| self.services.redirect && !r.to.is_empty());
+        let forwarding = self.forwarding.as_deref().filter(|r| self.services.forward && !r.to.is_empty());
         let passes = group.is_some() || forwarding.is_some();
         let copy = group.is_some_and(|g| g.keep_copy) || forwarding.is_some_and(|r| r.keep_copy);
         self.services.mailbox && (!passes || copy)
@@ -295,19 +233,6 @@ impl Account {
 pub(crate) enum Pass {
     Group,
     Forwarding,
-}
-
-/// The delivery options of an alias.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-#[serde(default)]
-pub struct AliasOptions {
-    /// Also deliver to the account that has the same address.
-    #[n(0)] pub deliver_locally: bool,
-    /// Reject all mail.
-    #[n(1)] pub bounce: bool,
-    /// Also deliver to every account of the domain.
-    #[n(2)] pub everyone: bool,
 }
 
 /// An address that delivers to a list of destinations.

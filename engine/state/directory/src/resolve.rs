@@ -489,7 +489,7 @@ impl<'a> Walk<'a> {
             return Ok(());
         }
         let mut passed = false;
-        let may_copy = account.services.redirect && !self.stop_at_accounts;
+        let may_copy = account.services.forward && !self.stop_at_accounts;
         if !self.stop_at_accounts {
             for (destination, pass) in account.passes_to() {
                 if !self.overlay.may_pass(account, destination) {

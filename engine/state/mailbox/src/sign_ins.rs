@@ -3,6 +3,7 @@
 //! Successes and failures have separate bounds, so password guessing cannot push out the record of
 //! a successful sign-in.
 
+pub use estafette_model::{SignInProtocol, SignInResult};
 use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -11,48 +12,6 @@ use std::net::IpAddr;
 pub const SIGN_INS_MAX: usize = 50;
 /// An entry takes in equal attempts for this long after its first one.
 const MERGE_WINDOW_MS: u64 = 24 * 3600 * 1000;
-
-/// The way by which a client signed in.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
-#[cbor(index_only)]
-pub enum SignInProtocol {
-    /// The sign-in page.
-    #[n(0)] Web,
-    /// The HTTP API, with a password.
-    #[n(1)] Http,
-    /// The HTTP API, with a token.
-    #[n(2)] Token,
-    /// IMAP.
-    #[n(3)] Imap,
-    /// POP3.
-    #[n(4)] Pop3,
-    /// SMTP submission.
-    #[n(5)] Smtp,
-    /// ManageSieve.
-    #[n(6)] ManageSieve,
-    /// JMAP, with a password.
-    #[n(7)] Jmap,
-    /// CardDAV and CalDAV, with a password.
-    #[n(8)] Dav,
-}
-
-/// The result of an attempt.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
-#[cbor(index_only)]
-pub enum SignInResult {
-    /// The client was signed in.
-    #[n(0)] Success,
-    /// The password was wrong.
-    #[n(1)] WrongPassword,
-    /// The code of the second factor was wrong.
-    #[n(2)] WrongCode,
-    /// The password was right, but the account may not sign in.
-    #[n(3)] Refused,
-    /// A limit of failed logins was reached, so nothing was checked.
-    #[n(4)] Blocked,
-}
 
 /// The properties by which attempts are merged.
 #[rustfmt::skip]

@@ -3,6 +3,7 @@
 
 use crate::key::{self, Section};
 use crate::{Error, FAMILY, Party, read};
+pub use estafette_model::Grouping;
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read};
 use estafette_types::{AccountId, DomainId, ShardId};
@@ -41,19 +42,6 @@ impl Counters {
         self.received_bytes = self.received_bytes.saturating_add(other.received_bytes);
         self.sent_bytes = self.sent_bytes.saturating_add(other.sent_bytes);
     }
-}
-
-/// What counters are summed by.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-#[cbor(index_only)]
-pub enum Grouping {
-    /// One sum for each day.
-    #[n(0)] Day,
-    /// One sum for each address.
-    #[n(1)] Address,
-    /// One sum for each domain.
-    #[n(2)] Domain,
 }
 
 /// The name of one sum.

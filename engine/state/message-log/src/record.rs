@@ -1,6 +1,7 @@
 //! The records of the log. The order of all fields and variants is the storage format.
 
 use crate::{Error, QueueId};
+pub use estafette_model::{DeliveryStatus as Status, MessageOrigin as Origin};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId, EnhancedStatus};
 use serde::{Deserialize, Serialize};
@@ -60,22 +61,6 @@ pub struct Message {
     /// The results of the filter's stages, in the filter's encoding.
     #[serde(with = "serde_bytes")]
     #[cbor(n(10), with = "as_bytes")] pub results: Vec<u8>,
-}
-
-/// How a message came to this server.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-#[cbor(index_only)]
-pub enum Origin {
-    /// This server wrote it: a DSN, an auto-reply or a report.
-    #[default]
-    #[n(0)] Generated,
-    /// Another server sent it.
-    #[n(1)] Smtp,
-    /// A user submitted it.
-    #[n(2)] Submission,
-    /// An MTA in front of this server delivered it.
-    #[n(3)] Lmtp,
 }
 
 /// The owner of a part of the log. With neither field, only operators see that part.
@@ -168,43 +153,6 @@ pub struct Reply {
     #[n(2)] pub status: Option<EnhancedStatus>,
     /// The text.
     #[n(3)] pub text: String,
-}
-
-/// The state of a message for one recipient.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-#[cbor(index_only)]
-pub enum Status {
-    /// It is in a mailbox.
-    #[n(0)] Delivered,
-    /// It was delivered or later moved to Junk.
-    #[n(1)] Junk,
-    /// It is in the quarantine.
-    #[n(2)] Quarantined,
-    /// It was released from the quarantine.
-    #[n(3)] Released,
-    /// A Sieve script or the account's spam policy discarded it.
-    #[n(4)] Discarded,
-    /// It was only passed on to other addresses.
-    #[n(5)] Forwarded,
-    /// It waits in the queue.
-    #[n(6)] Queued,
-    /// It is on hold in the queue.
-    #[n(7)] Held,
-    /// This server or the remote one gave a temporary failure.
-    #[n(8)] Deferred,
-    /// A remote server accepted it.
-    #[n(9)] Sent,
-    /// Its delivery failed permanently.
-    #[n(10)] Bounced,
-    /// It was removed from the queue without a DSN.
-    #[n(11)] Cancelled,
-    /// This server rejected it permanently.
-    #[n(12)] Rejected,
-    /// This server deferred it by greylisting.
-    #[n(13)] Greylisted,
-    /// The sender got a DSN. This leaves the recipient's status unchanged.
-    #[n(14)] Notified,
 }
 
 impl Event {

@@ -71,17 +71,17 @@ pub(crate) fn sum(
         };
         for (owner, bytes) in rows_under(rows, prefix)?.into_iter().filter(|(owner, _)| !query.omits(*owner))
         {
-            let sum = sums.entry(query.grouping.storage_total(day, owner)).or_default();
+            let sum = sums.entry(Total::of_storage(query.grouping, day, owner)).or_default();
             *sum = sum.saturating_add(bytes);
         }
     }
     Ok(sums)
 }
 
-impl Grouping {
+impl Total {
     /// The sum to which the storage of `owner` on `day` belongs.
-    pub fn storage_total(self, day: u32, owner: Party) -> Total {
-        match (self, owner.account) {
+    pub fn of_storage(grouping: Grouping, day: u32, owner: Party) -> Total {
+        match (grouping, owner.account) {
             (Grouping::Day, _) => Total::Day(day),
             (Grouping::Address, Some(account)) => Total::Account(account),
             _ => Total::Domain(owner.domain),

@@ -82,7 +82,7 @@ pub fn check<R: Read + ?Sized>(
             },
             Some(Parsed::Transcript { id, destination }) => {
                 let is_listed = entry(id)?.is_some_and(|one| one.control.transcripts.contains(&destination));
-                if !is_listed || Transcript::decode(&row.value).is_none() {
+                if !is_listed || estafette_record::decode::<Transcript>(&row.value).is_err() {
                     report.problem(&row.key, "transcript is damaged or matches no queue entry");
                 }
             }

@@ -1,6 +1,7 @@
 //! The scheduling state of a queue entry, and what operators have decided about it.
 
 use crate::{DsnKind, Entry};
+pub use estafette_model::{Hold, Transcript};
 use estafette_record::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,16 +29,6 @@ pub struct Control {
     #[n(7)] pub transcripts: BTreeSet<String>,
 }
 
-/// Why and since when an entry is held.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-pub struct Hold {
-    /// The reason, in one line.
-    #[n(0)] pub reason: String,
-    /// The log's time at the start of the hold, in ms since 1970.
-    #[n(1)] pub since_ms: u64,
-}
-
 /// The retry schedule of one recipient.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
@@ -46,18 +37,6 @@ pub struct Retry {
     #[n(0)] pub attempts: u32,
     /// The time of the next attempt in ms since 1970, or 0 for immediately.
     #[n(1)] pub next_ms: u64,
-}
-
-/// The record of the last unsuccessful attempt for one destination of an entry.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-pub struct Transcript {
-    /// The recipient domain.
-    #[n(0)] pub destination: String,
-    /// The log's time after the attempt, in ms since 1970.
-    #[n(1)] pub time_ms: u64,
-    /// The look-ups, commands and replies, one in each line.
-    #[n(2)] pub text: String,
 }
 
 impl Entry {

@@ -156,7 +156,7 @@ impl<R: Read + ?Sized, F: Fn(&Entry) -> bool> Page<'_, R, F> {
                 return false;
             }
             self.recipients += entry.recipients.len();
-            self.listed.entries.push((place, EntryInfo::new(EntryKey { shard: self.shard, id }, entry)));
+            self.listed.entries.push((place, entry.info(EntryKey { shard: self.shard, id })));
         }
         self.listed.next = Some(place);
         self.examined += 1;

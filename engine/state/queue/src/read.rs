@@ -160,20 +160,10 @@ pub fn transcripts<R: Read + ?Sized>(
     for destination in entry(rows, shard, id)?.into_iter().flat_map(|entry| entry.control.transcripts) {
         let key = key::transcript(shard, id, &destination);
         if let Some(value) = rows.read(Family::Queue, &key)? {
-            found.push(Transcript::decode(&value).ok_or_else(|| damaged(Kind::Transcript, &key))?);
+            found.push(estafette_record::decode(&value).map_err(|_| damaged(Kind::Transcript, &key))?);
         }
     }
     Ok(found)
-}
-
-impl Transcript {
-    pub(super) fn encode(&self) -> Vec<u8> {
-        estafette_record::encode(self)
-    }
-
-    pub(super) fn decode(bytes: &[u8]) -> Option<Transcript> {
-        estafette_record::decode(bytes).ok()
-    }
 }
 
 /// A place in a lane: the due time in ms since 1970, and the entry.

@@ -2,7 +2,8 @@
 
 use crate::rows::{self, FAMILY, LAST_NUMBER, SETTINGS, Scope, TICKET, index_keys, key, row};
 use crate::{
-    COMMENTS_MAX, Comment, Error, LISTED_MAX, OPEN_MAX, Settings, Summary, Ticket, Transition, encode,
+    COMMENTS_MAX, Comment, Error, LISTED_MAX, OPEN_MAX, Summary, SupportSettings, Ticket, TicketAction,
+    encode,
 };
 use estafette_record::{Decode, Encode};
 use estafette_storage::Transaction;
@@ -24,7 +25,7 @@ pub enum Command {
         #[n(2)] subject: String,
         /// The name of the category.
         #[n(3)] category: String,
-        /// The description. With [`Transition::Escalate`], the ticket goes to the provider at once.
+        /// The description. With [`TicketAction::Escalate`], the ticket goes to the provider at once.
         #[n(4)] comment: Comment,
     },
     /// Adds a comment.
@@ -35,7 +36,7 @@ pub enum Command {
         #[n(1)] comment: Comment,
     },
     /// Replaces the provider's settings.
-    #[n(2)] Configure(#[n(0)] Settings),
+    #[n(2)] Configure(#[n(0)] SupportSettings),
     /// Deletes up to [`LISTED_MAX`] tickets of an account.
     #[n(3)] Forget(#[n(0)] AccountId),
 }
@@ -147,9 +148,9 @@ fn add_comment(
         return Ok(Response::Ticket(ticket));
     }
     let is_open = ticket.summary.is_open;
-    let refusal = if !is_open && comment.transition != Some(Transition::Reopen) {
+    let refusal = if !is_open && comment.transition != Some(TicketAction::Reopen) {
         Refusal::Closed
-    } else if ticket.comments.len() >= COMMENTS_MAX && comment.transition != Some(Transition::Close) {
+    } else if ticket.comments.len() >= COMMENTS_MAX && comment.transition != Some(TicketAction::Close) {
         Refusal::TooManyComments
     } else if !is_open && open_tickets(shard, ticket.summary.account, tx)?.len() >= OPEN_MAX {
         Refusal::TooManyOpen
@@ -169,9 +170,9 @@ fn store(
     tx: &mut Transaction,
 ) -> Response {
     let summary = &mut ticket.summary;
-    summary.is_open = comment.transition != Some(Transition::Close);
-    summary.is_escalated |= comment.transition == Some(Transition::Escalate);
-    summary.is_answered = comment.is_staff && comment.transition != Some(Transition::Escalate);
+    summary.is_open = comment.transition != Some(TicketAction::Close);
+    summary.is_escalated |= comment.transition == Some(TicketAction::Escalate);
+    summary.is_answered = comment.is_staff && comment.transition != Some(TicketAction::Escalate);
     summary.updated_ms = time_ms;
     ticket.comments.push(Comment { time_ms, ..comment });
     index_keys(shard, &ticket.summary).for_each(|key| tx.put(FAMILY, key, encode(&ticket.summary)));

@@ -15,6 +15,7 @@ mod rows;
 mod tests;
 
 pub use apply::{Command, Refusal, Response, apply};
+pub use estafette_model::{SupportSettings, TicketAction};
 pub use rows::{Answer, FAMILY, Page, Position, Query, Scope, shard_range};
 
 use estafette_record::{Decode, Encode, Record, as_bytes};
@@ -90,32 +91,9 @@ pub struct Comment {
     /// The time of the log entry, which the state machine fills in.
     #[n(3)] pub time_ms: u64,
     /// The change of state.
-    #[n(4)] pub transition: Option<Transition>,
+    #[n(4)] pub transition: Option<TicketAction>,
     /// The text, which may be empty beside a transition.
     #[n(5)] pub text: String,
-}
-
-/// A change of a ticket's state.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-#[cbor(index_only)]
-pub enum Transition {
-    /// The ticket is closed.
-    #[n(0)] Close,
-    /// The ticket is opened again.
-    #[n(1)] Reopen,
-    /// The ticket is passed to the provider.
-    #[n(2)] Escalate,
-}
-
-/// The provider's settings.
-#[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-pub struct Settings {
-    /// The URL of a help desk that replaces the tickets.
-    #[n(0)] pub url: Option<String>,
-    /// The address that is told about escalated tickets.
-    #[n(1)] pub address: Option<String>,
 }
 
 pub use estafette_record::encode;

@@ -2,7 +2,7 @@
 //!
 //! A key is `t`, the shard, a kind and a suffix. Numbers are big-endian.
 
-use crate::{Error, LISTED_MAX, Settings, Summary, Ticket, decode};
+use crate::{Error, LISTED_MAX, Summary, SupportSettings, Ticket, decode};
 use estafette_record::{Decode, Encode, Record};
 use estafette_storage::{Direction, Family, Read};
 use estafette_types::{AccountId, DomainId, ShardId};
@@ -136,7 +136,7 @@ pub enum Answer {
     /// `None` if no ticket has the number.
     #[n(1)] Ticket(#[n(0)] Option<Ticket>),
     /// The provider's settings.
-    #[n(2)] Settings(#[n(0)] Settings),
+    #[n(2)] Settings(#[n(0)] SupportSettings),
     /// The accounts.
     #[n(3)] Accounts(#[n(0)] Vec<AccountId>),
 }

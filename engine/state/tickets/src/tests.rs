@@ -8,7 +8,7 @@ use estafette_types::ShardId;
 
 const SHARD: ShardId = ShardId(1);
 
-fn comment(id: u8, transition: Option<Transition>) -> Comment {
+fn comment(id: u8, transition: Option<TicketAction>) -> Comment {
     Comment {
         id: [id; 16],
         author: "a".to_owned(),
@@ -26,7 +26,7 @@ fn open(tx: &mut Transaction, account: u64, id: u8) -> Response {
         .unwrap()
 }
 
-fn add(tx: &mut Transaction, number: u64, id: u8, transition: Option<Transition>) -> Response {
+fn add(tx: &mut Transaction, number: u64, id: u8, transition: Option<TicketAction>) -> Response {
     apply(SHARD, 2, Command::Comment { number, comment: comment(id, transition) }, tx).unwrap()
 }
 
@@ -47,8 +47,8 @@ fn indexes_follow_the_tickets_and_retries_change_nothing() {
         assert_eq!(open(tx, 7, 1), open(tx, 7, 1));
         open(tx, 8, 2);
         assert_eq!(numbers(tx, Scope::Domain(DomainId(1))), [2, 1]);
-        add(tx, 2, 3, Some(Transition::Escalate));
-        assert_eq!(add(tx, 2, 4, Some(Transition::Close)), add(tx, 2, 4, Some(Transition::Close)));
+        add(tx, 2, 3, Some(TicketAction::Escalate));
+        assert_eq!(add(tx, 2, 4, Some(TicketAction::Close)), add(tx, 2, 4, Some(TicketAction::Close)));
         assert_eq!(add(tx, 2, 5, None), Response::Refused(Refusal::Closed));
         assert_eq!(
             (numbers(tx, Scope::Domain(DomainId(1))), numbers(tx, Scope::Provider)),
@@ -74,7 +74,7 @@ fn tickets_and_comments_are_limited() {
         assert_eq!(open(tx, 7, 20), Response::Refused(Refusal::TooManyOpen));
         (1..100).for_each(|id| drop(add(tx, 1, id, None)));
         assert_eq!(add(tx, 1, 100, None), Response::Refused(Refusal::TooManyComments));
-        assert!(matches!(add(tx, 1, 101, Some(Transition::Close)), Response::Ticket(_)));
+        assert!(matches!(add(tx, 1, 101, Some(TicketAction::Close)), Response::Ticket(_)));
     });
 }
 
@@ -82,7 +82,7 @@ fn tickets_and_comments_are_limited() {
 fn pages_continue_at_their_cursor_in_both_directions() {
     with_transaction(|tx| {
         (1..=4).for_each(|id| drop(open(tx, 7, id)));
-        add(tx, 3, 9, Some(Transition::Close));
+        add(tx, 3, 9, Some(TicketAction::Close));
         let page = |descending, after| {
             let page = Page { scope: Scope::Domain(DomainId(1)), descending, after, limit: 2 };
             let Answer::List(list) = Query::Page(page).run(tx, SHARD).unwrap() else { unreachable!() };

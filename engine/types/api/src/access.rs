@@ -1,40 +1,8 @@
 //! Administrators, delegates and the permissions of owners.
 
-use crate::Role;
+use crate::{Permissions, Right, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// A part of an administrator's work that can be delegated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Right {
-    /// Creating, changing, opening and deleting accounts.
-    Accounts,
-    /// Aliases and the catch-all.
-    Aliases,
-    /// The spam filter's settings.
-    Filter,
-    /// Quarantined mail.
-    Quarantine,
-    /// The message log and the statistics.
-    Log,
-    /// Support tickets.
-    Tickets,
-}
-
-impl Right {
-    /// The name of the right in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Right::Accounts => "accounts",
-            Right::Aliases => "aliases",
-            Right::Filter => "filter",
-            Right::Quarantine => "quarantine",
-            Right::Log => "log",
-            Right::Tickets => "tickets",
-        }
-    }
-}
 
 /// What an account may do.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -61,23 +29,6 @@ pub struct DomainAccess {
     pub administrator: bool,
     /// The rights. An administrator has all.
     pub rights: Vec<Right>,
-}
-
-/// What the owner of an account may do.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Permissions {
-    /// Use the web pages and the API.
-    pub manager: bool,
-    /// Change the password.
-    pub change_password: bool,
-    /// Pass mail on beyond the domain and its subdomains: by forward, group, Bcc, auto-reply or rule.
-    pub forward_outside: bool,
-    /// Switch the mailbox, forwarding, the group and auto-replies on or off.
-    pub switch_services: bool,
-    /// Change the settings of the spam filter and the virus scan.
-    pub change_filter: bool,
-    /// The number of aliases that the owner may create.
-    pub aliases: u32,
 }
 
 /// The permissions that an account or a domain sets itself. `null` inherits.

@@ -1,30 +1,8 @@
 //! Accounts and operators: `/accounts`, `/me` and `/operators`.
 
+use crate::{AccountInfo, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// The permissions of a login.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Role {
-    /// May manage its own account.
-    Owner,
-    /// May manage its domain and the subdomains of that domain.
-    DomainAdministrator,
-    /// May manage everything.
-    Operator,
-}
-
-impl Role {
-    /// The name of the role in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Role::Owner => "owner",
-            Role::DomainAdministrator => "domain-administrator",
-            Role::Operator => "operator",
-        }
-    }
-}
 
 /// A requested quota: a number of bytes, `"default"` or `"unlimited"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -46,79 +24,12 @@ pub enum NamedQuota {
     Unlimited,
 }
 
-/// The services that are enabled for an account.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Services {
-    /// Mail is stored. Without this service the account only forwards.
-    pub mailbox: bool,
-    /// Mail is forwarded.
-    pub forward: bool,
-    /// Mail is distributed to the members of the group.
-    pub group: bool,
-    /// Auto-replies are sent.
-    pub auto_reply: bool,
-    /// Mail is scanned for spam.
-    pub filter: bool,
-    /// Mail is scanned for viruses.
-    pub antivirus: bool,
-}
-
-/// An address of an account.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct AccountAddress {
-    /// The full address.
-    pub address: String,
-    /// Whether mail to it is accepted.
-    pub enabled: bool,
-    /// The usernames and addresses that receive a Bcc of its incoming mail.
-    pub bcc: Vec<String>,
-}
-
-/// An account. It never includes the password or its hash.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Account {
-    /// The identifier.
-    pub id: u64,
-    /// The login name.
-    pub username: String,
-    /// The domain; `null` for an operator without a mailbox.
-    pub domain: Option<String>,
-    /// The addresses, starting with the primary one.
-    pub addresses: Vec<AccountAddress>,
-    /// The person's name.
-    pub real_name: String,
-    /// The quota in bytes; `null` means unlimited.
-    pub quota_bytes: Option<u64>,
-    /// The permissions of the login.
-    pub role: Role,
-    /// The enabled services.
-    pub services: Services,
-    /// Whether logins are rejected. Mail is still accepted.
-    pub disabled: bool,
-    /// Whether the account is closed to the delegates whose appointment says so.
-    pub locked: bool,
-    /// Whether a password is set.
-    pub has_password: bool,
-    /// The shard that stores its mailboxes.
-    pub shard: Option<u32>,
-    /// The usernames and addresses to which mail is forwarded.
-    pub forward_to: Vec<String>,
-    /// Whether forwarded mail is also stored.
-    pub forward_keeps_copy: bool,
-    /// The members, if the account is a group.
-    pub members: Vec<String>,
-    /// The time of creation, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
-    /// The time of the last password change, in milliseconds since the Unix epoch, or 0.
-    pub password_ms: u64,
-}
-
 /// An account with its storage use and activity, which are `null` if its shard is unreachable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct AccountDetails {
     /// The account.
     #[serde(flatten)]
-    pub account: Account,
+    pub account: AccountInfo,
     /// The total size of its messages, in bytes.
     pub used_bytes: Option<u64>,
     /// The number of its messages.
@@ -209,24 +120,6 @@ pub struct AddressUpdate {
     pub enabled: bool,
 }
 
-/// The body of `PATCH /accounts/{account}/services`. Omitted services are unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct ServicesUpdate {
-    /// Mail is stored.
-    pub mailbox: Option<bool>,
-    /// Mail is forwarded.
-    pub forward: Option<bool>,
-    /// Mail is distributed to the members of the group.
-    pub group: Option<bool>,
-    /// Auto-replies are sent.
-    pub auto_reply: Option<bool>,
-    /// Mail is scanned for spam.
-    pub filter: Option<bool>,
-    /// Mail is scanned for viruses.
-    pub antivirus: Option<bool>,
-}
-
 /// The body of `PATCH /accounts/{account}/members`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -257,7 +150,7 @@ pub struct NewOperator {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CreatedOperator {
     /// The new account.
-    pub account: Account,
+    pub account: AccountInfo,
     /// The password, if it was generated. It cannot be retrieved later.
     pub password: Option<String>,
 }

@@ -1,5 +1,6 @@
 //! The audit log of directory changes: `/audit`.
 
+use crate::AuditField;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -67,15 +68,4 @@ impl AuditEntry {
         };
         self.fields.iter().map(change).collect::<Vec<_>>().join("; ")
     }
-}
-
-/// The old and new value of a field.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct AuditField {
-    /// The name of the field.
-    pub name: String,
-    /// The old value; `null` if it was not set.
-    pub before: Option<String>,
-    /// The new value; `null` if it was removed.
-    pub after: Option<String>,
 }

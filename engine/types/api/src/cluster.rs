@@ -1,5 +1,6 @@
 //! Cluster membership, replica status and account migrations: `/cluster`.
 
+use crate::NodeState;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -175,18 +176,6 @@ pub struct JoinToken {
     pub token: String,
     /// The lifetime in milliseconds.
     pub valid_ms: u64,
-}
-
-/// Determines whether replicas are placed on a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum NodeState {
-    /// The node receives replicas.
-    Active,
-    /// The node is being drained of its replicas.
-    Leaving,
-    /// The node is considered lost, and its replicas are rebuilt elsewhere.
-    Dead,
 }
 
 /// The body of `PATCH /cluster/nodes/{node}`. Omitted fields are unchanged.

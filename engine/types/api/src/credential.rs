@@ -3,7 +3,7 @@
 //! A member `current_password` is required of a caller who changes their own account in a web
 //! session. It is ignored otherwise: HTTP Basic authentication has just proved the password.
 
-use crate::Role;
+use crate::{AppProtocol, LinkPurpose, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -89,42 +89,6 @@ pub struct RecoveryCodes {
 pub struct SecondFactorPolicy {
     /// `domain-administrator` includes delegates, and `owner` includes everyone with a mailbox.
     pub roles: Vec<Role>,
-}
-
-/// A protocol that accepts app passwords.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum AppProtocol {
-    /// IMAP.
-    Imap,
-    /// POP3.
-    Pop3,
-    /// SMTP submission.
-    Submission,
-    /// HTTP Basic authentication, without administration and credentials.
-    Http,
-    /// ManageSieve, which can change the rules and therefore forward mail.
-    #[serde(rename = "managesieve")]
-    ManageSieve,
-    /// JMAP, which reads and sends mail.
-    Jmap,
-    /// CardDAV and CalDAV, which also sends invitations.
-    Dav,
-}
-
-impl AppProtocol {
-    /// The name in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            AppProtocol::Imap => "imap",
-            AppProtocol::Pop3 => "pop3",
-            AppProtocol::Submission => "submission",
-            AppProtocol::Http => "http",
-            AppProtocol::ManageSieve => "managesieve",
-            AppProtocol::Jmap => "jmap",
-            AppProtocol::Dav => "dav",
-        }
-    }
 }
 
 /// An app password, without its secret.
@@ -233,25 +197,11 @@ pub struct SingleUseToken {
     pub token: String,
 }
 
-/// What a single-use link allows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum SingleUsePurpose {
-    /// Replacing a forgotten password.
-    Reset,
-    /// Setting a password on an administrator's invitation.
-    Invitation,
-    /// Confirming a recovery address.
-    RecoveryAddress,
-    /// Creating an operator.
-    Setup,
-}
-
 /// A valid single-use link, as its holder sees it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SingleUseLink {
     /// What the link allows.
-    pub purpose: SingleUsePurpose,
+    pub purpose: LinkPurpose,
     /// The account's primary address, or else its username; `null` for the set-up link.
     pub login: Option<String>,
     /// The address that the link was sent to.

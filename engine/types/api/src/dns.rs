@@ -1,5 +1,6 @@
 //! The DNS records that a hosted domain should publish, and the results of checking them.
 
+use crate::DnsStatus;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -120,34 +121,4 @@ pub struct DnsProblem {
     pub message: String,
     /// What to do about it.
     pub fix: String,
-}
-
-/// The status of a check, from best to worst.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum DnsStatus {
-    /// The published record works, although it may differ from the suggested one.
-    #[default]
-    Ok,
-    /// Mail works, but an optional record is absent or something is inadvisable.
-    Warning,
-    /// A DNS look-up failed, so the record could not be judged.
-    Unknown,
-    /// A required record is absent.
-    Missing,
-    /// The published record does not work.
-    Wrong,
-}
-
-impl DnsStatus {
-    /// Returns the name that JSON uses.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            DnsStatus::Ok => "ok",
-            DnsStatus::Warning => "warning",
-            DnsStatus::Unknown => "unknown",
-            DnsStatus::Missing => "missing",
-            DnsStatus::Wrong => "wrong",
-        }
-    }
 }

@@ -1,45 +1,16 @@
 //! The spam filter: policies, explanations, and the results in message traces.
 
+use crate::{Advice, Class, PolicySource, SpamMode};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::{IntoParams, ToSchema};
-
-/// The disposition of a message that is classified as spam.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum SpamAction {
-    /// Deliver it to the Junk mailbox.
-    Junk,
-    /// Hold it in the quarantine, from which it can be released.
-    Quarantine,
-    /// Deliver it with a tag in the subject.
-    Tag,
-    /// Discard it. Only an account's own policy may choose this.
-    Delete,
-}
-
-impl SpamAction {
-    /// All actions.
-    pub const ALL: [SpamAction; 4] =
-        [SpamAction::Junk, SpamAction::Quarantine, SpamAction::Tag, SpamAction::Delete];
-
-    /// The name of the action in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            SpamAction::Junk => "junk",
-            SpamAction::Quarantine => "quarantine",
-            SpamAction::Tag => "tag",
-            SpamAction::Delete => "delete",
-        }
-    }
-}
 
 /// The filter policy of the cluster, a domain or an account. A setting of `null` is inherited from
 /// the enclosing scope.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct FilterPolicy {
     /// The disposition of spam.
-    pub mode: Option<SpamAction>,
+    pub mode: Option<SpamMode>,
     /// The score at which a message is spam.
     pub threshold: Option<f64>,
     /// The sensitivity of the Bayes classifier, from 1 (strict) to 7 (lenient).
@@ -70,32 +41,6 @@ pub struct FilterPolicy {
     pub inherited_entries: Vec<InheritedEntry>,
     /// All stages, in the order in which they apply.
     pub checks: Vec<FilterCheck>,
-}
-
-/// Where the value of a filter setting comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum PolicySource {
-    /// The program's default, or the settings file.
-    Default,
-    /// The cluster's policy.
-    Cluster,
-    /// The domain's policy.
-    Domain,
-    /// The account's policy.
-    Account,
-}
-
-impl PolicySource {
-    /// The name of the source in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            PolicySource::Default => "default",
-            PolicySource::Cluster => "cluster",
-            PolicySource::Domain => "domain",
-            PolicySource::Account => "account",
-        }
-    }
 }
 
 /// The source of each setting of an [`EffectivePolicy`].
@@ -157,7 +102,7 @@ pub struct FilterCheck {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct EffectivePolicy {
     /// The disposition of spam.
-    pub mode: SpamAction,
+    pub mode: SpamMode,
     /// The score at which a message is spam.
     pub threshold: f64,
     /// The sensitivity of the Bayes classifier, from 1 (strict) to 7 (lenient).
@@ -185,7 +130,7 @@ pub struct EffectivePolicy {
 pub struct FilterPolicyUpdate {
     /// The disposition of spam.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
-    pub mode: Option<Option<SpamAction>>,
+    pub mode: Option<Option<SpamMode>>,
     /// The score at which a message is spam. It is rounded to one decimal.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub threshold: Option<Option<f64>>,
@@ -218,29 +163,6 @@ pub struct FilterPolicyUpdate {
     /// Whether the senders on the allowlists of the enclosing scopes are ignored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ignore_inherited_allowlists: Option<bool>,
-}
-
-/// The classification of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Class {
-    /// Ham.
-    Ham,
-    /// Spam.
-    Spam,
-    /// Malware.
-    Virus,
-}
-
-impl Class {
-    /// The name of the class in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Class::Ham => "ham",
-            Class::Spam => "spam",
-            Class::Virus => "virus",
-        }
-    }
 }
 
 /// The influence of one stage on the verdict.
@@ -293,15 +215,6 @@ pub struct Explanation {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub note: Option<String>,
-}
-
-/// What can be done about a message that was classified as spam or as a virus.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Advice {
-    /// The advice for the owner of the mailbox.
-    pub owner: String,
-    /// The advice for an administrator. It names the stage or the policy concerned.
-    pub administrator: String,
 }
 
 /// The result of one stage in an [`Explanation`].

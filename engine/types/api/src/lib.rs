@@ -44,7 +44,6 @@ mod mailbox;
 mod message_log;
 mod migration;
 mod own_account;
-mod plan;
 mod quarantine;
 mod queue;
 mod report;
@@ -68,20 +67,19 @@ mod tests;
 
 pub use access::{
     Access, Delegate, DomainAccess, DomainAdministrator, NewDelegate, PermissionChoices, PermissionSettings,
-    Permissions, PermissionsUpdate, Right,
+    PermissionsUpdate,
 };
 pub use account::{
-    Account, AccountAddress, AccountDetails, AccountUpdate, AddressUpdate, CreatedAccount, CreatedOperator,
-    Credentials, MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota, Role, Services,
-    ServicesUpdate,
+    AccountDetails, AccountUpdate, AddressUpdate, CreatedAccount, CreatedOperator, Credentials,
+    MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota,
 };
 pub use account_import::{AccountImport, AccountImportResult, AccountImportRow};
 pub use acl::{MailboxGrant, MailboxGrantQuery, NewMailboxGrant};
 pub use activity::{
     ClusterActivity, ClusterActivityQuery, LoadSample, NodeActivity, QueueGroup, QueueSummary,
 };
-pub use alias::{Alias, AliasOptions, AliasUpdate, NewAlias};
-pub use audit::{AuditEntry, AuditField, AuditQuery};
+pub use alias::{AliasUpdate, NewAlias};
+pub use audit::{AuditEntry, AuditQuery};
 pub use backup::{
     Backup, BackupBrowse, BackupFolder, BackupJob, BackupJobKind, BackupJobState, BackupList, BackupLocation,
     BackupProblem, BackupPrune, BackupRestore, BackupResult, BackupState, BackupVerify,
@@ -89,27 +87,23 @@ pub use backup::{
 pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
 pub use cluster::{
     AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, GroupComparison,
-    JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeState, NodeUpdate, PlannedMigration,
-    RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
+    JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeUpdate, PlannedMigration, RebalancePlan,
+    RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
 };
 pub use credential::{
-    AppPassword, AppProtocol, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, NewAppPassword,
-    NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink,
-    PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate,
-    RecoveryCodes, SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUsePurpose, SingleUseToken,
+    AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, NewAppPassword, NewSecondFactor,
+    NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink, PasswordConfirmation,
+    PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate, RecoveryCodes,
+    SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUseToken,
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
-pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DnsStatus, DomainDns};
-pub use domain::{
-    CatchAll, CreatedDomain, DefaultAddress, Domain, DomainDetails, DomainUpdate, NewAdministrator,
-    NewDomain, PlanUsage,
-};
+pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};
+pub use domain::{CatchAll, CreatedDomain, DomainUpdate, NewAdministrator, NewDomain};
 pub use error::{ErrorBody, ErrorValue};
 pub use estafette_model::*;
 pub use filter::{
-    Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterCheck, FilterPolicy,
-    FilterPolicyUpdate, InheritedEntry, PolicySource, PolicySources, SpamAction, StageResult, StageScore,
-    Verdict, WhatIf,
+    Effect, EffectivePolicy, ExplainQuery, Explanation, FilterCheck, FilterPolicy, FilterPolicyUpdate,
+    InheritedEntry, PolicySources, StageResult, StageScore, Verdict, WhatIf,
 };
 pub use history::{
     HistoryErased, HistoryErasure, HistoryRestore, HistoryRestored, MailHistory, MomentQuery, PastMailbox,
@@ -117,51 +111,40 @@ pub use history::{
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
 pub use list::{ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
-pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
+pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};
 pub use message_log::{
-    DeliveryStatus, MailDirection, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery,
-    StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
+    Statistics, StatisticsQuery, StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
 };
 pub use migration::{
-    AccountMove, DomainRename, ExportFormat, ExportQuery, ImapImport, ImapImportFolder, ImapImportQuery,
-    ImapImportStart, ImapImportState, ImapImportUpdate, ImapSecurity, ImportCheck, ImportedPassword,
-    MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep, NewImapImports, PasswordImport,
-    PasswordImportOutcome, parse_logins,
+    AccountMove, DomainRename, ExportQuery, ImapImport, ImapImportQuery, ImapImportStart, ImapImportUpdate,
+    ImportCheck, ImportedPassword, MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep,
+    NewImapImports, PasswordImport, PasswordImportOutcome, parse_logins,
 };
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
-    DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, EmptyTarget, LargestMessages,
+    DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, LargestMessages,
     MessageSummary, NewDisposableAlias, Preferences, PreferencesUpdate,
 };
-pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use quarantine::{
     ListedSender, QuarantineCount, QuarantineCountQuery, QuarantinePreview, QuarantineQuery,
-    QuarantineReason, QuarantinedMessage, ReleaseForm, ReleaseQuery,
+    QuarantinedMessage, ReleaseForm, ReleaseQuery,
 };
-pub use queue::{
-    CancelQuery, QueueAction, QueueActionKind, QueueActionResult, QueueEntry, QueueHold, QueuePage,
-    QueueQuery, QueueRecipient, QueueTranscript,
-};
+pub use queue::{CancelQuery, QueueAction, QueueActionKind, QueueActionResult, QueuePage, QueueQuery};
 pub use report::{
     DmarcAuthResult, DmarcPolicy, DmarcReason, DmarcRecord, DmarcSource, Report, ReportDetails, ReportInfo,
-    ReportKind, ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
+    ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
 };
-pub use routing::{
-    AddressTest, AddressTestQuery, AddressVerdict, DomainWarnings, RouteMatch, RouteOutcome, RouteReason,
-    RouteStep,
-};
+pub use routing::{AddressTest, AddressTestQuery, DomainWarnings, RouteStep};
 pub use rules::{
     Rule, RuleActions, RuleComparison, RuleCondition, RuleField, RuleRun, RuleRunResult, Rules,
     RulesScriptUpdate, RulesUpdate,
 };
-pub use search::{
-    AccountListState, AccountQuery, DomainOverview, DomainQuery, DomainUsage, SearchQuery, SearchResults,
-};
+pub use search::{AccountQuery, DomainOverview, DomainQuery, DomainUsage, SearchQuery, SearchResults};
 pub use search_index::{SearchIndex, SearchIndexQuery, SearchIndexRebuild};
 pub use send_as::SendAsGrant;
 pub use sending::{
     DomainSending, DomainSendingUpdate, LimitValue, NamedLimit, NewHold, Sender, SenderQuery,
-    SenderQueueChange, SenderUpdate, SendingHold, SendingLimit, SentCounts,
+    SenderQueueChange, SenderUpdate, SendingLimit,
 };
 pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
@@ -170,20 +153,15 @@ pub use session::{
 pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
 pub use sign_in::{
     AccountChoice, ApiToken, ApiTokenQuery, CreatedApiToken, LinkedAccount, LinkedAccounts, NewApiToken,
-    NewLink, NewSharedSignIn, SecondFactorAnswer, SessionAccount, SignInEntry, SignInProtocol, SignInRequest,
-    SignInResult, SignInSettings, SignInState, SignInStatus, TokenArea,
+    NewLink, NewSharedSignIn, SecondFactorAnswer, SessionAccount, SignInEntry, SignInRequest, SignInSettings,
+    SignInState, SignInStatus,
 };
-pub use signing::{
-    DkimAlgorithm, DkimImport, DkimKey, DkimRotation, DkimState, NewSrsSecrets, Srs, SrsUpdate,
-};
+pub use signing::{DkimImport, DkimKey, DkimRotation, NewSrsSecrets, Srs, SrsUpdate};
 pub use status::{
     ClassifierStatus, DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad,
-    StoreCompaction, StoreHealth, TrainingProgress,
+    StoreCompaction, TrainingProgress,
 };
-pub use ticket::{
-    NewTicket, NewTicketComment, SupportSettings, TICKET_CATEGORIES, Ticket, TicketAction, TicketComment,
-    TicketState, TicketSummary,
-};
+pub use ticket::{NewTicket, NewTicketComment, TICKET_CATEGORIES, Ticket, TicketComment, TicketSummary};
 pub use user_rules::{
     ActiveSieveScript, Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript, SieveScriptInfo,
 };

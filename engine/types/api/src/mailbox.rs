@@ -1,32 +1,8 @@
 //! The mailboxes of an account: `/accounts/{account}/mailboxes`.
 
+use crate::MailboxInfo;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// A mailbox with its counters.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Mailbox {
-    /// The name in UTF-8, with `/` as the hierarchy separator.
-    pub name: String,
-    /// The special-use attribute, such as `\Sent` (RFC 6154 §2).
-    pub special_use: Option<String>,
-    /// Whether the name is subscribed.
-    pub subscribed: bool,
-    /// False for a name that cannot hold messages, whose counters are 0 or `null`.
-    pub selectable: bool,
-    /// The number of messages.
-    pub messages: u64,
-    /// The number of messages without `\Seen`.
-    pub unseen: u64,
-    /// The total size of the messages.
-    pub bytes: u64,
-    /// `UIDVALIDITY` (RFC 9051 §2.3.1.1).
-    pub uid_validity: Option<u32>,
-    /// `UIDNEXT` (RFC 9051 §2.3.1.1).
-    pub uid_next: Option<u32>,
-    /// `HIGHESTMODSEQ` (RFC 7162 §3.1.2.1).
-    pub highest_modseq: Option<u64>,
-}
 
 /// All mailboxes of an account, and its storage use.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -34,7 +10,7 @@ pub struct MailboxList {
     /// The login name of the account.
     pub username: String,
     /// The mailboxes.
-    pub items: Vec<Mailbox>,
+    pub items: Vec<MailboxInfo>,
     /// Always false, because the list is not paged.
     pub more: bool,
     /// The total size of the account's messages.

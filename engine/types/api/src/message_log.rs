@@ -1,6 +1,6 @@
 //! The message log, at `/traces`, and the daily counters, at `/statistics`.
 
-use crate::{StageResult, Verdict, WhatIf};
+use crate::{DeliveryStatus, Grouping, MailDirection, MessageOrigin, StageResult, Verdict, WhatIf};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -40,16 +40,6 @@ pub struct TraceQuery {
     pub limit: Option<usize>,
     /// Stages, separated by commas. Adds the verdicts that would result without them.
     pub without: String,
-}
-
-/// The direction of a message, as its account or domain sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum MailDirection {
-    /// It was addressed to the account or the domain.
-    In,
-    /// The account, or an account of the domain, sent it.
-    Out,
 }
 
 /// One page of traces. Each request examines a bounded number of messages, so a page can be empty
@@ -102,20 +92,6 @@ pub struct Trace {
     pub what_if: Option<Vec<WhatIf>>,
 }
 
-/// How a message came to this server.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum MessageOrigin {
-    /// Another server sent it.
-    Smtp,
-    /// A user submitted it.
-    Submission,
-    /// An MTA in front of this server delivered it.
-    Lmtp,
-    /// This server wrote it: a DSN, an auto-reply or a report.
-    Generated,
-}
-
 /// The outcome of a message for one envelope recipient.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct TraceRecipient {
@@ -162,42 +138,6 @@ pub struct TraceEvent {
     pub dsn: Option<String>,
 }
 
-/// The state of a message for one recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum DeliveryStatus {
-    /// It is in a mailbox.
-    Delivered,
-    /// It was delivered to Junk, or later moved to Junk or the quarantine.
-    Junk,
-    /// It is in the quarantine.
-    Quarantined,
-    /// It was released from the quarantine.
-    Released,
-    /// A Sieve script or the account's spam policy discarded it.
-    Discarded,
-    /// It was only passed on to other addresses.
-    Forwarded,
-    /// It waits in the queue.
-    Queued,
-    /// It is on hold in the queue.
-    Held,
-    /// This server or the remote one gave a temporary failure.
-    Deferred,
-    /// A remote server accepted it.
-    Sent,
-    /// Its delivery failed permanently.
-    Bounced,
-    /// It was removed from the queue without a DSN.
-    Cancelled,
-    /// This server rejected it permanently.
-    Rejected,
-    /// This server deferred it by greylisting.
-    Greylisted,
-    /// The sender got a DSN. Only an event has this status, never a recipient.
-    Notified,
-}
-
 /// Selects daily counters. Without `account` and `domain`, all that the caller may see are summed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
@@ -215,7 +155,7 @@ pub struct StatisticsQuery {
     pub before_ms: Option<u64>,
     /// What the counters are summed by. For `address`, an operator must name a domain or an account.
     #[param(inline)]
-    pub by: StatisticsGrouping,
+    pub by: Grouping,
     /// Adds the storage in use, and the rows that have storage but no traffic.
     pub storage: bool,
     /// Part of the name of a row.
@@ -230,19 +170,6 @@ pub struct StatisticsQuery {
     pub after: Option<String>,
     /// The maximum number of rows. The default and the upper bound are 1,000.
     pub limit: Option<usize>,
-}
-
-/// What counters are summed by.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum StatisticsGrouping {
-    /// One row for each day.
-    #[default]
-    Day,
-    /// One row for each address.
-    Address,
-    /// One row for each domain.
-    Domain,
 }
 
 /// Sums of daily counters.

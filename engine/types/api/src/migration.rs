@@ -1,7 +1,7 @@
 //! Migration from and to other servers, and between domains.
 
-use crate::ErrorBody;
 use crate::account_import::ROWS_MAX;
+use crate::{ErrorBody, ExportFormat, FolderProgress, ImapImportState, ImapSecurity};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -133,19 +133,6 @@ pub struct ImportCheck {
     pub script: Option<String>,
 }
 
-/// How the connection to the old server is protected.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum ImapSecurity {
-    /// Implicit TLS, by default on port 993.
-    #[default]
-    Tls,
-    /// `STARTTLS`, by default on port 143.
-    Starttls,
-    /// No encryption, by default on port 143. Only for operators.
-    None,
-}
-
 /// The body of `POST /imap-imports`. It has either `account` or `csv`.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -183,20 +170,6 @@ pub struct ImapImportStart {
     pub messages: Option<u64>,
 }
 
-/// The state of an IMAP import.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum ImapImportState {
-    /// The job is copying mail, or waits for its turn.
-    Running,
-    /// The job waits to be resumed.
-    Paused,
-    /// Everything was copied.
-    Done,
-    /// The pass has ended with errors.
-    Failed,
-}
-
 /// The job that copies an account's mail from another IMAP server, or its result.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ImapImport {
@@ -229,22 +202,7 @@ pub struct ImapImport {
     /// An error that concerns the whole account.
     pub error: Option<String>,
     /// The folders, at most 500. A list of jobs has only those with an error.
-    pub folders: Vec<ImapImportFolder>,
-}
-
-/// The progress in one folder.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct ImapImportFolder {
-    /// The name of the mailbox.
-    pub name: String,
-    /// The number of messages on the old server.
-    pub total: u64,
-    /// The number of them that this or an earlier pass has copied.
-    pub done: u64,
-    /// Whether the mailbox has the old server's UIDVALIDITY and UIDs.
-    pub keeps_uids: bool,
-    /// The first error.
-    pub error: Option<String>,
+    pub folders: Vec<FolderProgress>,
 }
 
 /// The options of `GET /imap-imports`.
@@ -262,19 +220,6 @@ pub struct ImapImportQuery {
 pub struct ImapImportUpdate {
     /// True pauses the job, and false resumes it.
     pub paused: bool,
-}
-
-/// The format of the mail in an export.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum ExportFormat {
-    /// Maildir++, with Dovecot's files for UIDs, keywords and subscriptions.
-    #[default]
-    Maildir,
-    /// One mboxrd file for each folder.
-    Mbox,
-    /// One file for each message.
-    Eml,
 }
 
 /// The options of `GET /accounts/{account}/messages/export`.

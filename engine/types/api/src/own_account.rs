@@ -1,7 +1,7 @@
 //! What an owner manages in an account: preferences, delivery, disposable aliases, storage and the
 //! settings for mail clients.
 
-use crate::{Language, Theme};
+use crate::{EmptyTarget, Language, Theme};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -119,18 +119,6 @@ pub struct LargestMessages {
     pub items: Vec<MessageSummary>,
     /// False if the account has too many messages to examine all of them.
     pub complete: bool,
-}
-
-/// The mail that `POST /accounts/{account}/storage/empty` deletes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum EmptyTarget {
-    /// The messages in Trash.
-    Trash,
-    /// The messages in Junk.
-    Junk,
-    /// All messages, including the quarantine. The service `mailbox` must be disabled.
-    All,
 }
 
 /// The body of `POST /accounts/{account}/storage/empty`.

@@ -1,5 +1,6 @@
 //! The quarantine. All texts come from untrusted mail: show them as plain text only.
 
+use crate::QuarantineReason;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -36,32 +37,6 @@ pub struct QuarantineCountQuery {
     pub after: Option<String>,
     /// The maximum number of accounts.
     pub limit: Option<usize>,
-}
-
-/// Why a message is in the quarantine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum QuarantineReason {
-    /// The filter's checks classified it as spam.
-    Spam,
-    /// It contains a virus or a denylisted attachment.
-    Virus,
-    /// Its sender is on a denylist.
-    Denylist,
-    /// It was delivered, and moved when later copies showed it to be spam.
-    Clawback,
-}
-
-impl QuarantineReason {
-    /// The name of the reason in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            QuarantineReason::Spam => "spam",
-            QuarantineReason::Virus => "virus",
-            QuarantineReason::Denylist => "denylist",
-            QuarantineReason::Clawback => "clawback",
-        }
-    }
 }
 
 /// A message in an account's quarantine.

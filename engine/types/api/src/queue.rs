@@ -1,5 +1,6 @@
 //! The delivery queue: `/queue`.
 
+use crate::EntryInfo;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -46,84 +47,13 @@ pub struct CancelQuery {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct QueuePage {
     /// The entries of this page.
-    pub items: Vec<QueueEntry>,
+    pub items: Vec<EntryInfo>,
     /// Whether further pages follow.
     pub more: bool,
     /// The value of `after` for the next page; `null` if there is none.
     pub next: Option<String>,
     /// The shards that are unreachable, and whose entries are therefore missing.
     pub missing_shards: Vec<u32>,
-}
-
-/// A queued message.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct QueueEntry {
-    /// The shard number, a hyphen and 32 hexadecimal digits.
-    pub id: String,
-    /// The ID of the message in the 250 reply and in the log. A message can have several entries.
-    pub queue_id: String,
-    /// The envelope sender, which is empty for a DSN.
-    pub sender: String,
-    /// The `id` of the account that submitted the message.
-    pub submitter: Option<u64>,
-    /// The username of that account, unless it was deleted.
-    pub username: Option<String>,
-    /// The size of the message in bytes.
-    pub size: u64,
-    /// The time of arrival, in milliseconds since the Unix epoch.
-    pub created_ms: u64,
-    /// The number of delivery attempts so far.
-    pub attempts: u32,
-    /// The time of the next attempt, in milliseconds since the Unix epoch; 0 means now.
-    pub next_ms: u64,
-    /// The envelope recipients.
-    pub recipients: Vec<QueueRecipient>,
-    /// Set while the entry is held.
-    pub hold: Option<QueueHold>,
-    /// The last unsuccessful attempt for each recipient domain. Lists leave this empty.
-    pub transcripts: Vec<QueueTranscript>,
-}
-
-/// The hold on a queue entry, which is neither sent nor expired.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct QueueHold {
-    /// The start of the hold, in milliseconds since the Unix epoch.
-    pub since_ms: u64,
-    /// The operator's reason, or `account hold`.
-    pub reason: String,
-}
-
-/// The record of a delivery attempt.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct QueueTranscript {
-    /// The recipient domain.
-    pub destination: String,
-    /// The end of the attempt, in milliseconds since the Unix epoch.
-    pub time_ms: u64,
-    /// The look-ups, commands and replies, one in each line.
-    pub text: String,
-}
-
-/// The delivery state of one recipient.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct QueueRecipient {
-    /// The envelope address.
-    pub address: String,
-    /// The `id` of the account, if the recipient is local.
-    pub account: Option<u64>,
-    /// `waiting`, `delivered`, `relayed`, `failed` or `expired`.
-    pub state: String,
-    /// The SMTP reply to the last attempt.
-    pub last_reply: Option<String>,
-    /// The time of the last attempt, in milliseconds since the Unix epoch.
-    pub last_attempt_ms: Option<u64>,
-    /// The cause of a failure or a deferral: `recipient`, `quota`, `size`, `policy`, `reputation`,
-    /// `authentication`, `tls`, `connection` or `other`.
-    pub class: Option<String>,
-    /// The time of the next attempt for a waiting recipient; 0 means now.
-    pub next_ms: Option<u64>,
-    /// The `host:port` to which an operator has rerouted the recipient.
-    pub route: Option<String>,
 }
 
 /// What to do with queue entries.

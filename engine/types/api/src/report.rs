@@ -3,31 +3,9 @@
 //! The texts in a report were written by a stranger. Keywords are in lower case, but may be empty or
 //! unknown. The server also stores reports in this form, so a new field needs a default.
 
-use estafette_record::{Decode, Encode};
+use crate::ReportKind;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
-
-/// The kind of a report.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, ToSchema, Encode, Decode)]
-#[serde(rename_all = "lowercase")]
-#[cbor(index_only)]
-pub enum ReportKind {
-    /// A DMARC aggregate report.
-    #[n(0)] Dmarc,
-    /// A TLS report.
-    #[n(1)] Tls,
-}
-
-impl ReportKind {
-    /// Returns `dmarc` or `tls`.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            ReportKind::Dmarc => "dmarc",
-            ReportKind::Tls => "tls",
-        }
-    }
-}
 
 /// Selects received reports.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]

@@ -1,6 +1,6 @@
 //! What happens to a domain's mail: the test of an address, and the domain's warnings.
 
-use crate::{DnsPurpose, DnsStatus};
+use crate::{AddressVerdict, DnsPurpose, DnsStatus, RouteMatch, RouteOutcome, RouteReason};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -25,28 +25,6 @@ pub struct AddressTest {
     pub truncated: bool,
 }
 
-/// The server's answer to a sender.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum AddressVerdict {
-    /// The mail is accepted.
-    Accepted,
-    /// The user is unknown (550 5.1.1).
-    Unknown,
-    /// The address is disabled (550 5.2.1).
-    Disabled,
-    /// The domain is suspended (450 4.2.1).
-    Suspended,
-    /// The plan's storage is used up (452 4.2.2).
-    StorageFull,
-    /// An alias rejects the mail (550 5.7.1).
-    Rejected,
-    /// The address expands only to itself (550 5.4.6).
-    Loop,
-    /// The address expands to too many recipients or levels (550 5.4.6).
-    TooMany,
-}
-
 /// One vertex in the tree of an expansion.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct RouteStep {
@@ -64,64 +42,6 @@ pub struct RouteStep {
     pub outcome: RouteOutcome,
     /// The username, if this step is an account.
     pub account: Option<String>,
-}
-
-/// Why one step leads to the next.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum RouteReason {
-    /// It is the address that was tested.
-    Tested,
-    /// It is a destination of an alias.
-    Alias,
-    /// The alias also delivers to the account of the same address.
-    SameName,
-    /// The alias delivers to everyone in the domain.
-    Everyone,
-    /// It is a member of a group.
-    Group,
-    /// An account forwards to it.
-    Forward,
-    /// It gets a Bcc.
-    Bcc,
-}
-
-/// How an address matches an alias or account that has another one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum RouteMatch {
-    /// It is a further address of the account, or it uses a domain alias.
-    OtherAddress,
-    /// It is a subaddress (RFC 5233).
-    Subaddress,
-    /// Nobody has it, so the catch-all applies.
-    CatchAll,
-}
-
-/// What becomes of mail at one step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum RouteOutcome {
-    /// It is stored in the account's mailbox.
-    Mailbox,
-    /// It is sent to another server.
-    Outside,
-    /// It only goes on to the steps below.
-    Passed,
-    /// Nobody has the address.
-    Unknown,
-    /// The address is disabled, or the account neither stores nor forwards.
-    Disabled,
-    /// The domain is suspended.
-    Suspended,
-    /// The alias rejects mail.
-    Rejected,
-    /// The mail has already passed here, so this branch is skipped.
-    Loop,
-    /// Another branch leads here too. The mail arrives once.
-    Duplicate,
-    /// It reaches a domain or an account that the caller may not look into.
-    Hidden,
 }
 
 /// What needs attention in a domain.

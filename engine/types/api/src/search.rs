@@ -1,22 +1,8 @@
 //! The lists of accounts and domains, and the search over both and aliases: `/search`.
 
-use crate::{Account, Alias, Domain, Order, Page, PlanUsage};
+use crate::{AccountInfo, AccountState, AliasInfo, DomainInfo, Order, Page, PlanUsage};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
-
-/// A state of accounts. `nearly-full` means that the mailbox holds at least 90% of its quota.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum AccountListState {
-    /// Logins are allowed.
-    Enabled,
-    /// Logins are rejected.
-    Disabled,
-    /// The account is locked.
-    Locked,
-    /// The mailbox is nearly full.
-    NearlyFull,
-}
 
 /// Selects a page of accounts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
@@ -27,7 +13,7 @@ pub struct AccountQuery {
     pub domain: Option<String>,
     /// Restricts the list to accounts in this state.
     #[param(inline)]
-    pub state: Option<AccountListState>,
+    pub state: Option<AccountState>,
     /// A text that the username, the name or a local part must contain, ignoring case and accents.
     /// With `@`, it is the end of a local part and the beginning of a domain.
     pub search: String,
@@ -79,7 +65,7 @@ pub struct DomainUsage {
 pub struct DomainOverview {
     /// The domain.
     #[serde(flatten)]
-    pub domain: Domain,
+    pub domain: DomainInfo,
     /// The storage that its mail occupies.
     #[serde(flatten)]
     pub usage: DomainUsage,
@@ -110,9 +96,9 @@ pub struct SearchQuery {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SearchResults {
     /// The domains, sorted by `name`.
-    pub domains: Page<Domain>,
+    pub domains: Page<DomainInfo>,
     /// The accounts, sorted by `address`.
-    pub accounts: Page<Account>,
+    pub accounts: Page<AccountInfo>,
     /// The aliases, sorted by `address`.
-    pub aliases: Page<Alias>,
+    pub aliases: Page<AliasInfo>,
 }

@@ -1,6 +1,7 @@
 //! Sending settings, limits and holds: `/domains/{domain}/sending` and `/senders`.
 
 use crate::nullable;
+use crate::{SendingHold, SentCounts};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
@@ -98,32 +99,6 @@ pub struct Sender {
     pub limits: Vec<SendingLimit>,
     /// Whether mail is counted and the limits are enforced, by the setting `limits.enabled`.
     pub enforced: bool,
-}
-
-/// Counts of an account's mail to other servers.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct SentCounts {
-    /// Messages with at least one remote recipient.
-    pub messages: u32,
-    /// Their remote recipients.
-    pub recipients: u32,
-    /// The recipients that the account had not written to before.
-    pub new_recipients: u32,
-    /// The recipients that were refused permanently.
-    pub bounces: u32,
-    /// The first-time recipients of messages whose content scored as spam.
-    pub spam_recipients: u32,
-}
-
-/// A hold on the outgoing mail of an account.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct SendingHold {
-    /// The start of the hold, in milliseconds since the Unix epoch.
-    pub since_ms: u64,
-    /// Who placed it: a username, `console`, or `system` for hijack detection.
-    pub by: String,
-    /// The reason, with the figures that led to it.
-    pub reason: String,
 }
 
 /// Selects the senders to list.

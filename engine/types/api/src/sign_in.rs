@@ -2,6 +2,7 @@
 //!
 //! Types that hold a secret do not implement `Debug`.
 
+use crate::{SignInProtocol, SignInResult, TokenArea};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -95,47 +96,6 @@ pub struct SignInSettings {
     pub single_session: bool,
 }
 
-/// The way by which a client signed in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum SignInProtocol {
-    /// The sign-in page.
-    Web,
-    /// The HTTP API, with a password.
-    Http,
-    /// The HTTP API, with a token.
-    Token,
-    /// IMAP.
-    Imap,
-    /// POP3.
-    Pop3,
-    /// SMTP submission.
-    Smtp,
-    /// ManageSieve.
-    #[serde(rename = "managesieve")]
-    ManageSieve,
-    /// JMAP, with a password.
-    Jmap,
-    /// CardDAV and CalDAV, with a password.
-    Dav,
-}
-
-/// The result of an attempt to sign in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum SignInResult {
-    /// The client was signed in.
-    Success,
-    /// The password was wrong.
-    WrongPassword,
-    /// The code of the second factor was wrong.
-    WrongCode,
-    /// The password was right, but the account may not sign in.
-    Refused,
-    /// A limit of failed logins was reached.
-    Blocked,
-}
-
 /// The equal attempts to sign in of up to one day.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SignInEntry {
@@ -151,37 +111,6 @@ pub struct SignInEntry {
     pub last_ms: u64,
     /// The number of attempts.
     pub count: u32,
-}
-
-/// A part of the API to which a token can be restricted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum TokenArea {
-    /// Accounts with their settings and sessions.
-    Accounts,
-    /// Aliases and catch-alls.
-    Aliases,
-    /// Domains, plans, DNS records and DKIM keys.
-    Domains,
-    /// The spam filter and the quarantine.
-    Filter,
-    /// The message log, statistics, reports and the audit log.
-    Logs,
-    /// Mailboxes and their messages.
-    Mail,
-    /// The queue and the sending limits.
-    Queue,
-    /// Nodes, certificates and status.
-    Cluster,
-    /// Support tickets.
-    Tickets,
-    /// `/metrics`.
-    Metrics,
-    /// JMAP, which reads and sends the mail of the token's own account. A token has this area only if
-    /// it lists it.
-    Jmap,
-    /// CardDAV and CalDAV of the token's own account. A token has this area only if it lists it.
-    Dav,
 }
 
 /// A request for an API token.

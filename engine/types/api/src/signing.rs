@@ -1,54 +1,8 @@
 //! DKIM keys and the Sender Rewriting Scheme. No response contains a private key or a secret.
 
+use crate::{DkimAlgorithm, DkimState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// The type of a DKIM key.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum DkimAlgorithm {
-    /// RSA, which all receivers support.
-    #[default]
-    Rsa,
-    /// Ed25519, which signs in addition to RSA.
-    Ed25519,
-}
-
-impl DkimAlgorithm {
-    /// The name in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            DkimAlgorithm::Rsa => "rsa",
-            DkimAlgorithm::Ed25519 => "ed25519",
-        }
-    }
-}
-
-/// The stage in the life of a DKIM key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum DkimState {
-    /// The key becomes active when its record appears in the DNS.
-    Pending,
-    /// The key signs mail.
-    Active,
-    /// The key was replaced. Mail in transit may still need its record.
-    Retired,
-    /// The key was replaced long enough ago that its record can be deleted.
-    Removable,
-}
-
-impl DkimState {
-    /// The name in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            DkimState::Pending => "pending",
-            DkimState::Active => "active",
-            DkimState::Retired => "retired",
-            DkimState::Removable => "removable",
-        }
-    }
-}
 
 /// A key, as listed by `/domains/{domain}/dkim`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -1,5 +1,6 @@
 //! The state of one node: `/status`, `/limits` and `/health`.
 
+use crate::StoreHealth;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -81,29 +82,6 @@ pub struct TrainingProgress {
     pub count: u32,
     /// The count that is required.
     pub required: u32,
-}
-
-/// The state of a node's store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum StoreHealth {
-    /// The store accepts writes.
-    Good,
-    /// The disk is full. Reads still work.
-    Full,
-    /// A write failed or the database is damaged.
-    Failed,
-}
-
-impl StoreHealth {
-    /// The name of the state in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            StoreHealth::Good => "good",
-            StoreHealth::Full => "full",
-            StoreHealth::Failed => "failed",
-        }
-    }
 }
 
 /// A Raft group, as seen by the responding node.

@@ -1,33 +1,11 @@
 //! Support tickets: `/tickets` and `/support`.
 
+use crate::{TicketAction, TicketState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// The categories of tickets.
 pub const TICKET_CATEGORIES: [&str; 6] = ["receiving", "sending", "spam", "sign-in", "storage", "other"];
-
-/// Who has to act on a ticket.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum TicketState {
-    /// The ticket waits for an answer.
-    Open,
-    /// The last comment is an answer.
-    Answered,
-    /// The ticket is closed.
-    Closed,
-}
-
-impl TicketState {
-    /// The name of the state in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            TicketState::Open => "open",
-            TicketState::Answered => "answered",
-            TicketState::Closed => "closed",
-        }
-    }
-}
 
 /// A ticket without its comments.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -60,18 +38,6 @@ pub struct Ticket {
     pub comments: Vec<TicketComment>,
     /// Whether the caller may pass it to the provider now.
     pub may_escalate: bool,
-}
-
-/// A change of a ticket's state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum TicketAction {
-    /// Closes the ticket.
-    Close,
-    /// Opens a closed ticket again.
-    Reopen,
-    /// Passes the ticket to the provider.
-    Escalate,
 }
 
 /// A text, a change of state, or both.
@@ -109,14 +75,4 @@ pub struct NewTicketComment {
     pub text: String,
     /// The change of state.
     pub action: Option<TicketAction>,
-}
-
-/// How the provider offers support.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct SupportSettings {
-    /// The HTTPS URL of a help desk. If it is set, no new tickets can be opened.
-    pub url: Option<String>,
-    /// The address that is told about tickets for the provider. Only operators see it.
-    pub address: Option<String>,
 }

@@ -13,11 +13,35 @@
 
 #![forbid(unsafe_code)]
 
+mod account;
+mod cluster;
+mod domain;
+mod filter;
+mod import;
 mod job;
+mod log;
+mod login;
+mod permissions;
 mod preferences;
+mod queue;
+mod routing;
+mod sending;
+mod ticket;
 
+pub use account::*;
+pub use cluster::*;
+pub use domain::*;
+pub use filter::*;
+pub use import::*;
 pub use job::*;
+pub use log::*;
+pub use login::*;
+pub use permissions::*;
 pub use preferences::*;
+pub use queue::*;
+pub use routing::*;
+pub use sending::*;
+pub use ticket::*;
 
 use serde::{Deserialize, Deserializer};
 
@@ -47,6 +71,12 @@ macro_rules! named_enum {
         $(#$attribute)*
         pub enum $type {
             $($(#$inner)* #[n($number)] #[serde(rename = $name)] #[value(name = $name)] $variant = $number,)+
+        }
+
+        impl std::fmt::Display for $type {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.pad(self.as_str())
+            }
         }
 
         impl $type {

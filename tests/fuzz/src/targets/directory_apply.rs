@@ -55,13 +55,7 @@ fn initial_state() -> Vec<Change> {
         role: Role::Owner,
         shard: ShardId(1),
     };
-    let fields = PlanFields {
-        name: "big".into(),
-        storage_bytes: None,
-        mailboxes: None,
-        subdomains: None,
-        aliases: None,
-    };
+    let fields = PlanFields { name: "big".into(), ..PlanFields::default() };
     let domain = NewDomain {
         name: Domain::parse("x.test").expect("a domain"),
         prefix: None,

@@ -14,8 +14,8 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::account_import::{self, CREATED_MAX, CsvError, ROWS_MAX, Row};
 use estafette_directory::{
-    Change, Command, Directory, HostedDomain, LimitKind, NewAccount, QuotaChoice, Refusal, Right, Role,
-    UsageInfo,
+    Change, Command, Directory, HostedDomain, LimitKind, NewAccount, PlanUsage, QuotaChoice, Refusal, Right,
+    Role,
 };
 use estafette_types::{Address, Size};
 use std::collections::HashMap;
@@ -122,7 +122,7 @@ impl Judge<'_> {
     /// Counts a row against the plan, on top of the rows before it.
     fn reserve(&mut self, directory: &Directory, quota: QuotaChoice) -> Result<(), Refusal> {
         let summary = directory.domain_summary(self.domain.id).ok_or(Refusal::UnknownDomain)?;
-        let check = |limit, usage: UsageInfo, before: u64, asked: u64| {
+        let check = |limit, usage: PlanUsage, before: u64, asked: u64| {
             let used = usage.used.saturating_add(before);
             let exceeded = usage.allowed.filter(|allowed| used.saturating_add(asked) > *allowed);
             exceeded.map_or(Ok(()), |allowed| Err(Refusal::PlanLimit { limit, allowed, used, asked }))

@@ -44,21 +44,9 @@ pub(crate) async fn list(
         Some(at) => api.mail.mailboxes(at).await?,
         None => (Vec::new(), (0, 0)),
     };
-    let items = items.into_iter().map(|mailbox| wire::Mailbox {
-        name: mailbox.name,
-        special_use: mailbox.special_use,
-        subscribed: mailbox.subscribed,
-        selectable: mailbox.selectable,
-        messages: mailbox.messages,
-        unseen: mailbox.unseen,
-        bytes: mailbox.bytes,
-        uid_validity: mailbox.uid_validity,
-        uid_next: mailbox.uid_next,
-        highest_modseq: mailbox.highest_modseq,
-    });
     Ok(Json(wire::MailboxList {
         username: account.username.to_string(),
-        items: items.collect(),
+        items,
         more: false,
         used_bytes: bytes,
         messages,

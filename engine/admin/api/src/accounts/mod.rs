@@ -55,7 +55,7 @@ pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::
     let with_usage = |info: AccountInfo| {
         let activity = known.get(&AccountId(info.id)).copied().unwrap_or(Some(AccountActivity::default()));
         wire::AccountDetails {
-            account: convert::account(info),
+            account: info,
             used_bytes: activity.map(|activity| activity.bytes),
             messages: activity.map(|activity| activity.messages),
             last_sign_in_ms: activity.and_then(|activity| activity.last_sign_in_ms),
@@ -119,7 +119,7 @@ pub(super) async fn create(
         real_name: input.real_name,
         quota: input.quota.map(convert::quota).unwrap_or_default(),
         password_hash: password.hash.clone(),
-        role: convert::role(input.role.unwrap_or(wire::Role::Owner)),
+        role: input.role.unwrap_or(wire::Role::Owner),
         shard,
     };
     let change = Change::CreateAccount { domain: domain.id, account };
@@ -165,7 +165,7 @@ pub(super) async fn change(
     let change = AccountChange {
         real_name: input.real_name,
         quota: input.quota.map(convert::quota),
-        role: input.role.map(convert::role),
+        role: input.role,
         disabled: input.disabled,
         locked: input.locked,
         primary,

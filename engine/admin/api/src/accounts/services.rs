@@ -7,7 +7,7 @@ use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Forwarding, OwnerChange, Services};
+use estafette_directory::{Change, Forwarding, OwnerChange};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -31,15 +31,7 @@ pub(crate) async fn change(
     JsonBody(input): JsonBody<wire::ServicesUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?;
-    let before = account.services;
-    let services = Services {
-        mailbox: input.mailbox.unwrap_or(before.mailbox),
-        redirect: input.forward.unwrap_or(before.redirect),
-        group: input.group.unwrap_or(before.group),
-        autoresponders: input.auto_reply.unwrap_or(before.autoresponders),
-        filter: input.filter.unwrap_or(before.filter),
-        antivirus: input.antivirus.unwrap_or(before.antivirus),
-    };
+    let services = input.apply(account.services);
     let change = Change::SetServices { account: account.id, services };
     api.peers.change(caller.actor, caller.origin, change).await?;
     accounts::details(&api, account.id).await.map(Json)

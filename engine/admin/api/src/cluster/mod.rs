@@ -18,7 +18,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_controller::TOKEN_VALID_MS;
-use estafette_directory::{Change, NodeChange, NodeState, Rebalancing};
+use estafette_directory::{Change, NodeChange, Rebalancing};
 use estafette_raft::NodeId;
 use std::time::Duration;
 use utoipa_axum::router::OpenApiRouter;
@@ -29,14 +29,6 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(compare))
         .routes(routes!(token))
         .routes(routes!(change_node, remove_node))
-}
-
-fn node_state(state: wire::NodeState) -> NodeState {
-    match state {
-        wire::NodeState::Active => NodeState::Active,
-        wire::NodeState::Leaving => NodeState::Leaving,
-        wire::NodeState::Dead => NodeState::Dead,
-    }
 }
 
 /// Returns the nodes, Raft groups and migrations of the cluster.
@@ -114,7 +106,7 @@ pub(super) async fn change_node(
     let changes = [
         input.address.map(NodeChange::Address),
         input.zone.map(NodeChange::Zone),
-        input.state.map(node_state).map(NodeChange::State),
+        input.state.map(NodeChange::State),
     ];
     for change in changes.into_iter().flatten() {
         let change = Change::ChangeNode { node: NodeId(node), change };

@@ -11,7 +11,7 @@ use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Directory, Resolution, Right, RouteMatch, RouteOutcome, RouteReason, RouteStep};
+use estafette_directory::{Directory, Resolution, Right, RouteStep};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -77,43 +77,13 @@ fn visible(directory: &Directory, caller: Caller, steps: Vec<RouteStep>) -> Vec<
         let (taken_by, matched) = step.taken_by.filter(|_| is_own).unzip();
         kept.push(wire::RouteStep {
             parent: parent.flatten(),
-            reason: reason(step.reason),
+            reason: step.reason,
             address: step.address,
             taken_by,
-            matched: matched.map(|matched| match matched {
-                RouteMatch::OtherAddress => wire::RouteMatch::OtherAddress,
-                RouteMatch::Subaddress => wire::RouteMatch::Subaddress,
-                RouteMatch::CatchAll => wire::RouteMatch::CatchAll,
-            }),
-            outcome: if is_open { outcome(step.outcome) } else { wire::RouteOutcome::Hidden },
+            matched,
+            outcome: if is_open { step.outcome } else { wire::RouteOutcome::Hidden },
             account: account.filter(|_| is_own).map(|account| account.username.to_string()),
         });
     }
     kept
-}
-
-fn reason(reason: RouteReason) -> wire::RouteReason {
-    match reason {
-        RouteReason::Tested => wire::RouteReason::Tested,
-        RouteReason::Alias => wire::RouteReason::Alias,
-        RouteReason::SameName => wire::RouteReason::SameName,
-        RouteReason::Everyone => wire::RouteReason::Everyone,
-        RouteReason::Group => wire::RouteReason::Group,
-        RouteReason::Forward => wire::RouteReason::Forward,
-        RouteReason::Bcc => wire::RouteReason::Bcc,
-    }
-}
-
-fn outcome(outcome: RouteOutcome) -> wire::RouteOutcome {
-    match outcome {
-        RouteOutcome::Mailbox => wire::RouteOutcome::Mailbox,
-        RouteOutcome::Outside => wire::RouteOutcome::Outside,
-        RouteOutcome::Passed => wire::RouteOutcome::Passed,
-        RouteOutcome::Unknown => wire::RouteOutcome::Unknown,
-        RouteOutcome::Disabled => wire::RouteOutcome::Disabled,
-        RouteOutcome::Suspended => wire::RouteOutcome::Suspended,
-        RouteOutcome::Rejected => wire::RouteOutcome::Rejected,
-        RouteOutcome::Loop => wire::RouteOutcome::Loop,
-        RouteOutcome::Duplicate => wire::RouteOutcome::Duplicate,
-    }
 }

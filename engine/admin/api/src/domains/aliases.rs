@@ -3,7 +3,7 @@
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams};
-use crate::{Api, ApiError, convert};
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -15,37 +15,37 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(create)).routes(routes!(show, change, delete))
 }
 
-fn info(directory: &Directory, id: AliasId) -> Result<wire::Alias, ApiError> {
-    Ok(convert::alias(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?)))
+fn info(directory: &Directory, id: AliasId) -> Result<wire::AliasInfo, ApiError> {
+    Ok(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?))
 }
 
 /// Returns an alias.
 #[utoipa::path(
     get, path = "/aliases/{alias}", operation_id = "show_alias", tag = "aliases",
     params(("alias" = String, Path, description = "The address of the alias.")),
-    responses((status = 200, description = "Success.", body = wire::Alias)),
+    responses((status = 200, description = "Success.", body = wire::AliasInfo)),
 )]
 pub(crate) async fn show(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
-) -> Result<Json<wire::Alias>, ApiError> {
+) -> Result<Json<wire::AliasInfo>, ApiError> {
     let directory = api.directory();
     let alias = caller.alias(&directory, &name)?;
-    Ok(Json(convert::alias(directory.alias_info(&alias))))
+    Ok(Json(directory.alias_info(&alias)))
 }
 
 /// Creates an alias.
 #[utoipa::path(
     post, path = "/aliases", operation_id = "create_alias", tag = "aliases",
     request_body = wire::NewAlias,
-    responses((status = 201, description = "Created.", body = wire::Alias)),
+    responses((status = 201, description = "Created.", body = wire::AliasInfo)),
 )]
 pub(crate) async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewAlias>,
-) -> Result<(StatusCode, Json<wire::Alias>), ApiError> {
+) -> Result<(StatusCode, Json<wire::AliasInfo>), ApiError> {
     let address = extract::address("address", &input.address)?;
     let new = {
         let directory = api.directory();
@@ -53,11 +53,7 @@ pub(crate) async fn create(
             domain: caller.domain_for(&directory, address.domain.as_str(), Right::Aliases)?.id,
             local: address.local,
             destinations: extract::destinations(&directory, &input.destinations)?,
-            options: AliasOptions {
-                deliver_locally: input.options.deliver_locally,
-                bounce: input.options.bounce,
-                everyone: input.options.everyone,
-            },
+            options: input.options,
         }
     };
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreateAlias(new)).await?;
@@ -70,14 +66,14 @@ pub(crate) async fn create(
     patch, path = "/aliases/{alias}", operation_id = "change_alias", tag = "aliases",
     params(("alias" = String, Path, description = "The address of the alias.")),
     request_body = wire::AliasUpdate,
-    responses((status = 200, description = "Success.", body = wire::Alias)),
+    responses((status = 200, description = "Success.", body = wire::AliasInfo)),
 )]
 pub(crate) async fn change(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::AliasUpdate>,
-) -> Result<Json<wire::Alias>, ApiError> {
+) -> Result<Json<wire::AliasInfo>, ApiError> {
     let (alias, change) = {
         let directory = api.directory();
         let alias = caller.alias(&directory, &name)?;

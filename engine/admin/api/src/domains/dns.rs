@@ -9,7 +9,7 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_delivery::{DMARC_REPORTS, TLS_REPORTS};
 use estafette_directory::{DkimKey, DkimState, Refusal};
-use estafette_domain_setup::{Key, KeyState, Policy, Ports, Sender, Setup};
+use estafette_domain_setup::{Key, Policy, Sender, Setup};
 use estafette_outbound::signing::{check_record, is_removable, record_name, record_value};
 use estafette_storage::now_ms;
 use estafette_types::Domain;
@@ -72,14 +72,6 @@ fn managed(api: &Api, caller: Caller, name: &str) -> Result<Domain, Refusal> {
 
 fn setup(api: &DomainApi, name: &Domain, keys: Vec<DkimKey>) -> Setup {
     let (domain, public) = (name.to_ascii(), &api.public);
-    let estafette_domain_setup::autoconfig::Ports {
-        imaps,
-        pop3s,
-        managesieve,
-        submissions,
-        submission,
-        https,
-    } = public.ports();
     let needed = keys.into_iter().filter(|key| !is_removable(key, now_ms()));
     Setup {
         mx_hosts: public.mx_hosts(),
@@ -91,7 +83,7 @@ fn setup(api: &DomainApi, name: &Domain, keys: Vec<DkimKey>) -> Setup {
         policy: public.mta_sts(name).map(|policy| Policy { id: policy.id, text: policy.text }),
         dmarc_reports: format!("{DMARC_REPORTS}@{domain}"),
         tls_reports: format!("{TLS_REPORTS}@{domain}"),
-        ports: Ports { imaps, pop3s, managesieve, submissions, submission, https },
+        ports: public.ports(),
         domain,
     }
 }
@@ -126,11 +118,7 @@ fn key(key: DkimKey, domain: &Domain) -> Key {
     Key {
         name: record_name(&key, domain),
         value: record_value(&key),
-        state: match key.state {
-            DkimState::Pending => KeyState::Pending,
-            DkimState::Active => KeyState::Active,
-            DkimState::Retired => KeyState::Retired,
-        },
+        state: key.state,
         check: Box::new(move |texts| check_record(&key, texts).map_err(|problem| problem.to_string())),
     }
 }

@@ -47,7 +47,7 @@ pub(super) fn details(directory: &Directory, domain: DomainId) -> Result<wire::D
     let summary = directory.domain_summary(domain).ok_or(Refusal::UnknownDomain)?;
     let record = directory.domain(domain).ok_or(Refusal::UnknownDomain)?;
     let defaults = DEFAULT_ADDRESSES.iter().filter_map(|name| default_address(directory, record, name));
-    Ok(convert::domain_details(summary, defaults.collect()))
+    Ok(wire::DomainDetails { default_addresses: defaults.collect(), ..summary })
 }
 
 fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> Option<wire::DefaultAddress> {
@@ -114,7 +114,7 @@ async fn new_administrator(
         real_name: new.real_name,
         quota: new.quota.map(convert::quota).unwrap_or_default(),
         password_hash: password.hash.clone(),
-        role: convert::role(new.role),
+        role: new.role,
         shard,
     };
     Ok((Administrator::New(account), password))

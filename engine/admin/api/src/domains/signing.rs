@@ -8,9 +8,7 @@ use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{
-    Change, DkimAlgorithm, DkimChange, DkimKey, DkimState, Refusal, SigningSecret, SrsChange,
-};
+use estafette_directory::{Change, DkimChange, DkimKey, DkimState, Refusal, SigningSecret, SrsChange};
 use estafette_outbound::signing::{Checked, Error, Keyring};
 use estafette_types::Domain;
 use utoipa_axum::router::OpenApiRouter;
@@ -84,11 +82,7 @@ pub(crate) async fn rotate(
     JsonBody(input): JsonBody<wire::DkimRotation>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     let name = visible(&api, caller, &name)?;
-    let algorithm = match input.algorithm {
-        wire::DkimAlgorithm::Rsa => DkimAlgorithm::Rsa,
-        wire::DkimAlgorithm::Ed25519 => DkimAlgorithm::Ed25519,
-    };
-    api.group.keyring.rotate((caller.actor, caller.origin), &name, algorithm, input.selector).await?;
+    api.group.keyring.rotate((caller.actor, caller.origin), &name, input.algorithm, input.selector).await?;
     keys(&api, &name).await
 }
 
@@ -182,10 +176,7 @@ fn describe(key: &DkimKey, name: &Domain) -> wire::DkimKey {
     let is_removable = estafette_outbound::signing::is_removable(key, estafette_storage::now_ms());
     wire::DkimKey {
         selector: key.selector.clone(),
-        algorithm: match key.algorithm {
-            DkimAlgorithm::Rsa => wire::DkimAlgorithm::Rsa,
-            DkimAlgorithm::Ed25519 => wire::DkimAlgorithm::Ed25519,
-        },
+        algorithm: key.algorithm,
         state: match key.state {
             DkimState::Pending => wire::DkimState::Pending,
             DkimState::Active => wire::DkimState::Active,

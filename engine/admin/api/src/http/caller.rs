@@ -147,7 +147,7 @@ impl Caller {
     /// Removes from the entry of a list where a closed account passes its mail on to.
     pub(crate) fn redact(self, directory: &Directory, info: &mut AccountInfo) {
         if !self.manages(directory, AccountId(info.id)) {
-            (info.redirect_to, info.members) = (Vec::new(), Vec::new());
+            (info.forward_to, info.members) = (Vec::new(), Vec::new());
             info.addresses.iter_mut().for_each(|address| address.bcc.clear());
         }
     }

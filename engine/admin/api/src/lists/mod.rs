@@ -11,11 +11,11 @@ use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams, page_limit};
 use crate::http::paging::{decode_cursor, encode_cursor, sort_key};
-use crate::{Api, ApiError, accounts, convert};
+use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{AccountInfo, AliasId, Directory, DomainSummary, Refusal, Right};
+use estafette_directory::{AccountInfo, AliasId, Directory, DomainDetails, Refusal, Right};
 use estafette_directory_index::{
     AccountSort, AccountState, AliasSort, Cursor, DomainSort, Found, Index, Query,
 };
@@ -102,8 +102,8 @@ fn account_page(directory: &Directory, caller: Caller, found: Found) -> wire::Pa
     })
 }
 
-fn alias_page(directory: &Directory, found: Found) -> wire::Page<wire::Alias> {
-    page(found, |id| Some(convert::alias(directory.alias_info(directory.alias(AliasId(id))?))))
+fn alias_page(directory: &Directory, found: Found) -> wire::Page<wire::AliasInfo> {
+    page(found, |id| Some(directory.alias_info(directory.alias(AliasId(id))?)))
 }
 
 /// Lists the accounts that the caller may see.
@@ -125,12 +125,6 @@ pub(super) async fn list_accounts(
     let domains = scope(&api.directory(), caller, domain.as_deref(), Right::Accounts)?;
     let own = caller.own().filter(|_| domain.is_none());
     let query = query(ACCOUNT_SORTS, wire::ListQuery { domain, search, sort, order, after, limit })?;
-    let state = state.map(|state| match state {
-        wire::AccountListState::Enabled => AccountState::Enabled,
-        wire::AccountListState::Disabled => AccountState::Disabled,
-        wire::AccountListState::Locked => AccountState::Locked,
-        wire::AccountListState::NearlyFull => AccountState::NearlyFull,
-    });
     let by_activity = matches!(query.sort, Used | Usage | LastSignIn | LastReceived);
     if query.after.is_none() && (by_activity || state == Some(AccountState::NearlyFull)) {
         refresh_if_few(&api, domains.as_ref()).await;
@@ -147,13 +141,13 @@ pub(super) async fn list_accounts(
 #[utoipa::path(
     get, path = "/aliases", operation_id = "list_aliases", tag = "aliases",
     params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Alias>)),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AliasInfo>)),
 )]
 pub(super) async fn list_aliases(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
-) -> Result<Json<wire::Page<wire::Alias>>, ApiError> {
+) -> Result<Json<wire::Page<wire::AliasInfo>>, ApiError> {
     let domains = scope(&api.directory(), caller, params.domain.as_deref(), Right::Aliases)?;
     if domains.as_ref().is_some_and(BTreeSet::is_empty) {
         return Err(Refusal::NotAllowed.into());
@@ -172,9 +166,9 @@ fn domain_usage(directory: &Directory, index: &Index, domain: DomainId) -> wire:
     }
 }
 
-fn overview(summary: DomainSummary, usage: wire::DomainUsage) -> wire::DomainOverview {
+fn overview(summary: DomainDetails, usage: wire::DomainUsage) -> wire::DomainOverview {
     let wire::DomainDetails { domain, accounts, mailboxes, storage_bytes, subdomains, plan_aliases, .. } =
-        convert::domain_details(summary, Vec::new());
+        summary;
     wire::DomainOverview { domain, usage, accounts, mailboxes, storage_bytes, subdomains, plan_aliases }
 }
 
@@ -252,10 +246,8 @@ pub(super) async fn search(
     let accounts = index.accounts(&by_address, with_accounts.as_ref(), caller.own(), None);
     let aliases = index.aliases(&query(&[("", AliasSort::Address)], list)?, with_aliases.as_ref());
     Ok(Json(wire::SearchResults {
-        domains: page(domains, |id| {
-            Some(convert::domain(directory.domain_info(directory.domain(DomainId(id))?)))
-        }),
-        accounts: account_page(&directory, caller, accounts).map(convert::account),
+        domains: page(domains, |id| Some(directory.domain_info(directory.domain(DomainId(id))?))),
+        accounts: account_page(&directory, caller, accounts),
         aliases: alias_page(&directory, aliases),
     }))
 }

@@ -5,7 +5,7 @@ use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, QueryParams};
 use crate::http::paging::ShortList;
-use crate::{Api, ApiError, convert};
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -18,7 +18,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create))
 }
 
-const OPERATORS: ShortList<wire::Account> = ShortList {
+const OPERATORS: ShortList<wire::AccountInfo> = ShortList {
     id: |account| account.id.into(),
     text: |account| {
         let addresses = account.addresses.iter().map(|address| address.address.as_str());
@@ -36,16 +36,16 @@ const OPERATORS: ShortList<wire::Account> = ShortList {
 #[utoipa::path(
     get, path = "/operators", operation_id = "list_operators", tag = "operators",
     params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Account>)),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountInfo>)),
 )]
 pub(crate) async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
-) -> Result<Json<wire::Page<wire::Account>>, ApiError> {
+) -> Result<Json<wire::Page<wire::AccountInfo>>, ApiError> {
     let directory = api.directory();
     caller.require_operator(&directory)?;
-    OPERATORS.page(directory.operator_list().into_iter().map(convert::account), &params).map(Json)
+    OPERATORS.page(directory.operator_list(), &params).map(Json)
 }
 
 /// Creates an operator without a mailbox.
@@ -70,8 +70,5 @@ pub(crate) async fn create(
     let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
     let directory = api.directory();
     let account = directory.account_info(directory.account(id).ok_or(Refusal::UnknownAccount)?);
-    Ok((
-        StatusCode::CREATED,
-        Json(wire::CreatedOperator { account: convert::account(account), password: password.generated }),
-    ))
+    Ok((StatusCode::CREATED, Json(wire::CreatedOperator { account, password: password.generated })))
 }

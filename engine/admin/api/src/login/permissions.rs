@@ -10,8 +10,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{
-    AccessChange, Account, Change, Delegation, Directory, Permission, PermissionScope, Permissions, Refusal,
-    Right, Role,
+    AccessChange, Account, Change, Delegation, Directory, Permission, PermissionScope, Refusal, Right, Role,
 };
 use estafette_types::{AccountId, DomainId};
 use utoipa_axum::router::OpenApiRouter;
@@ -28,15 +27,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(assign_administrator, remove_administrator))
 }
 
-const RIGHTS: [(Right, wire::Right); 6] = [
-    (Right::Accounts, wire::Right::Accounts),
-    (Right::Aliases, wire::Right::Aliases),
-    (Right::Filter, wire::Right::Filter),
-    (Right::Quarantine, wire::Right::Quarantine),
-    (Right::Log, wire::Right::Log),
-    (Right::Tickets, wire::Right::Tickets),
-];
-
 const DELEGATES: ShortList<wire::Delegate> = ShortList {
     id: |one| format!("{} {:?}", one.username, one.inherited_from).as_str().into(),
     text: |one| format!("{} {} {}", one.username, one.address, one.real_name),
@@ -52,13 +42,7 @@ const ADMINISTRATORS: ShortList<wire::DomainAdministrator> = ShortList {
 };
 
 fn rights(has: impl Fn(Right) -> bool) -> Vec<wire::Right> {
-    RIGHTS.into_iter().filter(|(right, _)| has(*right)).map(|(_, right)| right).collect()
-}
-
-fn permissions(permissions: Permissions) -> wire::Permissions {
-    let Permissions { manager, change_password, forward_outside, switch_services, change_filter, aliases } =
-        permissions;
-    wire::Permissions { manager, change_password, forward_outside, switch_services, change_filter, aliases }
+    Right::ALL.into_iter().filter(|right| has(*right)).collect()
 }
 
 fn address(directory: &Directory, account: &Account) -> Option<String> {
@@ -85,7 +69,7 @@ fn access(directory: &Directory, account: &Account) -> wire::Access {
             _ => wire::Role::Owner,
         },
         domains,
-        permissions: permissions(directory.permissions(id)),
+        permissions: directory.permissions(id),
     }
 }
 
@@ -138,8 +122,8 @@ fn settings(api: &Api, caller: Caller, scope: PermissionScope) -> Json<wire::Per
             change_filter: switch(Permission::ChangeFilter),
             aliases: own.aliases,
         },
-        inherited: permissions(directory.inherited_permissions(scope)),
-        effective: permissions(effective),
+        inherited: directory.inherited_permissions(scope),
+        effective,
         unrestricted,
         editable: caller.require_permission(&directory, &change).is_ok(),
     })
@@ -297,7 +281,7 @@ async fn set_delegate(
     if input.rights.is_empty() {
         return Err(Coded::invalid("rights", "no-rights", "rights: a delegate needs at least one").into());
     }
-    let rights = RIGHTS.into_iter().filter(|(_, right)| input.rights.contains(right)).map(|(right, _)| right);
+    let rights = input.rights.into_iter();
     let delegation =
         Delegation { rights: rights.collect(), locked_closed: input.locked_closed.unwrap_or(true) };
     apply(&api, caller, AccessChange::SetDelegate { domain, account, delegation: Some(delegation) }).await

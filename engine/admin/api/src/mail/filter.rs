@@ -64,7 +64,7 @@ fn policy_change(input: wire::FilterPolicyUpdate) -> Result<FilterChange, ApiErr
         .bayes_sensitivity
         .map(|level| level.map(|level| scaled("bayes_sensitivity", level, 1.0)).transpose());
     Ok(FilterChange {
-        mode: input.mode.map(|mode| mode.map(convert::spam_mode)),
+        mode: input.mode,
         threshold_tenths: threshold.transpose()?,
         level: level.transpose()?.map(|level| level.map(|level| u8::try_from(level).unwrap_or(u8::MAX))),
         stages: input.stages.into_iter().collect(),

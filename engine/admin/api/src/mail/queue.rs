@@ -15,7 +15,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_mailstore::{Error, PAGE_MAX, QueueClient};
-use estafette_queue::{Command, EntryId, EntryInfo, EntryKey, EntryKeyError, Filter, RecipientInfo};
+use estafette_queue::{Command, EntryId, EntryInfo, EntryKey, EntryKeyError, Filter};
 use estafette_smtp::BounceClass;
 use estafette_types::{AccountId, Address, Domain, EnhancedStatus, ShardId};
 use std::collections::VecDeque;
@@ -176,32 +176,14 @@ fn bounce_class(reply: &str) -> Option<BounceClass> {
     })
 }
 
-fn to_wire(api: &Api, entry: EntryInfo) -> wire::QueueEntry {
-    let recipient = |recipient: RecipientInfo| wire::QueueRecipient {
-        class: recipient.last_reply.as_deref().and_then(bounce_class).map(|class| class.name().to_owned()),
-        address: recipient.address,
-        account: recipient.account,
-        state: recipient.state,
-        last_reply: recipient.last_reply,
-        last_attempt_ms: recipient.last_attempt_ms,
-        next_ms: recipient.next_ms,
-        route: recipient.route,
-    };
-    let username = |id| Some(api.directory().account(AccountId(id))?.username.to_string());
-    wire::QueueEntry {
-        id: entry.id,
-        queue_id: entry.queue_id,
-        sender: entry.sender,
-        submitter: entry.submitter,
-        username: entry.submitter.and_then(username),
-        size: entry.size,
-        created_ms: entry.created_ms,
-        attempts: entry.attempts,
-        next_ms: entry.next_ms,
-        hold: entry.hold.map(|hold| wire::QueueHold { since_ms: hold.since_ms, reason: hold.reason }),
-        recipients: entry.recipients.into_iter().map(recipient).collect(),
-        transcripts: Vec::new(),
+/// Adds the username and the classes of replies, which the queue does not know.
+fn to_wire(api: &Api, mut entry: EntryInfo) -> EntryInfo {
+    for recipient in &mut entry.recipients {
+        recipient.class =
+            recipient.last_reply.as_deref().and_then(bounce_class).map(|class| class.name().to_owned());
     }
+    let username = |id| Some(api.directory().account(AccountId(id))?.username.to_string());
+    EntryInfo { username: entry.submitter.and_then(username), ..entry }
 }
 
 /// Lists the queued messages of all reachable shards.
@@ -226,7 +208,7 @@ pub(crate) async fn list(
         let is_sparse = entries.len() < FETCHED_ENTRIES_MAX && query.id.is_none();
         for entry in entries {
             if items.len() == limit || recipients >= PAGE_RECIPIENTS_MAX {
-                let next = items.last().map(|last: &wire::QueueEntry| last.id.clone());
+                let next = items.last().map(|last: &wire::EntryInfo| last.id.clone());
                 return Ok(Json(wire::QueuePage { items, more: true, next, missing_shards: walk.missing }));
             }
             recipients += entry.recipients.len();
@@ -250,21 +232,16 @@ fn by_id(id: String) -> wire::QueueQuery {
 #[utoipa::path(
     get, path = "/queue/{id}", operation_id = "show_queue_entry", tag = "queue",
     params(("id" = String, Path, description = "The ID of a queue entry, or a queue ID.")),
-    responses((status = 200, description = "Success.", body = wire::QueueEntry)),
+    responses((status = 200, description = "Success.", body = wire::EntryInfo)),
 )]
 pub(crate) async fn show(
     State(api): State<Api>,
     caller: Caller,
     PathParams(id): PathParams<String>,
-) -> Result<Json<wire::QueueEntry>, ApiError> {
+) -> Result<Json<wire::EntryInfo>, ApiError> {
     let entry = Walk::new(&api, caller, &by_id(id))?.first().await?;
     let transcripts = api.mail.queue_transcripts(parse("id", &entry.id)?).await?;
-    let transcripts = transcripts.into_iter().map(|transcript| wire::QueueTranscript {
-        destination: transcript.destination,
-        time_ms: transcript.time_ms,
-        text: transcript.text,
-    });
-    Ok(Json(wire::QueueEntry { transcripts: transcripts.collect(), ..to_wire(&api, entry) }))
+    Ok(Json(wire::EntryInfo { transcripts, ..to_wire(&api, entry) }))
 }
 
 /// A validated action.

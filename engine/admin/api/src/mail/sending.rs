@@ -12,7 +12,7 @@ use estafette_directory::{
     Change, DomainSendingChange, Language, LimitChanges, MtaStsMode, PAGE_MAX, Refusal, SendingLimit,
     SendingLimits, UNLIMITED,
 };
-use estafette_sending_limits::{Activity, Counts, QueueUpdate, Subject};
+use estafette_sending_limits::{Activity, QueueUpdate, Subject};
 use estafette_types::{AccountId, DomainId, Size};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -168,11 +168,10 @@ pub(crate) async fn change_domain(
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::DomainSendingUpdate>,
 ) -> Result<Json<wire::DomainSending>, ApiError> {
-    const LANGUAGES: [Language; 2] = [Language::En, Language::Fr];
     const MODES: [MtaStsMode; 3] = [MtaStsMode::None, MtaStsMode::Testing, MtaStsMode::Enforce];
     let domain = caller.domain(&api.directory(), &name)?;
     let language =
-        input.language.map(|text| choose("language", &text, &LANGUAGES, |one| one.as_str()).copied());
+        input.language.map(|text| choose("language", &text, &Language::ALL, |one| one.as_str()).copied());
     let mode =
         input.mta_sts_mode.map(|text| choose("mta_sts_mode", &text, &MODES, |one| one.as_str()).copied());
     // The directory refuses any pool from other callers, who must not learn the names.
@@ -199,11 +198,6 @@ pub(crate) async fn change_domain(
     Ok(Json(domain_details(&api, domain.id, domain.name.to_string())))
 }
 
-fn counts(counts: Counts) -> wire::SentCounts {
-    let Counts { messages, recipients, new_recipients, bounces, spam_recipients } = counts;
-    wire::SentCounts { messages, recipients, new_recipients, bounces, spam_recipients }
-}
-
 fn sender(api: &MailApi, id: AccountId) -> Result<wire::Sender, Refusal> {
     let activity = api.group.limiter.activity(Subject::Account(id));
     let limits = limits(api, Subject::Account(id), &activity);
@@ -214,13 +208,9 @@ fn sender(api: &MailApi, id: AccountId) -> Result<wire::Sender, Refusal> {
         id: id.0,
         username: account.username.to_string(),
         address: directory.primary_address(account).map(|address| address.to_string()),
-        hold: hold.map(|hold| wire::SendingHold {
-            since_ms: hold.since_ms,
-            by: hold.by,
-            reason: hold.reason,
-        }),
-        hour: counts(activity.hour),
-        day: counts(activity.day),
+        hold,
+        hour: activity.hour,
+        day: activity.day,
         busiest_day: activity.busiest_day,
         limits,
         enforced: api.group.limiter.settings().enabled,

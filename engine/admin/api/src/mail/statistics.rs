@@ -8,7 +8,7 @@ use crate::mail::message_log::{flush, numbers, viewer};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
-use estafette_api_types::{self as wire, StatisticsGrouping};
+use estafette_api_types as wire;
 use estafette_directory::{Account, Directory, Right};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::Gathered;
@@ -124,7 +124,7 @@ async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total
         sums.value.retain(|total, _| matches!(total, Total::Day(day) if *day != today));
         for (party, usage) in parties.into_iter().zip(api.mail.usage(&accounts).await) {
             if let Some((bytes, _)) = usage {
-                *sums.value.entry(grouping.storage_total(today, party)).or_default() += bytes;
+                *sums.value.entry(Total::of_storage(grouping, today, party)).or_default() += bytes;
             }
         }
     }
@@ -158,7 +158,7 @@ fn measured(directory: &Directory, query: &CountersQuery) -> Option<Vec<(Party, 
 fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result<CountersQuery, ApiError> {
     let viewer = viewer(&api.directory(), caller)?;
     let parties = parties(&api.directory(), caller, &viewer, params)?;
-    if params.by == StatisticsGrouping::Address && params.address.is_none() && parties == [Party::default()] {
+    if params.by == Grouping::Address && params.address.is_none() && parties == [Party::default()] {
         return Err(ApiError::invalid(
             "by",
             "selection-required",
@@ -177,11 +177,7 @@ fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result
         },
         address: params.address.as_deref().map(str::to_lowercase),
         days: first.max(oldest)..=last,
-        grouping: match params.by {
-            StatisticsGrouping::Day => Grouping::Day,
-            StatisticsGrouping::Address => Grouping::Address,
-            StatisticsGrouping::Domain => Grouping::Domain,
-        },
+        grouping: params.by,
     })
 }
 

@@ -83,7 +83,7 @@ fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Sea
         sender: text(params.sender.as_ref()),
         recipient: text(params.recipient.as_ref()),
         message_id: params.message_id.clone().unwrap_or_default(),
-        status: params.status.map(convert::status_from),
+        status: params.status,
         is_outgoing: params.direction.map(|direction| direction == wire::MailDirection::Out),
         account: params
             .account

@@ -5,7 +5,7 @@ use crate::account::AccountArgument;
 use crate::client::{Client, with_query};
 use crate::output::{Column, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use estafette_api_types as wire;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub struct ImapArguments {
     port: Option<u16>,
     /// The protection of the connection
     #[arg(long, value_enum, default_value = "tls")]
-    security: Security,
+    security: wire::ImapSecurity,
     /// The target account: username or address
     #[arg(long, required_unless_present = "csv")]
     account: Option<String>,
@@ -51,16 +51,6 @@ pub struct ImapArguments {
     /// Wait until the jobs have ended; the exit status is 1 if one has an error
     #[arg(long, conflicts_with = "test")]
     wait: bool,
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Security {
-    /// Implicit TLS
-    Tls,
-    /// STARTTLS, which the server must offer
-    Starttls,
-    /// No encryption
-    None,
 }
 
 #[derive(Debug, Subcommand)]
@@ -89,19 +79,19 @@ const STARTS: [Column<wire::ImapImportStart>; 3] = [
 
 const JOBS: [Column<wire::ImapImport>; 8] = [
     ("ACCOUNT", |v| v.address.clone()),
-    ("STATE", |v| format!("{:?}", v.state).to_lowercase()),
+    ("STATE", |v| v.state.to_string()),
     ("COPIED", |v| format!("{}/{}", v.done, v.total)),
     ("ADDED", |v| v.added.to_string()),
     ("FLAGGED", |v| v.flagged.to_string()),
     ("EXPUNGED", |v| v.expunged.to_string()),
     ("UPDATED", |v| timestamp(v.updated_ms)),
     ("PROBLEM", |v| {
-        let of_folder = |one: &wire::ImapImportFolder| Some(format!("{}: {}", one.name, one.error.as_ref()?));
+        let of_folder = |one: &wire::FolderProgress| Some(format!("{}: {}", one.name, one.error.as_ref()?));
         optional(v.error.clone().or_else(|| v.folders.iter().find_map(of_folder)))
     }),
 ];
 
-const FOLDERS: [Column<wire::ImapImportFolder>; 4] = [
+const FOLDERS: [Column<wire::FolderProgress>; 4] = [
     ("FOLDER", |v| v.name.clone()),
     ("COPIED", |v| format!("{}/{}", v.done, v.total)),
     ("UIDS KEPT", |v| yes_no(v.keeps_uids)),
@@ -148,11 +138,7 @@ impl ImapArguments {
         let request = wire::NewImapImports {
             host: self.host.unwrap_or_default(),
             port: self.port,
-            security: match self.security {
-                Security::Tls => wire::ImapSecurity::Tls,
-                Security::Starttls => wire::ImapSecurity::Starttls,
-                Security::None => wire::ImapSecurity::None,
-            },
+            security: self.security,
             account: self.account,
             login: self.login,
             csv: self.csv.as_deref().map(read_text).transpose()?,

@@ -80,7 +80,7 @@ impl<'a> Sender<'a> {
     ) -> Result<Sender<'a>, CliError> {
         let path = format!("/accounts/{}", escape(account));
         let list: wire::MailboxList = client.get(&format!("{path}/mailboxes"))?;
-        let names = |mailbox: &wire::Mailbox| {
+        let names = |mailbox: &wire::MailboxInfo| {
             let default = mailbox.special_use.as_ref().filter(|_| follow_special_use)?.strip_prefix('\\')?;
             MailboxName::parse(default).ok().zip(MailboxName::parse(&mailbox.name).ok())
         };

@@ -251,7 +251,7 @@ impl PasswdArguments {
     }
 
     fn create(session: &mut Session, address: &str, entry: &PasswdEntry<'_>) -> Result<(), CliError> {
-        let alias = session.find::<wire::Alias>("aliases", address)?;
+        let alias = session.find::<wire::AliasInfo>("aliases", address)?;
         if alias.is_some_and(|alias| !alias.options.deliver_locally) {
             return Err(problem("an alias has this address; let it deliver locally, or delete it"));
         }

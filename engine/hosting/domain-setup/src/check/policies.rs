@@ -1,7 +1,7 @@
 //! Checks DKIM keys, and the policies of DMARC, MTA-STS and TLS-RPT.
 
 use super::{Checker, RECORDS_MAX, Report, kind};
-use crate::KeyState;
+use crate::DkimState;
 use crate::syntax::{has_version, policy_fields, tag};
 use estafette_api_types::DnsRecord;
 use estafette_egress::{DnsError, HttpError, HttpLimits};
@@ -19,7 +19,7 @@ impl Checker<'_> {
             self.absent_text(record, report).await;
         } else if let Err(problem) = (key.check)(&report.0.found) {
             let message = format!("Signatures cannot be verified: {problem}.");
-            if key.state == KeyState::Retired {
+            if key.state == DkimState::Retired {
                 report.warn(kind("dkim-invalid").with("detail", &problem), message, REPLACE)
             } else {
                 report.wrong(kind("dkim-invalid").with("detail", &problem), message, REPLACE)

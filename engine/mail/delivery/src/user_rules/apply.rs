@@ -146,14 +146,14 @@ impl Evaluation<'_> {
         let Some((user_rules, services)) = self.user_rules(account).filter(|_| self.is_clean()) else {
             return;
         };
-        if !services.autoresponders {
+        if !services.auto_reply {
             return;
         }
         for (name, responder) in &user_rules.responders {
             if !responder.is_due(self.now_ms) || !self.has_word(&responder.words) {
                 continue;
             }
-            if let Some(to) = responder.forward_to.as_ref().filter(|_| services.redirect) {
+            if let Some(to) = responder.forward_to.as_ref().filter(|_| services.forward) {
                 let targets = self.resolved(account, to);
                 self.redirect(account, &[owner], targets, plan);
             }
@@ -321,7 +321,7 @@ impl Evaluation<'_> {
         };
         let (outcome, seen) =
             self.runner.run(account, (script, &scripts), &environment, &mut self.work).await;
-        let wanted = Actions::of(outcome, self.is_clean() && services.redirect);
+        let wanted = Actions::of(outcome, self.is_clean() && services.forward);
         if !seen.is_empty() && wanted.rejection.is_none() {
             plan.seen.push((account, owners.clone(), seen));
         }
@@ -401,10 +401,10 @@ impl Evaluation<'_> {
             self.addressees.iter().filter(|(_, addressee)| *addressee == account).map(|(owner, _)| *owner);
         plan.describe(&own.collect::<Vec<_>>(), &wanted.description());
         self.rejections.extend(wanted.rejection.map(|rejection| (account, rejection)));
-        for asked in wanted.notifications.into_iter().filter(|_| services.redirect) {
+        for asked in wanted.notifications.into_iter().filter(|_| services.forward) {
             plan.auto_replies.extend(self.notification(first, account, asked));
         }
-        if let Some((mut auto_reply, more)) = wanted.auto_reply.filter(|_| services.autoresponders)
+        if let Some((mut auto_reply, more)) = wanted.auto_reply.filter(|_| services.auto_reply)
             && self.may_auto_reply(account, &more)
         {
             let directory = self.acceptor.directory().read();
@@ -474,7 +474,7 @@ impl Evaluation<'_> {
             } else if may_reply && let Some(address) = self.written_to(*owner, *account) {
                 let mut rejection = Rejection::clone(rejection);
                 // An account without auto-replies does not get to choose the text.
-                if !self.user_rules(*account).is_some_and(|(_, services)| services.autoresponders) {
+                if !self.user_rules(*account).is_some_and(|(_, services)| services.auto_reply) {
                     rejection::DEFAULT_REASON.clone_into(&mut rejection.reason);
                 }
                 self.add_auto_reply(

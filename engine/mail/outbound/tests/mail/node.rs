@@ -119,7 +119,7 @@ impl Node {
     async fn fill(&self) {
         self.change(Change::SetShards { shards: SHARDS.to_vec() }).await;
         let name = "big".to_owned();
-        let plan = PlanFields { name, storage_bytes: None, mailboxes: None, subdomains: None, aliases: None };
+        let plan = PlanFields { name, ..PlanFields::default() };
         self.change(Change::CreatePlan(plan)).await;
         let domain = NewDomain {
             name: Domain::parse("example.org").unwrap(),

@@ -7,21 +7,9 @@
 //! - Each start and each resumption has a new `run`, and reports of other runs are ignored.
 
 use crate::store::tables::Directory;
+pub use estafette_model::{FolderProgress, ImapImportState, ImapSecurity};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::AccountId;
-
-/// How the connection to the old server is protected.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(index_only)]
-pub enum ImapSecurity {
-    /// Implicit TLS (RFC 8314).
-    #[n(0)] Tls,
-    /// `STARTTLS`, which the server must offer.
-    #[n(1)] StartTls,
-    /// No encryption. Only for operators.
-    #[n(2)] None,
-}
 
 /// An account on the old server.
 #[rustfmt::skip]
@@ -49,37 +37,6 @@ pub struct SealedPassword {
     #[cbor(n(0), with = "as_bytes")] pub key_id: [u8; 32],
     /// The ciphertext with its authentication tag.
     #[cbor(n(1), with = "as_bytes")] pub ciphertext: Vec<u8>,
-}
-
-/// The state of a job.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(index_only)]
-pub enum ImapImportState {
-    /// The job is copying mail, or waits for its turn.
-    #[n(0)] Running,
-    /// The job waits to be resumed.
-    #[n(1)] Paused,
-    /// Everything was copied.
-    #[n(2)] Done,
-    /// The pass has ended with errors.
-    #[n(3)] Failed,
-}
-
-/// The progress in one folder.
-#[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct FolderProgress {
-    /// The name of the mailbox.
-    #[n(0)] pub name: String,
-    /// The number of messages in the source.
-    #[n(1)] pub total: u64,
-    /// The number of them that this or an earlier pass has copied.
-    #[n(2)] pub done: u64,
-    /// Whether the mailbox has the source's UIDVALIDITY and UIDs.
-    #[n(3)] pub keeps_uids: bool,
-    /// The first error.
-    #[n(4)] pub error: Option<String>,
 }
 
 /// The progress of a pass.

@@ -10,11 +10,11 @@ pub(crate) mod placement;
 use crate::store::membership_tables;
 use crate::store::rows::table_range;
 use crate::store::tables::{Directory, Record};
+pub use estafette_model::NodeState;
 use estafette_raft::NodeId;
 use estafette_record::format::FORMAT_FIRST;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -61,30 +61,6 @@ pub struct Cluster {
     #[n(3)] pub replicas: u8,
     /// How long a node may be down before its replicas are replaced (default 10 minutes).
     #[n(4)] pub replace_after_ms: u64,
-}
-
-/// Whether replicas may be placed on a node.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
-#[serde(rename_all = "kebab-case")]
-#[cbor(index_only)]
-pub enum NodeState {
-    /// The node accepts replicas.
-    #[n(0)] Active,
-    /// The node is running, but is being drained of its replicas.
-    #[n(1)] Leaving,
-    /// The reconciler or an operator declared the node dead. Other nodes take over its replicas.
-    #[n(2)] Dead,
-}
-
-impl fmt::Display for NodeState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            NodeState::Active => "active",
-            NodeState::Leaving => "leaving",
-            NodeState::Dead => "dead",
-        })
-    }
 }
 
 /// A member of the cluster.

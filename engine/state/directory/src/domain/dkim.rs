@@ -9,6 +9,7 @@
 //! Keys are opaque here. The proposer has generated or validated them.
 
 use crate::store::tables::Directory;
+pub use estafette_model::DkimAlgorithm;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::Domain;
 use std::fmt;
@@ -36,27 +37,6 @@ impl SigningSecret {
 impl fmt::Debug for SigningSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("SigningSecret(…)")
-    }
-}
-
-/// The type of a DKIM key.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-#[cbor(index_only)]
-pub enum DkimAlgorithm {
-    /// RSA with SHA-256 (RFC 6376).
-    #[n(0)] Rsa,
-    /// Ed25519 with SHA-256 (RFC 8463).
-    #[n(1)] Ed25519,
-}
-
-impl DkimAlgorithm {
-    /// The name in lower case.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            DkimAlgorithm::Rsa => "rsa",
-            DkimAlgorithm::Ed25519 => "ed25519",
-        }
     }
 }
 

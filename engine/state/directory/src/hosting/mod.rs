@@ -49,29 +49,22 @@ pub enum HostingChange {
         /// The time in milliseconds.
         #[n(0)] keep_ms: u64,
     },
-    /// Chooses whether a plan's storage limits real use or the sum of quotas.
-    #[n(7)] Overcommit {
-        /// The plan.
-        #[n(0)] plan: PlanId,
-        /// True if it limits real use.
-        #[n(1)] allowed: bool,
-    },
     /// Records whether real use has reached the storage of an overcommitted plan.
-    #[n(8)] StorageFull {
+    #[n(7)] StorageFull {
         /// The domain that holds the plan.
         #[n(0)] domain: DomainId,
         /// Whether incoming mail is to be deferred.
         #[n(1)] full: bool,
     },
     /// Sets or removes a domain's own host name for the manager.
-    #[n(9)] ManagerHost {
+    #[n(8)] ManagerHost {
         /// The domain.
         #[n(0)] domain: DomainId,
         /// A name directly below the domain or one of its domain aliases.
         #[n(1)] host: Option<Domain>,
     },
     /// Chooses whether the accounts of a domain see each other in an address book.
-    #[n(10)] AddressBook {
+    #[n(9)] AddressBook {
         /// The domain.
         #[n(0)] domain: DomainId,
         /// True if they do.
@@ -79,7 +72,7 @@ pub enum HostingChange {
     },
     /// Gives an account or a domain that was created again its records from a backup. Records that it
     /// has by now stay as they are.
-    #[n(11)] RestoreRecords {
+    #[n(10)] RestoreRecords {
         /// The new account or domain.
         #[n(0)] owner: Owner,
         /// The result of [`Directory::restorable_records`].
@@ -98,7 +91,6 @@ impl HostingChange {
             HostingChange::PurgeAccount(_) => "account.purge",
             HostingChange::PurgeDomain(_) => "domain.purge",
             HostingChange::KeepDeleted { .. } => "cluster.keep-deleted",
-            HostingChange::Overcommit { .. } => "plan.overcommit",
             HostingChange::StorageFull { .. } => "domain.storage-full",
             HostingChange::ManagerHost { .. } => "domain.manager-host",
             HostingChange::AddressBook { .. } => "domain.address-book",
@@ -125,21 +117,16 @@ impl Directory {
         self.options.keep_deleted_ms
     }
 
-    /// Whether the sum of quotas may exceed a plan's storage, which then limits real use.
-    pub fn is_overcommitted(&self, plan: PlanId) -> bool {
-        self.plan(plan).is_some_and(|plan| plan.overcommit)
-    }
-
     /// The limits that changes to the directory are checked against.
     pub(crate) fn limits_of(&self, plan: &Plan) -> PlanFields {
-        let storage_bytes = plan.fields.storage_bytes.filter(|_| !plan.overcommit);
+        let storage_bytes = plan.fields.storage_bytes.filter(|_| !plan.fields.overcommit);
         PlanFields { storage_bytes, ..plan.fields.clone() }
     }
 
     /// The limit on the real use of a domain, its parent and their subdomains, in bytes; `None`
     /// unless the plan is overcommitted.
     pub fn use_limit_bytes(&self, domain: &HostedDomain) -> Option<u64> {
-        self.plan_of(domain).filter(|plan| plan.overcommit)?.fields.storage_bytes
+        self.plan_of(domain).filter(|plan| plan.fields.overcommit)?.fields.storage_bytes
     }
 
     /// Whether real use has reached [`Directory::use_limit_bytes`], so that mail is deferred.
@@ -203,7 +190,7 @@ impl Directory {
             | HostingChange::StorageFull { domain, .. }
             | HostingChange::AddressBook { domain, .. }
             | HostingChange::ManagerHost { domain, .. } => Some(domain),
-            HostingChange::KeepDeleted { .. } | HostingChange::Overcommit { .. } => None,
+            HostingChange::KeepDeleted { .. } => None,
         }
     }
 

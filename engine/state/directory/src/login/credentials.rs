@@ -13,6 +13,7 @@ use crate::login::scram::{ScramChange, ScramParameters};
 use crate::model::Role;
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
+pub use estafette_model::{AppProtocol, LinkPurpose};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, Address, Username};
 use serde::{Deserialize, Serialize};
@@ -24,8 +25,6 @@ pub const APP_PASSWORDS_MAX: usize = 50;
 /// The most reset links of one account that are valid at once. As each is valid for an hour, this
 /// is also the most reset mails per hour.
 pub const RESET_LINKS_MAX: usize = 3;
-const HOUR_MS: u64 = 60 * 60 * 1000;
-
 /// The digest of a random secret. `Debug` does not reveal it.
 #[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(transparent)]
@@ -60,27 +59,6 @@ pub struct SecondFactor {
     #[n(2)] pub recovery_codes: Vec<Digest>,
 }
 
-/// A protocol that accepts app passwords.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-#[cbor(index_only)]
-pub enum AppProtocol {
-    /// IMAP.
-    #[n(0)] Imap,
-    /// POP3.
-    #[n(1)] Pop3,
-    /// SMTP submission.
-    #[n(2)] Submission,
-    /// HTTP Basic authentication.
-    #[n(3)] Http,
-    /// ManageSieve.
-    #[n(4)] ManageSieve,
-    /// JMAP.
-    #[n(5)] Jmap,
-    /// CardDAV and CalDAV.
-    #[n(6)] Dav,
-}
-
 /// A generated password for one application.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -97,32 +75,6 @@ pub struct AppPassword {
     #[n(4)] pub created_ms: u64,
     /// The last recorded use, in log time; 0 for never. Nodes record at most one use per day.
     #[n(5)] pub used_ms: u64,
-}
-
-/// What a single-use link allows.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(index_only)]
-pub enum LinkPurpose {
-    /// Replacing a forgotten password.
-    #[n(0)] Reset,
-    /// Setting a password on an administrator's invitation.
-    #[n(1)] Invitation,
-    /// Confirming a recovery address.
-    #[n(2)] RecoveryAddress,
-    /// Creating an operator.
-    #[n(3)] Setup,
-}
-
-impl LinkPurpose {
-    /// How long a link is valid, in milliseconds.
-    pub fn lifetime_ms(self) -> u64 {
-        match self {
-            LinkPurpose::Reset => HOUR_MS,
-            LinkPurpose::Invitation => 7 * 24 * HOUR_MS,
-            LinkPurpose::RecoveryAddress | LinkPurpose::Setup => 24 * HOUR_MS,
-        }
-    }
 }
 
 /// An unused single-use link.

@@ -10,6 +10,7 @@ use crate::login::password::PasswordHash;
 use crate::model::{Account, Role};
 use crate::store::references::{IdMap, References, required};
 use crate::store::tables::Directory;
+pub use estafette_model::TokenArea;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
@@ -19,37 +20,6 @@ use std::sync::Arc;
 pub const API_TOKENS_MAX: usize = 50;
 /// The most accounts that one account links to.
 pub const ACCOUNT_LINKS_MAX: usize = 20;
-
-/// A part of the API to which a token can be restricted.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-#[cbor(index_only)]
-pub enum TokenArea {
-    /// Accounts with their settings and sessions.
-    #[n(0)] Accounts,
-    /// Aliases and catch-alls.
-    #[n(1)] Aliases,
-    /// Domains, plans, DNS records and DKIM keys.
-    #[n(2)] Domains,
-    /// The spam filter and the quarantine.
-    #[n(3)] Filter,
-    /// The message log, statistics, reports and the audit log.
-    #[n(4)] Logs,
-    /// Mailboxes and their messages.
-    #[n(5)] Mail,
-    /// The queue and the sending limits.
-    #[n(6)] Queue,
-    /// Nodes, certificates and status.
-    #[n(7)] Cluster,
-    /// Support tickets.
-    #[n(8)] Tickets,
-    /// The Prometheus endpoint.
-    #[n(9)] Metrics,
-    /// JMAP, which reads and sends the mail of the token's own account.
-    #[n(10)] Jmap,
-    /// CardDAV and CalDAV of the token's own account.
-    #[n(11)] Dav,
-}
 
 /// The restrictions of a token, which apply in addition to the present rights of its account.
 #[rustfmt::skip]

@@ -6,9 +6,9 @@
 use crate::policy::filter_options::{FilterOptions, FilterOptionsChange};
 use crate::store::references::{IdMap, References};
 use crate::store::table::Key;
+pub use estafette_model::SpamMode;
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The prefix of a cluster denylist entry that blocks an attachment by its SHA-256 hash.
@@ -31,23 +31,6 @@ pub enum FilterScope {
     #[n(1)] Domain(#[n(0)] DomainId),
     /// One account.
     #[n(2)] Account(#[n(0)] AccountId),
-}
-
-/// The action for a message that is classified as spam.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
-#[serde(rename_all = "kebab-case")]
-#[cbor(index_only)]
-pub enum SpamMode {
-    /// Deliver it to the Junk folder.
-    #[default]
-    #[n(0)] Junk,
-    /// Quarantine it until it is released or expires.
-    #[n(1)] Quarantine,
-    /// Deliver it with a tag before its subject.
-    #[n(2)] Tag,
-    /// Discard it. Only an account's own policy may choose this.
-    #[n(3)] Delete,
 }
 
 /// A spam filter policy. Fields that are `None` are inherited.

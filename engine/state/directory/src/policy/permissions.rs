@@ -10,6 +10,7 @@
 use crate::model::{Account, Destination, Role};
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
+pub use estafette_model::{Permissions, Right};
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
@@ -19,31 +20,6 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const STAFF_MAX: usize = 100;
 /// The highest limit on the aliases that an owner may create.
 pub const OWN_ALIASES_MAX: u32 = 1_000;
-
-/// A part of an administrator's work that can be delegated.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-#[cbor(index_only)]
-pub enum Right {
-    /// Creating, changing, opening and deleting accounts.
-    #[n(0)] Accounts,
-    /// Aliases and the catch-all.
-    #[n(1)] Aliases,
-    /// The spam filter's settings.
-    #[n(2)] Filter,
-    /// Quarantined mail.
-    #[n(3)] Quarantine,
-    /// The message log and the statistics.
-    #[n(4)] Log,
-    /// Support tickets.
-    #[n(5)] Tickets,
-}
-
-impl Right {
-    /// Every right.
-    pub const ALL: [Right; 6] =
-        [Right::Accounts, Right::Aliases, Right::Filter, Right::Quarantine, Right::Log, Right::Tickets];
-}
 
 /// What a delegate may do in one domain and its subdomains.
 #[rustfmt::skip]
@@ -82,59 +58,6 @@ impl Permission {
             Permission::SwitchServices => "switch-services",
             Permission::ChangeFilter => "change-filter",
         }
-    }
-}
-
-/// The permissions that apply to an account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Permissions {
-    /// See [`Permission::Manager`].
-    pub manager: bool,
-    /// See [`Permission::ChangePassword`].
-    pub change_password: bool,
-    /// See [`Permission::ForwardOutside`].
-    pub forward_outside: bool,
-    /// See [`Permission::SwitchServices`].
-    pub switch_services: bool,
-    /// See [`Permission::ChangeFilter`].
-    pub change_filter: bool,
-    /// The number of aliases that the owner may create.
-    pub aliases: u32,
-}
-
-impl Default for Permissions {
-    fn default() -> Permissions {
-        Permissions {
-            manager: true,
-            change_password: true,
-            forward_outside: true,
-            switch_services: true,
-            change_filter: true,
-            aliases: 10,
-        }
-    }
-}
-
-impl Permissions {
-    fn slot(&mut self, permission: Permission) -> &mut bool {
-        match permission {
-            Permission::Manager => &mut self.manager,
-            Permission::ChangePassword => &mut self.change_password,
-            Permission::ForwardOutside => &mut self.forward_outside,
-            Permission::SwitchServices => &mut self.switch_services,
-            Permission::ChangeFilter => &mut self.change_filter,
-        }
-    }
-
-    /// Whether a permission is given.
-    pub fn has(mut self, permission: Permission) -> bool {
-        *self.slot(permission)
-    }
-
-    fn with(mut self, choices: Option<&PermissionChoices>) -> Permissions {
-        let Some(choices) = choices else { return self };
-        choices.switches.iter().for_each(|(permission, given)| *self.slot(*permission) = *given);
-        Permissions { aliases: choices.aliases.unwrap_or(self.aliases), ..self }
     }
 }
 
@@ -448,7 +371,7 @@ impl Directory {
     /// The permissions of the accounts of a domain that set none of their own.
     pub fn default_permissions(&self, domain: DomainId) -> Permissions {
         let scope = PermissionScope::Domain(domain);
-        self.inherited_permissions(scope).with(self.permission_choices(scope))
+        overridden(self.inherited_permissions(scope), self.permission_choices(scope))
     }
 
     /// Whether an account could change its own permissions, and therefore has them all.
@@ -463,7 +386,7 @@ impl Directory {
             return Permissions { aliases: OWN_ALIASES_MAX, ..Permissions::default() };
         }
         let scope = PermissionScope::Account(id);
-        let permissions = self.inherited_permissions(scope).with(self.permission_choices(scope));
+        let permissions = overridden(self.inherited_permissions(scope), self.permission_choices(scope));
         Permissions { manager: permissions.manager || self.is_staff(id), ..permissions }
     }
 
@@ -472,7 +395,7 @@ impl Directory {
     /// # Errors
     /// [`Denial::NotPermitted`] if it does not.
     pub fn permit(&self, id: AccountId, permission: Permission) -> Result<(), Refusal> {
-        if self.permissions(id).has(permission) {
+        if permission.is_in(self.permissions(id)) {
             Ok(())
         } else {
             Err(Denial::NotPermitted(permission).into())
@@ -498,4 +421,28 @@ impl From<Denial> for Refusal {
     fn from(denial: Denial) -> Refusal {
         Refusal::Denied(denial)
     }
+}
+
+impl Permission {
+    fn slot(self, of: &mut Permissions) -> &mut bool {
+        match self {
+            Permission::Manager => &mut of.manager,
+            Permission::ChangePassword => &mut of.change_password,
+            Permission::ForwardOutside => &mut of.forward_outside,
+            Permission::SwitchServices => &mut of.switch_services,
+            Permission::ChangeFilter => &mut of.change_filter,
+        }
+    }
+
+    /// Whether `permissions` include this one.
+    pub fn is_in(self, mut permissions: Permissions) -> bool {
+        *self.slot(&mut permissions)
+    }
+}
+
+/// Overrides inherited permissions with the choices of a domain or an account.
+fn overridden(mut permissions: Permissions, choices: Option<&PermissionChoices>) -> Permissions {
+    let Some(choices) = choices else { return permissions };
+    choices.switches.iter().for_each(|(permission, given)| *permission.slot(&mut permissions) = *given);
+    Permissions { aliases: choices.aliases.unwrap_or(permissions.aliases), ..permissions }
 }

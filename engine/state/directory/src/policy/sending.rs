@@ -8,7 +8,7 @@
 //! - Settings that equal the defaults have no row.
 
 use crate::store::tables::Directory;
-pub use estafette_model::Language;
+pub use estafette_model::{Language, SendingHold};
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, Domain, DomainId};
 use std::collections::BTreeMap;
@@ -175,18 +175,6 @@ pub struct DomainSendingChange {
     #[n(3)] pub mta_sts_mode: Option<MtaStsMode>,
     /// The lifetime of the MTA-STS policy.
     #[n(4)] pub mta_sts_max_age_seconds: Option<u32>,
-}
-
-/// The hold on an account's outgoing mail, which is accepted and queued but not sent.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct SendingHold {
-    /// The start of the hold: log time, in milliseconds since the Unix epoch.
-    #[n(0)] pub since_ms: u64,
-    /// Who placed the hold: a username, `console`, or `system` for hijack detection.
-    #[n(1)] pub by: String,
-    /// The reason, for the operator.
-    #[n(2)] pub reason: String,
 }
 
 /// The sending settings of an account.

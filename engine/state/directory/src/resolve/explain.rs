@@ -6,6 +6,7 @@
 use super::{DEPTH_MAX, Found, Name, Node, Overlay};
 use crate::model::{Account, Alias, Destination, Pass};
 use crate::store::tables::Directory;
+pub use estafette_model::{RouteMatch, RouteOutcome, RouteReason};
 use estafette_types::{AccountId, Address, DomainId};
 use std::collections::HashSet;
 
@@ -30,59 +31,6 @@ pub struct RouteStep {
     pub account: Option<AccountId>,
     /// The hosted domain, unless the address is external.
     pub domain: Option<DomainId>,
-}
-
-/// Why one step leads to the next.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RouteReason {
-    /// It is the address that was tested.
-    Tested,
-    /// It is a destination of an alias.
-    Alias,
-    /// The alias also delivers to the account of the same address.
-    SameName,
-    /// The alias delivers to everyone in the domain.
-    Everyone,
-    /// It is a member of a group.
-    Group,
-    /// An account forwards to it.
-    Forward,
-    /// It gets a Bcc.
-    Bcc,
-}
-
-/// How an address matches an alias or account that has another one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RouteMatch {
-    /// It is a further address of the account, or it uses a domain alias.
-    OtherAddress,
-    /// It is a subaddress (RFC 5233).
-    Subaddress,
-    /// Nobody has it, so the catch-all applies.
-    CatchAll,
-}
-
-/// What becomes of mail at one step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RouteOutcome {
-    /// It is stored in the account's mailbox.
-    Mailbox,
-    /// It is sent to another server.
-    Outside,
-    /// It only goes on to the steps below.
-    Passed,
-    /// Nobody has the address.
-    Unknown,
-    /// The address is disabled, or the account neither stores nor forwards.
-    Disabled,
-    /// The domain is suspended.
-    Suspended,
-    /// The alias rejects mail.
-    Rejected,
-    /// The mail has already passed here, so this branch is skipped.
-    Loop,
-    /// Another branch leads here too. The mail arrives once.
-    Duplicate,
 }
 
 struct Explanation<'a> {
@@ -254,7 +202,7 @@ impl<'a> Explanation<'a> {
             };
             self.destination(step, reason, to);
         }
-        if account.services.redirect && (passed || account.keeps()) {
+        if account.services.forward && (passed || account.keeps()) {
             self.copied.extend(name.local.map(|local| (step, account.id, local)));
         }
         match (account.keeps(), passed) {

@@ -245,7 +245,7 @@ fn permissions_are_inherited_and_restrict_the_owner() {
         bench.done(permit(PermissionScope::Domain(domain), permission, Some(false)));
         assert_eq!(bench.directory.allowed(account, &change), Err(Denial::NotPermitted(permission).into()));
         assert_eq!(bench.directory.allowed(admin, &change), Ok(()));
-        assert!(bench.directory.permissions(admin).has(permission));
+        assert!(permission.is_in(bench.directory.permissions(admin)));
         bench.done(permit(PermissionScope::Account(account), permission, Some(true)));
         assert_eq!(bench.directory.allowed(account, &change), Ok(()));
     }

@@ -60,15 +60,7 @@ fn entries_record_actor_action_time_and_origin() {
 fn entries_expire_by_the_time_of_the_log() {
     const DAY_MS: u64 = 86_400_000;
     let mut bench = Bench::new();
-    let plan = |name: &str| {
-        Change::CreatePlan(PlanFields {
-            name: name.into(),
-            storage_bytes: None,
-            mailboxes: None,
-            subdomains: None,
-            aliases: None,
-        })
-    };
+    let plan = |name: &str| Change::CreatePlan(PlanFields { name: name.into(), ..PlanFields::default() });
     bench.now_ms = 100 * DAY_MS;
     bench.done(plan("a"));
     let count = |bench: &Bench| page(bench, AuditQuery { limit: 100, ..Default::default() }).len();

@@ -71,7 +71,7 @@ fn operator() -> Account {
         quota_bytes: None,
         password_hash: None,
         role: Role::Operator,
-        services: Services { mailbox: false, redirect: false, ..Services::default() },
+        services: Services { mailbox: false, forward: false, ..Services::default() },
         disabled: true,
         locked: false,
         shard: None,
@@ -110,6 +110,7 @@ fn plan_fields() -> PlanFields {
         mailboxes: Some(300),
         subdomains: Some(0),
         aliases: None,
+        overcommit: true,
     }
 }
 
@@ -153,7 +154,7 @@ fn records() -> Vec<Record> {
         Record::Settings(settings()),
         Record::Settings(Settings { audit_days: 1, detail_separator: None, postmaster_domain: None }),
         Record::Shards(vec![ShardId(1), ShardId(300)]),
-        Record::from(Plan { id: PlanId(300), fields: plan_fields(), overcommit: true }),
+        Record::from(Plan { id: PlanId(300), fields: plan_fields() }),
         Record::from(Prefix { name: "example".into(), next_number: 10_000, domain: Some(DomainId(3)) }),
         Record::from(Prefix { name: "old".into(), next_number: 1, domain: None }),
         Record::from(domain()),

@@ -26,8 +26,14 @@ impl Bench {
     }
 
     fn limit_plan(&mut self, storage_bytes: Option<u64>, mailboxes: Option<u32>) {
-        let fields =
-            PlanFields { name: "big".into(), storage_bytes, mailboxes, subdomains: None, aliases: None };
+        let fields = PlanFields {
+            name: "big".into(),
+            storage_bytes,
+            mailboxes,
+            subdomains: None,
+            aliases: None,
+            overcommit: false,
+        };
         self.done(Change::ChangePlan { plan: PlanId(1), fields });
     }
 }
@@ -146,7 +152,6 @@ fn administrators_undo_only_deletions_of_their_own_side() {
     assert!(!run(ann, RestoreAccount(ann)) && run(admin, RestoreAccount(ann)));
     assert!(!run(admin, RestoreAccount(bob)) && !run(admin, PurgeAccount(bob)));
     assert!(!run(admin, DeleteDomain(domain)) && !run(admin, KeepDeleted { keep_ms: 0 }));
-    assert!(!run(admin, Overcommit { plan: PlanId(1), allowed: true }));
     assert!(!run(admin, StorageFull { domain, full: false }));
     let host = |text| ManagerHost { domain, host: Some(name(text)) };
     assert!(run(admin, host("mail.x.test")) && !run(stranger, host("mail.x.test")));
@@ -163,12 +168,19 @@ fn an_overcommitted_plan_limits_use_instead_of_quotas() {
     let change = AccountChange { quota: Some(QuotaChoice::Unlimited), ..AccountChange::default() };
     let change = Change::ChangeAccount { account, change };
     assert!(matches!(bench.ask(change.clone()), Err(Refusal::PlanLimit { .. })));
-    bench.host(Overcommit { plan: PlanId(1), allowed: true }).unwrap();
+    let fields = bench.directory.plan(PlanId(1)).unwrap().fields.clone();
+    let overcommit = |overcommit| Change::ChangePlan {
+        plan: PlanId(1),
+        fields: PlanFields { overcommit, ..fields.clone() },
+    };
+    assert!(bench.run(Actor::Account(account), overcommit(true)).is_err());
+    bench.done(overcommit(true));
+    assert_eq!(bench.reloaded(), bench.directory);
     bench.done(change);
     bench.account(domain, "ann");
     bench.host(StorageFull { domain, full: true }).unwrap();
     assert!(bench.directory.is_storage_full(domain));
-    bench.host(Overcommit { plan: PlanId(1), allowed: false }).unwrap();
+    bench.done(overcommit(false));
     assert!(!bench.directory.is_storage_full(domain));
 }
 

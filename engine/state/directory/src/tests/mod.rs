@@ -127,7 +127,14 @@ impl Bench {
         subdomains: Option<u32>,
         aliases: Option<u32>,
     ) -> PlanId {
-        let fields = PlanFields { name: name.into(), storage_bytes, mailboxes, subdomains, aliases };
+        let fields = PlanFields {
+            name: name.into(),
+            storage_bytes,
+            mailboxes,
+            subdomains,
+            aliases,
+            overcommit: false,
+        };
         match self.ask(Change::CreatePlan(fields)) {
             Ok(Reply::Plan(id)) => id,
             other => panic!("{other:?}"),

@@ -34,12 +34,12 @@ fn forwards() {
     assert_eq!(targets.outside[0].via, Via::Forwarding(a));
     bench.redirect(a, &[to("x@example.net")], false).unwrap();
     assert_eq!(bench.targets("a@example.org"), ["x@example.net"]);
-    bench.services(a, |s| s.redirect = false).unwrap();
+    bench.services(a, |s| s.forward = false).unwrap();
     assert_eq!(bench.targets("a@example.org"), ["example0002"]);
     bench.services(a, |s| s.mailbox = false).unwrap();
     assert_eq!(bench.resolve("a@example.org"), Resolution::Disabled);
     // With the mailbox off, a copy cannot be kept.
-    bench.services(a, |s| s.redirect = true).unwrap();
+    bench.services(a, |s| s.forward = true).unwrap();
     bench.redirect(a, &[to("x@example.net")], true).unwrap();
     assert_eq!(bench.targets("a@example.org"), ["x@example.net"]);
     assert_eq!(bench.redirect(a, &[], true), Err(Refusal::NoDestinations));
@@ -171,9 +171,9 @@ fn loops_are_found_when_saved() {
     bench.redirect(a, &[to("a@example.com")], true).unwrap();
     assert!(is_loop(bench.ask(Change::AddDomainAlias { domain, name: name("example.com") })));
     // A disabled forward does not loop, but then cannot be enabled.
-    bench.services(a, |s| s.redirect = false).unwrap();
+    bench.services(a, |s| s.forward = false).unwrap();
     bench.done(Change::AddDomainAlias { domain, name: name("example.com") });
-    assert!(is_loop(bench.services(a, |s| s.redirect = true)));
+    assert!(is_loop(bench.services(a, |s| s.forward = true)));
     // A new subdomain whose default addresses close the loop.
     let b = bench.account(domain, "b");
     bench.redirect(b, &[to("abuse@sub.example.org")], true).unwrap();

@@ -19,10 +19,10 @@ fn commands_responses_and_rows_keep_their_format() {
             category: "c".into(),
             comment: comment(1, None),
         },
-        add(2, Transition::Escalate),
-        add(3, Transition::Close),
-        add(4, Transition::Reopen),
-        Command::Configure(Settings { url: Some("u".into()), address: Some("a".into()) }),
+        add(2, TicketAction::Escalate),
+        add(3, TicketAction::Close),
+        add(4, TicketAction::Reopen),
+        Command::Configure(SupportSettings { url: Some("u".into()), address: Some("a".into()) }),
         Command::Forget(AccountId(9)),
     ];
     with_transaction(|tx| {

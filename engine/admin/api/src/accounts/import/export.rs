@@ -12,7 +12,6 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
 use estafette_directory::Refusal;
-use estafette_import_export::Format;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
 use std::io;
@@ -85,12 +84,7 @@ async fn export(
     let at = api.mail.account_ref(account.id).ok_or(Refusal::NoMailbox)?;
     api.mail.open_account(at).await?;
     let view = api.mail.account_view(api.mail.read_barrier(at).await?)?;
-    let format = match query.format {
-        wire::ExportFormat::Maildir => Format::Maildir,
-        wire::ExportFormat::Mbox => Format::Mbox,
-        wire::ExportFormat::Eml => Format::Eml,
-    };
-    let pieces = estafette_import_export::export(Arc::clone(&api.mail), view, format, permit);
+    let pieces = estafette_import_export::export(Arc::clone(&api.mail), view, query.format, permit);
     let body = futures_util::stream::unfold(Some(pieces), |pieces| async move {
         let mut pieces = pieces?;
         match pieces.recv().await {

@@ -12,8 +12,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
-    Account, Change, Command, Directory, ImapImport, ImapImportChange, ImapImportState, ImapSecurity,
-    ImapSource, Right, SealedPassword,
+    Account, Change, Command, Directory, ImapImport, ImapImportChange, ImapSecurity, ImapSource, Right,
+    SealedPassword,
 };
 use estafette_types::Domain;
 use futures_util::StreamExt;
@@ -42,24 +42,12 @@ fn to_wire(
     all_folders: bool,
 ) -> wire::ImapImport {
     let folders = job.progress.folders.iter().filter(|folder| all_folders || folder.error.is_some());
-    let folders = folders.map(|folder| wire::ImapImportFolder {
-        name: folder.name.clone(),
-        total: folder.total,
-        done: folder.done,
-        keeps_uids: folder.keeps_uids,
-        error: folder.error.clone(),
-    });
     wire::ImapImport {
         username: account.username.to_string(),
         address: directory.primary_address(account).map(|address| address.to_string()).unwrap_or_default(),
         host: job.source.host.clone(),
         login: job.source.login.clone(),
-        state: match job.state {
-            ImapImportState::Running => wire::ImapImportState::Running,
-            ImapImportState::Paused => wire::ImapImportState::Paused,
-            ImapImportState::Done => wire::ImapImportState::Done,
-            ImapImportState::Failed => wire::ImapImportState::Failed,
-        },
+        state: job.state,
         has_password: job.password.is_some(),
         started_ms: job.started_ms,
         updated_ms: job.updated_ms,
@@ -69,7 +57,7 @@ fn to_wire(
         flagged: job.progress.flagged,
         expunged: job.progress.expunged,
         error: job.progress.error.clone(),
-        folders: folders.collect(),
+        folders: folders.cloned().collect(),
     }
 }
 
@@ -113,11 +101,8 @@ fn source(input: &wire::NewImapImports, by_operator: bool) -> Result<ImapSource,
         (_, Ok(name)) if !name.is_literal() => name.to_ascii().to_string(),
         _ => return Err(ApiError::field("host", "must be a host name or an IP address, without a port")),
     };
-    let (security, port) = match input.security {
-        wire::ImapSecurity::Tls => (ImapSecurity::Tls, 993),
-        wire::ImapSecurity::Starttls => (ImapSecurity::StartTls, 143),
-        wire::ImapSecurity::None => (ImapSecurity::None, 143),
-    };
+    let security = input.security;
+    let port = if security == ImapSecurity::Tls { 993 } else { 143 };
     let (port, master) = (input.port.unwrap_or(port), input.master.clone().filter(|name| !name.is_empty()));
     Ok(ImapSource { host, port, security, login: String::new(), master, by_operator })
 }

@@ -15,16 +15,6 @@ use estafette_directory::{
 };
 use utoipa_axum::router::OpenApiRouter;
 
-const PROTOCOLS: [(AppProtocol, wire::AppProtocol); 7] = [
-    (AppProtocol::Imap, wire::AppProtocol::Imap),
-    (AppProtocol::Pop3, wire::AppProtocol::Pop3),
-    (AppProtocol::Submission, wire::AppProtocol::Submission),
-    (AppProtocol::Http, wire::AppProtocol::Http),
-    (AppProtocol::ManageSieve, wire::AppProtocol::ManageSieve),
-    (AppProtocol::Jmap, wire::AppProtocol::Jmap),
-    (AppProtocol::Dav, wire::AppProtocol::Dav),
-];
-
 const LIST: ShortList<wire::AppPassword> = ShortList {
     id: |item| u64::from(item.id).into(),
     text: |item| item.name.clone(),
@@ -41,11 +31,10 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 }
 
 fn describe(password: &AppPassword) -> wire::AppPassword {
-    let protocols = PROTOCOLS.into_iter().filter(|(protocol, _)| password.protocols.contains(protocol));
     wire::AppPassword {
         id: password.id,
         name: password.name.clone(),
-        protocols: protocols.map(|(_, protocol)| protocol).collect(),
+        protocols: password.protocols.iter().copied().collect(),
         created_ms: password.created_ms,
         last_used_ms: Some(password.used_ms).filter(|ms| *ms != 0),
     }
@@ -88,15 +77,8 @@ async fn create(
 ) -> Result<(StatusCode, Json<wire::CreatedAppPassword>), ApiError> {
     let account = api.own_account(caller, &name)?;
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
-    let wanted = |protocol: &wire::AppProtocol| match &input.protocols {
-        Some(chosen) => chosen.contains(protocol),
-        None => matches!(
-            protocol,
-            wire::AppProtocol::Imap | wire::AppProtocol::Pop3 | wire::AppProtocol::Submission
-        ),
-    };
-    let protocols =
-        PROTOCOLS.into_iter().filter(|(_, name)| wanted(name)).map(|(protocol, _)| protocol).collect();
+    let default = [AppProtocol::Imap, AppProtocol::Pop3, AppProtocol::Submission];
+    let protocols = input.protocols.as_deref().unwrap_or(&default).iter().copied().collect();
     let Generated { text: password, digest } = secrets::app_password()?;
     let edit = CredentialEdit::CreateAppPassword { name: input.name.trim().to_owned(), protocols, digest };
     api.edit_credentials(caller, account.id, edit).await?;

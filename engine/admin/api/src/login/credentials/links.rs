@@ -124,12 +124,7 @@ async fn inspect(
     let directory = api.directory();
     let (account, link) = find(&directory, &input.token)?;
     Ok(Json(wire::SingleUseLink {
-        purpose: match link.purpose {
-            LinkPurpose::Reset => wire::SingleUsePurpose::Reset,
-            LinkPurpose::Invitation => wire::SingleUsePurpose::Invitation,
-            LinkPurpose::RecoveryAddress => wire::SingleUsePurpose::RecoveryAddress,
-            LinkPurpose::Setup => wire::SingleUsePurpose::Setup,
-        },
+        purpose: link.purpose,
         login: account.as_ref().map(|account| login_name(&directory, account)),
         sent_to: link.sent_to.as_ref().map(ToString::to_string),
         second_factor: account.is_some_and(|account| directory.has_second_factor(account.id)),

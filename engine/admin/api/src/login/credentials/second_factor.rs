@@ -4,7 +4,7 @@ use super::{login_name, status, wrong_code};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
-use crate::{Api, ApiError, convert};
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
@@ -126,7 +126,7 @@ async fn replace_recovery_codes(
 }
 
 fn policy(api: &Api) -> Json<wire::SecondFactorPolicy> {
-    let roles = api.directory().second_factor_roles().iter().copied().map(convert::wire_role).collect();
+    let roles = api.directory().second_factor_roles().iter().copied().collect();
     Json(wire::SecondFactorPolicy { roles })
 }
 
@@ -156,7 +156,7 @@ async fn set_policy(
     caller: Caller,
     JsonBody(input): JsonBody<wire::SecondFactorPolicy>,
 ) -> Result<Json<wire::SecondFactorPolicy>, ApiError> {
-    let change = CredentialChange::RequireSecondFactor(input.roles.into_iter().map(convert::role).collect());
+    let change = CredentialChange::RequireSecondFactor(input.roles.into_iter().collect());
     api.peers.change(caller.actor, caller.origin, Change::Credential(change)).await?;
     Ok(policy(&api))
 }

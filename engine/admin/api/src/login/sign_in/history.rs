@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Change, SignInChange};
-use estafette_mailbox::{SignIn, SignInProtocol, SignInResult};
+use estafette_mailbox::SignIn;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
@@ -16,24 +16,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 }
 
 fn to_wire(SignIn { attempt, first_ms, last_ms, count }: SignIn) -> wire::SignInEntry {
-    let protocol = match attempt.protocol {
-        SignInProtocol::Web => wire::SignInProtocol::Web,
-        SignInProtocol::Http => wire::SignInProtocol::Http,
-        SignInProtocol::Token => wire::SignInProtocol::Token,
-        SignInProtocol::Imap => wire::SignInProtocol::Imap,
-        SignInProtocol::Pop3 => wire::SignInProtocol::Pop3,
-        SignInProtocol::Smtp => wire::SignInProtocol::Smtp,
-        SignInProtocol::ManageSieve => wire::SignInProtocol::ManageSieve,
-        SignInProtocol::Jmap => wire::SignInProtocol::Jmap,
-        SignInProtocol::Dav => wire::SignInProtocol::Dav,
-    };
-    let result = match attempt.result {
-        SignInResult::Success => wire::SignInResult::Success,
-        SignInResult::WrongPassword => wire::SignInResult::WrongPassword,
-        SignInResult::WrongCode => wire::SignInResult::WrongCode,
-        SignInResult::Refused => wire::SignInResult::Refused,
-        SignInResult::Blocked => wire::SignInResult::Blocked,
-    };
+    let (protocol, result) = (attempt.protocol, attempt.result);
     wire::SignInEntry { protocol, client: attempt.client.to_string(), result, first_ms, last_ms, count }
 }
 

@@ -11,7 +11,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_auth::request::{format_token_id, parse_token_id};
-use estafette_directory::{ApiToken, Change, Directory, Refusal, SignInChange, TokenArea, TokenScope};
+use estafette_directory::{ApiToken, Change, Directory, Refusal, SignInChange, TokenScope};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
@@ -20,21 +20,6 @@ use utoipa_axum::router::OpenApiRouter;
 const LISTED_MAX: usize = 10_000;
 /// The maximum length of a token's name, in characters.
 const NAME_MAX_CHARS: usize = 100;
-
-const AREAS: [(TokenArea, wire::TokenArea); 12] = [
-    (TokenArea::Accounts, wire::TokenArea::Accounts),
-    (TokenArea::Aliases, wire::TokenArea::Aliases),
-    (TokenArea::Domains, wire::TokenArea::Domains),
-    (TokenArea::Filter, wire::TokenArea::Filter),
-    (TokenArea::Logs, wire::TokenArea::Logs),
-    (TokenArea::Mail, wire::TokenArea::Mail),
-    (TokenArea::Queue, wire::TokenArea::Queue),
-    (TokenArea::Cluster, wire::TokenArea::Cluster),
-    (TokenArea::Tickets, wire::TokenArea::Tickets),
-    (TokenArea::Metrics, wire::TokenArea::Metrics),
-    (TokenArea::Jmap, wire::TokenArea::Jmap),
-    (TokenArea::Dav, wire::TokenArea::Dav),
-];
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(revoke))
@@ -47,9 +32,7 @@ fn to_wire(directory: &Directory, account: AccountId, token: &ApiToken) -> wire:
         name: token.name.clone(),
         account: directory.account(account).map(|account| account.username.to_string()).unwrap_or_default(),
         read_only: *read_only,
-        areas: areas
-            .as_ref()
-            .map(|areas| AREAS.iter().filter(|a| areas.contains(&a.0)).map(|a| a.1).collect()),
+        areas: areas.as_ref().map(|areas| areas.iter().copied().collect()),
         domain: domain
             .map(|id| directory.domain(id).map(|domain| domain.name.to_string()).unwrap_or_default()),
         created_ms: token.created_ms,
@@ -115,10 +98,7 @@ fn scope(directory: &Directory, caller: Caller, input: &wire::NewApiToken) -> Re
     };
     Ok(TokenScope {
         read_only: input.read_only,
-        areas: input
-            .areas
-            .as_ref()
-            .map(|areas| AREAS.iter().filter(|a| areas.contains(&a.1)).map(|a| a.0).collect()),
+        areas: input.areas.as_ref().map(|areas| areas.iter().copied().collect()),
         domain: input
             .domain
             .as_ref()

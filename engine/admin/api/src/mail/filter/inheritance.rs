@@ -1,6 +1,6 @@
 //! Describes a filter policy with the values that it inherits, and where each comes from.
 
-use crate::{MailApi, convert};
+use crate::MailApi;
 use estafette_api_types::{self as wire, PolicySource};
 use estafette_directory::{FILE_ENTRY, FilterPolicy, FilterScope, QUOTA_WARNING_PERCENT};
 use estafette_spam_checks::stages::{CHALLENGE, POLICY_STAGES, STAGES};
@@ -32,7 +32,7 @@ pub(super) fn policy(api: &MailApi, scope: FilterScope) -> wire::FilterPolicy {
     let (own, above, settings) =
         (level(scope).1, all.get(1..).unwrap_or_default(), api.group.antispam.settings());
     wire::FilterPolicy {
-        mode: own.mode.map(convert::spam_action),
+        mode: own.mode,
         threshold: own.threshold_tenths.map(score),
         bayes_sensitivity: own.level,
         stages: own.stages.clone(),
@@ -66,7 +66,7 @@ fn nearest<T>(
 
 fn effective(levels: &Levels<'_>, settings: &Settings) -> wire::EffectivePolicy {
     let default_days = u16::try_from(settings.junk_retention.millis().div_ceil(DAY_MS)).unwrap_or(u16::MAX);
-    let mode = nearest(levels, wire::SpamAction::Junk, |one| one.mode.map(convert::spam_action));
+    let mode = nearest(levels, wire::SpamMode::Junk, |one| one.mode);
     let threshold = nearest(levels, THRESHOLD, |one| one.threshold_tenths.map(score));
     let level = nearest(levels, LEVEL, |one| one.level);
     let tag = nearest(levels, settings.tag.clone(), |one| one.options.subject_tag.clone());

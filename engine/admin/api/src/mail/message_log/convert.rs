@@ -1,8 +1,8 @@
 //! Converts traces to the wire format.
 
 use crate::{Api, MailApi, convert};
-use estafette_api_types::{self as wire, DeliveryStatus, MessageOrigin};
-use estafette_message_log::{Delivery, Destination, Event, Origin, Status, Trace};
+use estafette_api_types as wire;
+use estafette_message_log::{Delivery, Destination, Event, Status, Trace};
 use estafette_smtp::BounceClass;
 use estafette_spam_checks::stages::POLICY_STAGES;
 use estafette_spam_checks::verdict::{DENYLIST, StageResult};
@@ -22,12 +22,7 @@ pub(crate) fn trace(api: &MailApi, trace: Trace, without: &[String]) -> wire::Tr
     wire::Trace {
         id: id.to_string(),
         time_ms: arrival_ms,
-        origin: match message.origin {
-            Origin::Smtp => MessageOrigin::Smtp,
-            Origin::Submission => MessageOrigin::Submission,
-            Origin::Lmtp => MessageOrigin::Lmtp,
-            Origin::Generated => MessageOrigin::Generated,
-        },
+        origin: message.origin,
         node: message.node,
         client: message.client,
         submitter: submitter.and_then(|account| Some(api.directory().account(account)?.username.to_string())),
@@ -78,7 +73,7 @@ fn recipient(api: &Api, all: &[Delivery], results: &[StageResult]) -> Option<wir
     let own = own.flatten();
     Some(wire::TraceRecipient {
         address: first.recipient.address.clone(),
-        status: status(latest.status),
+        status: latest.status,
         disposition,
         verdict: verdict.map(|verdict| convert::verdict(verdict, own.as_ref(), results)),
         recipient_result: own.map(convert::stage_result),
@@ -102,7 +97,7 @@ fn event(event: &Event, copy_to: Option<String>) -> wire::TraceEvent {
         event.status == Status::Bounced || (event.attempt > 0 && reply.is_some_and(|one| one.code >= 400));
     wire::TraceEvent {
         time_ms: event.time_ms,
-        status: status(event.status),
+        status: event.status,
         description: event.description.clone(),
         copy_to,
         attempt: Some(event.attempt).filter(|attempt| *attempt > 0),
@@ -144,21 +139,3 @@ fn what_if(
     };
     Some(wire::WhatIf { address, verdict: convert::verdict(verdict, own.as_ref(), results) })
 }
-
-/// Defines the conversions between the stored statuses and those of the API, which have the same names.
-macro_rules! statuses {
-    ($($name:ident)*) => {
-        fn status(status: Status) -> DeliveryStatus {
-            match status { $(Status::$name => DeliveryStatus::$name),* }
-        }
-
-        pub(crate) fn status_from(status: DeliveryStatus) -> Status {
-            match status { $(DeliveryStatus::$name => Status::$name),* }
-        }
-    };
-}
-
-statuses!(
-    Delivered Junk Quarantined Released Discarded Forwarded Queued Held Deferred Sent Bounced Cancelled Rejected
-    Greylisted Notified
-);

@@ -92,7 +92,7 @@ impl Draft<'_> {
             quota_bytes: None,
             password_hash: password_hash.cloned(),
             role: Role::Operator,
-            services: Services { mailbox: false, redirect: false, ..Services::default() },
+            services: Services { mailbox: false, forward: false, ..Services::default() },
             disabled: false,
             locked: false,
             shard: None,
@@ -235,9 +235,9 @@ impl Draft<'_> {
         self.check_growth(entry.record.id, usage, Usage::of_account(&account))?;
         self.check_account_loop(&account)?;
         self.audit.changed("mailbox", Some(before.mailbox), Some(services.mailbox));
-        self.audit.changed("forward", Some(before.redirect), Some(services.redirect));
+        self.audit.changed("forward", Some(before.forward), Some(services.forward));
         self.audit.changed("group", Some(before.group), Some(services.group));
-        self.audit.changed("auto-reply", Some(before.autoresponders), Some(services.autoresponders));
+        self.audit.changed("auto-reply", Some(before.auto_reply), Some(services.auto_reply));
         self.audit.changed("filter", Some(before.filter), Some(services.filter));
         self.audit.changed("antivirus", Some(before.antivirus), Some(services.antivirus));
         self.put(account);

@@ -12,7 +12,7 @@ impl Draft<'_> {
         let id = self.next_plan()?;
         self.audit.object.clone_from(&fields.name);
         self.note_plan(None, fields);
-        self.put(Plan { id, fields: fields.clone(), overcommit: false });
+        self.put(Plan { id, fields: fields.clone() });
         Ok(Reply::Plan(id))
     }
 
@@ -21,7 +21,7 @@ impl Draft<'_> {
         self.check_plan_fields(fields, Some(id))?;
         self.audit.object.clone_from(&plan.fields.name);
         self.note_plan(Some(&plan.fields), fields);
-        self.put(Plan { fields: fields.clone(), ..*plan });
+        self.put(Plan { id, fields: fields.clone() });
         Ok(Reply::Done)
     }
 
@@ -51,6 +51,7 @@ impl Draft<'_> {
         audit.changed("mailboxes", before.and_then(|b| b.mailboxes), after.mailboxes);
         audit.changed("subdomains", before.and_then(|b| b.subdomains), after.subdomains);
         audit.changed("aliases", before.and_then(|b| b.aliases), after.aliases);
+        audit.changed("overcommit", Some(before.is_some_and(|b| b.overcommit)), Some(after.overcommit));
     }
 
     pub(crate) fn set_settings(&mut self, settings: &Settings) -> Result<Reply, Refusal> {

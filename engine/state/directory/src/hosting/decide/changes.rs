@@ -7,7 +7,7 @@ use crate::hosting::{
     DeletedAccount, DeletedDomain, DeletionNote, HostingChange, Reference, in_account, in_alias,
     in_user_rules,
 };
-use crate::model::{Account, CatchAll, HostedDomain, Plan, PlanId};
+use crate::model::{Account, CatchAll, HostedDomain};
 use crate::refusal::Refusal;
 use crate::store::image::Image;
 use crate::store::indexes::Referrer;
@@ -48,7 +48,6 @@ impl Draft<'_> {
                 }));
                 Ok(Reply::Done)
             }
-            HostingChange::Overcommit { plan, allowed } => self.overcommit(*plan, *allowed),
             HostingChange::StorageFull { domain, full } => {
                 let domain = self.edit_domain(*domain)?;
                 self.audit.set("full", full);
@@ -63,14 +62,6 @@ impl Draft<'_> {
                 Ok(Reply::Done)
             }
         }
-    }
-
-    fn overcommit(&mut self, plan: PlanId, allowed: bool) -> Result<Reply, Refusal> {
-        let plan = self.directory.plan(plan).ok_or(Refusal::UnknownPlan)?;
-        self.audit.object.clone_from(&plan.fields.name);
-        self.audit.changed("overcommit", Some(plan.overcommit), Some(allowed));
-        self.put(Plan { overcommit: allowed, ..plan.clone() });
-        Ok(Reply::Done)
     }
 
     fn set_manager_host(&mut self, domain: DomainId, host: Option<&Domain>) -> Result<Reply, Refusal> {

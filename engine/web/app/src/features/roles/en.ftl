@@ -359,7 +359,6 @@ audit-action-operator-create = Operator created
 audit-action-plan-change = Plan changed
 audit-action-plan-create = Plan created
 audit-action-plan-delete = Plan deleted
-audit-action-plan-overcommit = Overcommitment changed
 audit-action-srs-change = SRS settings changed
 audit-action-srs-secrets = SRS secrets changed
 

@@ -359,7 +359,6 @@ audit-action-operator-create = Opérateur créé
 audit-action-plan-change = Offre modifiée
 audit-action-plan-create = Offre créée
 audit-action-plan-delete = Offre supprimée
-audit-action-plan-overcommit = Surallocation modifiée
 audit-action-srs-change = Réglages SRS modifiés
 audit-action-srs-secrets = Secrets SRS modifiés
 

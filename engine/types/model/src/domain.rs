@@ -1,0 +1,258 @@
+//! Plans, domains and aliases.
+
+use crate::named_enum;
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The body of `POST /plans`. An omitted limit means unlimited.
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+#[serde(deny_unknown_fields)]
+#[schema(as = NewPlan)]
+pub struct PlanFields {
+    /// The name, unique regardless of case.
+    #[n(0)] pub name: String,
+    /// The limit on the sum of all account quotas, in bytes.
+    #[n(1)] pub storage_bytes: Option<u64>,
+    /// The limit on the number of accounts that have a mailbox.
+    #[n(2)] pub mailboxes: Option<u32>,
+    /// The limit on the number of subdomains.
+    #[n(3)] pub subdomains: Option<u32>,
+    /// The limit on the number of aliases.
+    #[n(4)] pub aliases: Option<u32>,
+    /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
+    #[serde(default)]
+    #[n(5)] pub overcommit: bool,
+}
+
+/// A plan. A limit of `null` means unlimited.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = Plan)]
+pub struct PlanInfo {
+    /// The identifier.
+    pub id: u32,
+    /// The name, unique regardless of case.
+    pub name: String,
+    /// The limit on the sum of all account quotas, in bytes.
+    pub storage_bytes: Option<u64>,
+    /// The limit on the number of accounts that have a mailbox.
+    pub mailboxes: Option<u32>,
+    /// The limit on the number of subdomains.
+    pub subdomains: Option<u32>,
+    /// The limit on the number of aliases, not counting the default addresses.
+    pub aliases: Option<u32>,
+    /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
+    pub overcommit: bool,
+    /// The number of domains on this plan.
+    pub domains: usize,
+}
+
+/// The use of one limit of a plan, summed over a domain and its subdomains.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PlanUsage {
+    /// The amount in use.
+    pub used: u64,
+    /// The limit; `null` means unlimited.
+    pub allowed: Option<u64>,
+    /// The remainder, which is 0 when the limit is exceeded; `null` means unlimited.
+    pub left: Option<u64>,
+}
+
+impl PlanUsage {
+    /// The use of a limit, which is `None` if there is none.
+    pub fn new(used: u64, allowed: Option<u64>) -> PlanUsage {
+        PlanUsage { used, allowed, left: allowed.map(|allowed| allowed.saturating_sub(used)) }
+    }
+}
+
+/// A hosted domain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = Domain)]
+pub struct DomainInfo {
+    /// The identifier.
+    pub id: u64,
+    /// The primary name.
+    pub name: String,
+    /// The domain aliases, which receive mail for the same addresses.
+    pub aliases: Vec<String>,
+    /// The prefix of the usernames of its accounts.
+    pub prefix: String,
+    /// The name of its plan. A subdomain shares the plan of its parent.
+    pub plan: String,
+    /// The parent, if this is a subdomain.
+    pub subdomain_of: Option<String>,
+    /// Free text.
+    pub description: String,
+    /// The address of a contact person.
+    pub contact: Option<String>,
+    /// The quota of accounts that are created without one, in bytes.
+    pub default_quota_bytes: u64,
+    /// The username of its administrator.
+    pub administrator: String,
+    /// Whether mail and logins are rejected.
+    pub suspended: bool,
+    /// The account or alias that receives mail for unknown addresses.
+    pub catch_all: Option<String>,
+    /// The domain's own host name for the manager.
+    pub manager_host: Option<String>,
+    /// Whether its accounts see each other in a read-only address book.
+    pub address_book: bool,
+    /// Whether the storage of its plan limits real use instead of the sum of quotas.
+    pub overcommit: bool,
+    /// The time of creation, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+    /// The username of the creator, or `console` or `system`.
+    pub created_by: String,
+}
+
+/// A domain with its use of the plan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DomainDetails {
+    /// The domain.
+    pub domain: DomainInfo,
+    /// The number of accounts, with or without a mailbox.
+    pub accounts: usize,
+    /// The number of aliases, including the default addresses.
+    pub aliases: usize,
+    /// Accounts that have a mailbox.
+    pub mailboxes: PlanUsage,
+    /// The sum of all account quotas, in bytes.
+    pub storage_bytes: PlanUsage,
+    /// Subdomains.
+    pub subdomains: PlanUsage,
+    /// Aliases, not counting the default addresses.
+    pub plan_aliases: PlanUsage,
+    /// The default addresses and their destinations.
+    pub default_addresses: Vec<DefaultAddress>,
+}
+
+/// Controls how an alias handles mail. All options are off by default.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+#[serde(default)]
+pub struct AliasOptions {
+    /// Also deliver to the account that has the same address.
+    #[n(0)] pub deliver_locally: bool,
+    /// Reject mail.
+    #[n(1)] pub bounce: bool,
+    /// Also deliver to every account of the domain.
+    #[n(2)] pub everyone: bool,
+}
+
+/// An alias.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = Alias)]
+pub struct AliasInfo {
+    /// The identifier.
+    pub id: u64,
+    /// The full address.
+    pub address: String,
+    /// The usernames and addresses that receive its mail.
+    pub destinations: Vec<String>,
+    /// The delivery options.
+    pub options: AliasOptions,
+    /// Whether this is one of the domain's default addresses, which cannot be deleted.
+    pub default: bool,
+    /// The time of creation, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+}
+
+named_enum! {
+    /// The type of a DKIM key.
+    #[derive(Default)]
+    pub enum DkimAlgorithm {
+        /// RSA, which all receivers support.
+        #[default]
+        Rsa = (0, "rsa"),
+        /// Ed25519, which signs in addition to RSA.
+        Ed25519 = (1, "ed25519"),
+    }
+}
+
+/// An address that every domain has, such as `postmaster@` (RFC 2142).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DefaultAddress {
+    /// The full address.
+    pub address: String,
+    /// The usernames and addresses that receive its mail.
+    pub destinations: Vec<String>,
+}
+
+named_enum! {
+    /// The status of a check, from best to worst.
+    #[derive(Default)]
+    pub enum DnsStatus {
+        /// The published record works, although it may differ from the suggested one.
+        #[default]
+        Ok = (0, "ok"),
+        /// Mail works, but an optional record is absent or something is inadvisable.
+        Warning = (1, "warning"),
+        /// A DNS look-up failed, so the record could not be judged.
+        Unknown = (2, "unknown"),
+        /// A required record is absent.
+        Missing = (3, "missing"),
+        /// The published record does not work.
+        Wrong = (4, "wrong"),
+    }
+}
+
+named_enum! {
+    /// The stage in the life of a DKIM key.
+    pub enum DkimState {
+        /// The key becomes active when its record appears in the DNS.
+        Pending = (0, "pending"),
+        /// The key signs mail.
+        Active = (1, "active"),
+        /// The key was replaced. Mail in transit may still need its record.
+        Retired = (2, "retired"),
+        /// The key was replaced long enough ago that its record can be deleted.
+        Removable = (3, "removable"),
+    }
+}
+
+named_enum! {
+    /// The kind of a report.
+    pub enum ReportKind {
+        /// A DMARC aggregate report.
+        Dmarc = (0, "dmarc"),
+        /// A TLS report.
+        Tls = (1, "tls"),
+    }
+}
+
+/// The body of `PATCH /plans/{plan}`. Omitted fields are unchanged; `null` removes a limit.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PlanUpdate {
+    /// The new name.
+    pub name: Option<String>,
+    /// The limit on the sum of all account quotas, in bytes.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub storage_bytes: Option<Option<u64>>,
+    /// The limit on the number of accounts that have a mailbox.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub mailboxes: Option<Option<u32>>,
+    /// The limit on the number of subdomains.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub subdomains: Option<Option<u32>>,
+    /// The limit on the number of aliases.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub aliases: Option<Option<u32>>,
+    /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
+    pub overcommit: Option<bool>,
+}
+
+impl PlanUpdate {
+    /// Returns `before` with the given fields replaced.
+    pub fn apply(self, before: PlanFields) -> PlanFields {
+        PlanFields {
+            name: self.name.unwrap_or(before.name),
+            storage_bytes: self.storage_bytes.unwrap_or(before.storage_bytes),
+            mailboxes: self.mailboxes.unwrap_or(before.mailboxes),
+            subdomains: self.subdomains.unwrap_or(before.subdomains),
+            aliases: self.aliases.unwrap_or(before.aliases),
+            overcommit: self.overcommit.unwrap_or(before.overcommit),
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The settings and verdicts of the spam filter.
+
+use crate::named_enum;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+named_enum! {
+    /// The disposition of a message that is classified as spam.
+    #[derive(Default)]
+    #[schema(as = SpamAction)]
+    pub enum SpamMode {
+        /// Deliver it to the Junk mailbox.
+        #[default]
+        Junk = (0, "junk"),
+        /// Hold it in the quarantine, from which it can be released.
+        Quarantine = (1, "quarantine"),
+        /// Deliver it with a tag in the subject.
+        Tag = (2, "tag"),
+        /// Discard it. Only an account's own policy may choose this.
+        Delete = (3, "delete"),
+    }
+}
+
+named_enum! {
+    /// The classification of a message.
+    pub enum Class {
+        /// Ham.
+        Ham = (0, "ham"),
+        /// Spam.
+        Spam = (1, "spam"),
+        /// Malware.
+        Virus = (2, "virus"),
+    }
+}
+
+/// What can be done about a message that was classified as spam or as a virus.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Advice {
+    /// The advice for the owner of the mailbox.
+    pub owner: String,
+    /// The advice for an administrator. It names the stage or the policy concerned.
+    pub administrator: String,
+}
+
+named_enum! {
+    /// Where the value of a filter setting comes from.
+    pub enum PolicySource {
+        /// The program's default, or the settings file.
+        Default = (0, "default"),
+        /// The cluster's policy.
+        Cluster = (1, "cluster"),
+        /// The domain's policy.
+        Domain = (2, "domain"),
+        /// The account's policy.
+        Account = (3, "account"),
+    }
+}
+
+named_enum! {
+    /// Why a message is in the quarantine.
+    pub enum QuarantineReason {
+        /// The filter's checks classified it as spam.
+        Spam = (0, "spam"),
+        /// It contains a virus or a denylisted attachment.
+        Virus = (1, "virus"),
+        /// Its sender is on a denylist.
+        Denylist = (2, "denylist"),
+        /// It was delivered, and moved when later copies showed it to be spam.
+        Clawback = (3, "clawback"),
+    }
+}

@@ -1,0 +1,84 @@
+//! The rights of delegates, owners and API tokens.
+
+use crate::named_enum;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+named_enum! {
+    /// A part of an administrator's work that can be delegated.
+    pub enum Right {
+        /// Creating, changing, opening and deleting accounts.
+        Accounts = (0, "accounts"),
+        /// Aliases and the catch-all.
+        Aliases = (1, "aliases"),
+        /// The spam filter's settings.
+        Filter = (2, "filter"),
+        /// Quarantined mail.
+        Quarantine = (3, "quarantine"),
+        /// The message log and the statistics.
+        Log = (4, "log"),
+        /// Support tickets.
+        Tickets = (5, "tickets"),
+    }
+}
+
+/// What the owner of an account may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Permissions {
+    /// Use the web pages and the API.
+    pub manager: bool,
+    /// Change the password.
+    pub change_password: bool,
+    /// Pass mail on beyond the domain and its subdomains: by forward, group, Bcc, auto-reply or rule.
+    pub forward_outside: bool,
+    /// Switch the mailbox, forwarding, the group and auto-replies on or off.
+    pub switch_services: bool,
+    /// Change the settings of the spam filter and the virus scan.
+    pub change_filter: bool,
+    /// The number of aliases that the owner may create.
+    pub aliases: u32,
+}
+
+impl Default for Permissions {
+    fn default() -> Permissions {
+        Permissions {
+            manager: true,
+            change_password: true,
+            forward_outside: true,
+            switch_services: true,
+            change_filter: true,
+            aliases: 10,
+        }
+    }
+}
+
+named_enum! {
+    /// A part of the API to which a token can be restricted.
+    pub enum TokenArea {
+        /// Accounts with their settings and sessions.
+        Accounts = (0, "accounts"),
+        /// Aliases and catch-alls.
+        Aliases = (1, "aliases"),
+        /// Domains, plans, DNS records and DKIM keys.
+        Domains = (2, "domains"),
+        /// The spam filter and the quarantine.
+        Filter = (3, "filter"),
+        /// The message log, statistics, reports and the audit log.
+        Logs = (4, "logs"),
+        /// Mailboxes and their messages.
+        Mail = (5, "mail"),
+        /// The queue and the sending limits.
+        Queue = (6, "queue"),
+        /// Nodes, certificates and status.
+        Cluster = (7, "cluster"),
+        /// Support tickets.
+        Tickets = (8, "tickets"),
+        /// `/metrics`.
+        Metrics = (9, "metrics"),
+        /// JMAP, which reads and sends the mail of the token's own account. A token has this area only if
+        /// it lists it.
+        Jmap = (10, "jmap"),
+        /// CardDAV and CalDAV of the token's own account. A token has this area only if it lists it.
+        Dav = (11, "dav"),
+    }
+}

@@ -1,0 +1,83 @@
+//! The steps by which an address resolves to mailboxes.
+
+use crate::named_enum;
+
+named_enum! {
+    /// Why one step leads to the next.
+    pub enum RouteReason {
+        /// It is the address that was tested.
+        Tested = (0, "tested"),
+        /// It is a destination of an alias.
+        Alias = (1, "alias"),
+        /// The alias also delivers to the account of the same address.
+        SameName = (2, "same-name"),
+        /// The alias delivers to everyone in the domain.
+        Everyone = (3, "everyone"),
+        /// It is a member of a group.
+        Group = (4, "group"),
+        /// An account forwards to it.
+        Forward = (5, "forward"),
+        /// It gets a Bcc.
+        Bcc = (6, "bcc"),
+    }
+}
+
+named_enum! {
+    /// How an address matches an alias or account that has another one.
+    pub enum RouteMatch {
+        /// It is a further address of the account, or it uses a domain alias.
+        OtherAddress = (0, "other-address"),
+        /// It is a subaddress (RFC 5233).
+        Subaddress = (1, "subaddress"),
+        /// Nobody has it, so the catch-all applies.
+        CatchAll = (2, "catch-all"),
+    }
+}
+
+named_enum! {
+    /// What becomes of mail at one step.
+    pub enum RouteOutcome {
+        /// It is stored in the account's mailbox.
+        Mailbox = (0, "mailbox"),
+        /// It is sent to another server.
+        Outside = (1, "outside"),
+        /// It only goes on to the steps below.
+        Passed = (2, "passed"),
+        /// Nobody has the address.
+        Unknown = (3, "unknown"),
+        /// The address is disabled, or the account neither stores nor forwards.
+        Disabled = (4, "disabled"),
+        /// The domain is suspended.
+        Suspended = (5, "suspended"),
+        /// The alias rejects mail.
+        Rejected = (6, "rejected"),
+        /// The mail has already passed here, so this branch is skipped.
+        Loop = (7, "loop"),
+        /// Another branch leads here too. The mail arrives once.
+        Duplicate = (8, "duplicate"),
+        /// It reaches a domain or an account that the caller may not look into.
+        Hidden = (9, "hidden"),
+    }
+}
+
+named_enum! {
+    /// The server's answer to a sender.
+    pub enum AddressVerdict {
+        /// The mail is accepted.
+        Accepted = (0, "accepted"),
+        /// The user is unknown (550 5.1.1).
+        Unknown = (1, "unknown"),
+        /// The address is disabled (550 5.2.1).
+        Disabled = (2, "disabled"),
+        /// The domain is suspended (450 4.2.1).
+        Suspended = (3, "suspended"),
+        /// The plan's storage is used up (452 4.2.2).
+        StorageFull = (4, "storage-full"),
+        /// An alias rejects the mail (550 5.7.1).
+        Rejected = (5, "rejected"),
+        /// The address expands only to itself (550 5.4.6).
+        Loop = (6, "loop"),
+        /// The address expands to too many recipients or levels (550 5.4.6).
+        TooMany = (7, "too-many"),
+    }
+}

@@ -1,0 +1,57 @@
+//! The outgoing mail of an account.
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A hold on the outgoing mail of an account.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+pub struct SendingHold {
+    /// The start of the hold, in milliseconds since the Unix epoch.
+    #[n(0)] pub since_ms: u64,
+    /// Who placed it: a username, `console`, or `system` for hijack detection.
+    #[n(1)] pub by: String,
+    /// The reason, with the figures that led to it.
+    #[n(2)] pub reason: String,
+}
+
+/// Counts of an account's mail to other servers.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+pub struct SentCounts {
+    /// Messages with at least one remote recipient.
+    #[n(0)] pub messages: u32,
+    /// Their remote recipients.
+    #[n(1)] pub recipients: u32,
+    /// The recipients that the account had not written to before.
+    #[n(2)] pub new_recipients: u32,
+    /// The recipients that were refused permanently.
+    #[n(3)] pub bounces: u32,
+    /// The first-time recipients of messages whose content scored as spam.
+    #[n(4)] pub spam_recipients: u32,
+}
+
+impl SentCounts {
+    fn combine(self, other: SentCounts, with: fn(u32, u32) -> u32) -> SentCounts {
+        SentCounts {
+            messages: with(self.messages, other.messages),
+            recipients: with(self.recipients, other.recipients),
+            new_recipients: with(self.new_recipients, other.new_recipients),
+            bounces: with(self.bounces, other.bounces),
+            spam_recipients: with(self.spam_recipients, other.spam_recipients),
+        }
+    }
+
+    /// Adds each count, without overflow.
+    #[must_use]
+    pub fn plus(self, other: SentCounts) -> SentCounts {
+        self.combine(other, u32::saturating_add)
+    }
+
+    /// Subtracts each count, down to zero.
+    #[must_use]
+    pub fn minus(self, other: SentCounts) -> SentCounts {
+        self.combine(other, u32::saturating_sub)
+    }
+}
