@@ -162,7 +162,7 @@ impl Work<'_> {
         })?;
         if is_listed {
             let key = key::transcript(self.shard, id, &transcript.destination);
-            self.tx.put(Family::Queue, key, estafette_record::encode(&transcript));
+            self.tx.put(Family::Queue, key, estafette_record::encode(transcript));
         }
         Ok(response)
     }
