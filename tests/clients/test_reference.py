@@ -64,7 +64,7 @@ def test_no_route_bypasses_the_document():
     """`routes!` adds a handler to the router and to the document. These methods would add it to the router alone."""
     sources = reference.ROOT / "engine/admin/api/src"
     # JMAP and DAV only share the listener; their RFCs describe their routes. A starting node repeats three routes.
-    for path in set(sources.rglob("*.rs")) - {sources / "jmap.rs", sources / "dav.rs", sources / "startup.rs"}:
+    for path in set(sources.rglob("*.rs")) - {sources / "http/jmap.rs", sources / "http/dav.rs", sources / "http/startup.rs"}:
         assert not re.search(r"\.(route|route_service|nest_service)\(", path.read_text()), path
 
 
