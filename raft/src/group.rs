@@ -12,7 +12,6 @@ use openraft::ReadPolicy;
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::{Fatal, RaftError};
-use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
@@ -78,7 +77,7 @@ pub enum Until {
 
 /// A checksum of a group's whole state. It is equal on all replicas at the same index.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Checksum {
     /// The index of the last applied entry.
     #[n(0)] pub index: Option<u64>,

@@ -106,10 +106,10 @@ pub enum MachineError {
         key: Vec<u8>,
     },
     /// A command in the log cannot be decoded.
-    #[error("cannot decode a command of version {version}: damaged, or written by a newer version")]
+    #[error("cannot decode a command with tag {tag}: damaged, or written by a newer version")]
     BadCommand {
         /// The command's first byte.
-        version: u8,
+        tag: u8,
     },
     /// The rows are inconsistent. The text names the violated invariant.
     #[error("inconsistent rows: {0}")]

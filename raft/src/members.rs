@@ -6,7 +6,6 @@ use estafette_record::{Decode, Encode};
 use estafette_storage::Health;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Instant as _, ServerState};
-use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::leader_state::Leader;
@@ -19,7 +18,7 @@ const CAUGHT_UP_LAG_MAX: u64 = 64;
 
 /// The status of a group as one node sees it.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Status {
     /// The ID of the group.
     #[n(0)] pub group: GroupId,
@@ -56,7 +55,7 @@ pub struct Status {
 
 /// The status of one member of a group.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MemberStatus {
     /// The ID of the member.
     #[n(0)] pub node: NodeId,
@@ -68,7 +67,7 @@ pub struct MemberStatus {
 
 /// A change of a group's membership or leadership, which its leader executes.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Reconfiguration {
     /// Adds a learner, which receives the log but does not vote. Does not wait for it to catch up.

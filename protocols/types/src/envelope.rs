@@ -2,12 +2,11 @@
 
 use crate::Address;
 use estafette_record::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The argument of MAIL FROM: an address, or the null sender of a DSN (RFC 5321 §4.5.5).
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(flat)]
 pub enum ReversePath {
     /// `<>`
@@ -27,7 +26,7 @@ impl fmt::Display for ReversePath {
 
 /// The argument of RCPT TO.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(flat)]
 pub enum ForwardPath {
     /// `<Postmaster>` without a domain (RFC 5321 §4.5.1): the postmaster of the server.
@@ -47,7 +46,7 @@ impl fmt::Display for ForwardPath {
 
 /// The BODY parameter of MAIL FROM (RFC 6152, RFC 3030).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Encode, Decode)]
 #[cbor(index_only)]
 pub enum BodyType {
     /// `7BIT`, which is the default.
@@ -61,7 +60,7 @@ pub enum BodyType {
 
 /// The RET parameter, which selects the content that a bounce returns (RFC 3461 §4.3).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(index_only)]
 pub enum DsnReturn {
     /// `FULL`
@@ -72,7 +71,7 @@ pub enum DsnReturn {
 
 /// The NOTIFY parameter of a recipient (RFC 3461 §4.1).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(flat)]
 pub enum DsnNotify {
     /// `NEVER`
@@ -90,7 +89,7 @@ pub enum DsnNotify {
 
 /// A recipient as RCPT TO gave it.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Recipient {
     /// The recipient address.
     #[n(0)] pub path: ForwardPath,
@@ -102,7 +101,7 @@ pub struct Recipient {
 
 /// The arguments of MAIL and RCPT for one message.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Envelope {
     /// MAIL FROM.
     #[n(0)] pub reverse_path: ReversePath,

@@ -1,6 +1,5 @@
 //! Message keywords, in the form in which they are stored.
 
-use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The maximum length of a keyword in bytes.
@@ -8,8 +7,7 @@ pub const KEYWORD_MAX_BYTES: usize = 100;
 
 /// A keyword: an atom that does not begin with `\` (`flag-keyword` in RFC 9051 §9). Comparison
 /// ignores case.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Debug)]
 pub struct Keyword(String);
 
 /// The string is empty, too long, or contains a character that is not allowed in an atom.

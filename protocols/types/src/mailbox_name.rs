@@ -3,7 +3,6 @@
 //! A name is UTF-8 in NFC, with `/` as the hierarchy separator. A first level of `INBOX` is
 //! case-insensitive, and all other levels are case-sensitive (RFC 9051 §5.1).
 
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
@@ -21,8 +20,7 @@ const QUARANTINE: &str = "#quarantine";
 const FILES: &str = "#files";
 
 /// A valid mailbox name in canonical form.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MailboxName(String);
 
 /// The reason why a string is not a valid mailbox name.

@@ -1,7 +1,6 @@
 //! The rights of a user on a mailbox (RFC 4314 §2.1).
 
 use estafette_record::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::BitOr;
 
@@ -9,7 +8,7 @@ use std::ops::BitOr;
 const LETTERS: &str = "lrswipkxtea";
 
 /// A set of rights. It is displayed as their letters.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 #[cbor(transparent)]
 pub struct Rights(u16);
 
@@ -98,7 +97,7 @@ impl fmt::Display for Rights {
 
 /// A change of the rights of one user (RFC 4314 §3.1).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum RightsEdit {
     /// Replaces the rights.

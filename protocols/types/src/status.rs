@@ -1,12 +1,11 @@
 //! Enhanced mail system status codes (RFC 3463).
 
 use estafette_record::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The class of an enhanced status code (RFC 3463 §3.1).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(index_only)]
 pub enum StatusClass {
     /// 2.X.X: success.
@@ -19,7 +18,7 @@ pub enum StatusClass {
 
 /// An enhanced status code: class, subject, detail (RFC 3463 §2).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct EnhancedStatus {
     /// The first number.
     #[n(0)] pub class: StatusClass,

@@ -275,18 +275,6 @@ impl<C> Decode<'_, C> for UidSet {
     }
 }
 
-impl serde::Serialize for UidSet {
-    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_seq(self.runs())
-    }
-}
-
-impl<'de> serde::Deserialize<'de> for UidSet {
-    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<UidSet, D::Error> {
-        <Vec<(Uid, Uid)> as serde::Deserialize>::deserialize(from).map(UidSet::from_runs)
-    }
-}
-
 /// As IMAP writes it: `1:4,7`.
 impl fmt::Display for UidSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

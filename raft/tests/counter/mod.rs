@@ -76,7 +76,7 @@ impl Machine for Counter {
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let id = command.get(..8).and_then(|id| id.try_into().ok()).map(u64::from_be_bytes);
-        let id = id.ok_or(MachineError::BadCommand { version: 0 })?;
+        let id = id.ok_or(MachineError::BadCommand { tag: 0 })?;
         let savepoint = tx.savepoint();
         let key = Self::key(self.scope, id);
         let count = tx.read(Family::Row, &key)?.map_or(0, |row| number(&row));

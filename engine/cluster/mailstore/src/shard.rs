@@ -140,7 +140,7 @@ fn pack(parts: Vec<Vec<u8>>) -> Vec<u8> {
 fn unpack(bytes: &[u8]) -> Result<Vec<Vec<u8>>, MachineError> {
     estafette_record::decode(bytes)
         .map(|AsBytes(parts)| parts)
-        .map_err(|_| MachineError::BadCommand { version: MAILBOXES })
+        .map_err(|_| MachineError::BadCommand { tag: MAILBOXES })
 }
 
 fn fatal(error: Error) -> MachineError {
@@ -148,23 +148,19 @@ fn fatal(error: Error) -> MachineError {
         Error::Storage(error) | Error::Mailbox(estafette_mailbox::Error::Storage(error)) => {
             MachineError::Storage(error)
         }
-        Error::Mailbox(estafette_mailbox::Error::Undecodable) => {
-            MachineError::BadCommand { version: MAILBOX }
-        }
+        Error::Mailbox(estafette_mailbox::Error::Undecodable) => MachineError::BadCommand { tag: MAILBOX },
         Error::Queue(estafette_queue::Error::Storage(error)) => MachineError::Storage(error),
-        Error::Queue(estafette_queue::Error::Undecodable { .. }) => {
-            MachineError::BadCommand { version: QUEUE }
-        }
+        Error::Queue(estafette_queue::Error::Undecodable { .. }) => MachineError::BadCommand { tag: QUEUE },
         Error::Queue(estafette_queue::Error::Damaged { key, .. }) => {
             MachineError::BadRow { family: Family::Queue, key: key.0 }
         }
         Error::MessageLog(msglog::Error::Storage(error)) => MachineError::Storage(error),
-        Error::MessageLog(msglog::Error::Undecodable) => MachineError::BadCommand { version: MESSAGE_LOG },
+        Error::MessageLog(msglog::Error::Undecodable) => MachineError::BadCommand { tag: MESSAGE_LOG },
         Error::MessageLog(msglog::Error::Damaged(key)) => {
             MachineError::BadRow { family: msglog::FAMILY, key }
         }
         Error::Tickets(tickets::Error::Storage(error)) => MachineError::Storage(error),
-        Error::Tickets(tickets::Error::Undecodable) => MachineError::BadCommand { version: TICKETS },
+        Error::Tickets(tickets::Error::Undecodable) => MachineError::BadCommand { tag: TICKETS },
         _ => MachineError::Inconsistent("mailbox rows are inconsistent"),
     }
 }
@@ -192,7 +188,7 @@ impl Machine for ShardMachine {
                     .and_then(|one| tickets::apply(self.shard, context.time_ms, one, tx));
                 Ok(tickets::encode(&applied.map_err(|error| fatal(error.into()))?).into())
             }
-            other => Err(MachineError::BadCommand { version: other.map_or(0, |(part, _)| *part) }),
+            other => Err(MachineError::BadCommand { tag: other.map_or(0, |(part, _)| *part) }),
         }
     }
 
@@ -566,7 +562,7 @@ fn split_record(bytes: &[u8]) -> Result<(Option<Record>, &[u8]), MachineError> {
         let (record, command) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*len)).ok()?)?;
         Some((Some(Record::decode(record).ok()?), command))
     };
-    split().ok_or(MachineError::BadCommand { version: LOGGED })
+    split().ok_or(MachineError::BadCommand { tag: LOGGED })
 }
 
 #[cfg(test)]

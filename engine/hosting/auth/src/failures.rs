@@ -64,7 +64,7 @@ impl FailureCommand {
 
     fn decode(bytes: &[u8]) -> Result<FailureCommand, MachineError> {
         estafette_record::decode_after(&[COMMAND], bytes)
-            .ok_or(MachineError::BadCommand { version: bytes.first().copied().unwrap_or(0) })
+            .ok_or(MachineError::BadCommand { tag: bytes.first().copied().unwrap_or(0) })
     }
 }
 

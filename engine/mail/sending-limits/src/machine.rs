@@ -177,8 +177,7 @@ impl Machine for UsageMachine {
         _: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        let command =
-            decode_after(&[COMMAND], command).ok_or(MachineError::BadCommand { version: COMMAND })?;
+        let command = decode_after(&[COMMAND], command).ok_or(MachineError::BadCommand { tag: COMMAND })?;
         let writes = self.view.0.write().apply(command);
         for (key, row) in writes {
             match row {

@@ -9,19 +9,16 @@ use crate::explain::score_reason;
 use crate::stages::{BULK, BULK_STRICT};
 pub use estafette_model::Class;
 use estafette_record::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 use std::fmt::{self, Display, Write as _};
 
 /// The influence of a stage result on the verdict.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, Encode, Decode)]
-#[serde(rename_all = "snake_case", tag = "effect", content = "points")]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Effect {
     /// The result is informational.
     #[n(0)] Nothing,
     /// The value is added to the spam score. A negative value indicates ham.
-    #[serde(rename = "points")]
     #[n(1)] Score(#[n(0)] f64),
     /// The message is ham, regardless of its score and of later stages.
     #[n(2)] Allow,
@@ -38,20 +35,18 @@ pub enum Effect {
 
 /// The result of one stage.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct StageResult {
     /// The name of the stage.
     #[n(0)] pub stage: String,
     /// The influence on the verdict.
-    #[serde(flatten)]
     #[n(1)] pub effect: Effect,
     /// What the stage observed, as a clause in lower case.
-    #[serde(rename = "says")]
     #[n(2)] pub description: String,
 }
 
 /// The policy that applies to one recipient and one message, after inheritance.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct EffectivePolicy {
     /// The score at which a message is spam.
     pub threshold: f64,
@@ -64,8 +59,7 @@ pub struct EffectivePolicy {
 }
 
 /// A match in a recipient's allowlist, denylist or auto-allowlist.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ListMatch {
     /// This allowlist entry matches.
     Allowed(String),
@@ -118,19 +112,17 @@ impl Default for EffectivePolicy {
 
 /// The classification for one recipient, with its reason.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Verdict {
     /// The classification.
     #[n(0)] pub class: Class,
     /// The total spam score.
-    #[serde(rename = "points")]
     #[n(1)] pub score: f64,
     /// The score at which a message is spam.
     #[n(2)] pub threshold: f64,
     /// The stage that decided alone, or `None` if the score decided.
     #[n(3)] pub decided_by: Option<String>,
     /// The reason, as a clause in lower case. For spam, it starts with the decisive observation.
-    #[serde(rename = "because")]
     #[n(4)] pub reason: String,
 }
 

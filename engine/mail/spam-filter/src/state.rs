@@ -85,7 +85,7 @@ impl Rows for StateRows<'_> {
 
 fn machine_error(error: StateError) -> MachineError {
     match error {
-        StateError::Batch => MachineError::BadCommand { version: COMMAND },
+        StateError::Batch => MachineError::BadCommand { tag: COMMAND },
         StateError::Row(key) => MachineError::BadRow { family: Family::SharedState, key },
     }
 }

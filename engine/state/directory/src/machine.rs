@@ -52,7 +52,7 @@ impl Machine for DirectoryMachine {
         _bodies: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        let bad = |_| MachineError::BadCommand { version: command.first().copied().unwrap_or(0) };
+        let bad = |_| MachineError::BadCommand { tag: command.first().copied().unwrap_or(0) };
         let command = Command::decode(command).map_err(bad)?;
         let at = At { time_ms: context.time_ms, index: context.index, seed: context.seed };
         let applied = self.view.apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;

@@ -156,20 +156,6 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Serializes blob hashes as 32 bytes.
-pub(crate) mod hash {
-    use estafette_storage::BlobHash;
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    pub(crate) fn serialize<S: Serializer>(hash: &BlobHash, to: S) -> Result<S::Ok, S::Error> {
-        hash.0.serialize(to)
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<BlobHash, D::Error> {
-        <[u8; 32]>::deserialize(from).map(BlobHash)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

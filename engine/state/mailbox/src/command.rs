@@ -16,7 +16,6 @@ use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, NewBlob};
 use estafette_types::MailboxName;
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
-use serde::{Deserialize, Serialize};
 
 /// The maximum number of messages in one command. Callers split larger operations.
 pub const COMMAND_MESSAGES_MAX: usize = 2048;
@@ -52,7 +51,7 @@ pub struct Context {
 
 /// The idempotency key of a delivery: an accepted message and one of its recipients.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct DeliveryId {
     /// The ID of the message: random, or derived from the source of an import.
     #[cbor(n(0), with = "as_bytes")] pub message: [u8; 16],
@@ -62,7 +61,7 @@ pub struct DeliveryId {
 
 /// A message to add. Its blob is already stored or is attached to the log entry.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewMessage {
     /// The initial flags and keywords.
     #[n(0)] pub flags: Flags,
@@ -71,7 +70,6 @@ pub struct NewMessage {
     /// The size of the message in bytes.
     #[n(2)] pub size: u64,
     /// The hash of the blob.
-    #[serde(with = "crate::codec::hash")]
     #[n(3)] pub blob: BlobHash,
     /// The links that decide its thread.
     #[n(4)] pub links: ThreadLinks,
@@ -94,7 +92,7 @@ impl NewMessage {
 
 /// The destination mailbox of a delivery.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Target {
     /// INBOX.
@@ -118,14 +116,12 @@ pub struct RequestId(#[cbor(n(0), with = "as_bytes")] pub [u8; 16]);
 
 /// An action in one account, as stored in the Raft log.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Command {
     /// The idempotency key. A retry changes nothing and gets the original response. Rejections are
     /// not stored, because they change nothing.
-    #[serde(skip)]
     #[n(2)] pub request: Option<RequestId>,
     /// The limits of the account's history. Without them, the command records none.
-    #[serde(skip)]
     #[n(3)] pub retention: Option<Retention>,
     /// The account.
     #[n(0)] pub account: AccountId,
@@ -136,7 +132,7 @@ pub struct Command {
 /// An operation on an account. Except for [`Action::Purge`] and [`Action::DeleteAccount`], the
 /// first operation creates the account with its default mailboxes.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Action {
     /// Creates the account if it does not exist.
@@ -380,7 +376,7 @@ estafette_record::cluster_formats!(unchecked Action {
 
 /// Identifies one auto-reply. All fields are hashes.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AutoReplyKey {
     /// The responder. Limits apply to each responder separately.
     #[cbor(n(0), with = "as_bytes")] pub by: [u8; 16],
@@ -392,7 +388,7 @@ pub struct AutoReplyKey {
 
 /// Rate limits for the auto-replies to one address.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AutoReplyLimits {
     /// The maximum number of replies in 24 hours.
     #[n(0)] pub per_day: u32,
@@ -405,7 +401,7 @@ pub struct AutoReplyLimits {
 
 /// One row of a migrating account.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MigratedRow {
     /// The key without its shard and account prefix.
     #[cbor(n(0), with = "as_bytes")] pub tail: Vec<u8>,
@@ -470,7 +466,7 @@ impl Action {
 
 /// How STORE changes flags.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
 pub enum FlagChange {
     /// `+FLAGS`
@@ -483,7 +479,7 @@ pub enum FlagChange {
 
 /// The result of a command.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Response {
     /// The command succeeded and has nothing to report.
@@ -576,7 +572,7 @@ pub enum Response {
 
 /// The result for one message of an import.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Imported {
     /// The location of the message.
     #[n(0)] pub delivered: Delivered,
@@ -586,7 +582,7 @@ pub struct Imported {
 
 /// The reason why a command was rejected.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, Encode, Decode)]
 #[cbor(index_only)]
 pub enum Refusal {
     /// 452 4.2.2, `NO [OVERQUOTA]`.

@@ -13,7 +13,6 @@ use crate::read::{self, damaged};
 use crate::view::AccountView;
 use estafette_record::{Decode, Encode, Record, as_bytes};
 use estafette_storage::Read;
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// The maximum size of the content of a document.
@@ -35,7 +34,7 @@ pub(crate) const CHUNK_BYTES: usize = 256 * 1024;
 
 /// The properties and counters of a collection.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Collection {
     /// The time of creation in ms since 1970, which tells it from an earlier one of the same name.
     #[n(0)] pub created_ms: u64,
@@ -55,7 +54,7 @@ pub struct Collection {
 
 /// A document without its content.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Document {
     /// A hash of the content.
     #[cbor(n(0), with = "as_bytes")] pub tag: [u8; 16],
@@ -74,7 +73,7 @@ pub struct Document {
 /// One change of [`crate::Action::Documents`]. Each states what its author has read, and is rejected
 /// with [`crate::Refusal::StateMismatch`] if that is out of date. The order is in Raft logs.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum DocumentEdit {
     /// Creates a collection, or replaces its properties.

@@ -9,7 +9,6 @@ use crate::key::{AccountRef, Kind};
 use crate::{Error, read};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Family, Read, Transaction};
-use serde::{Deserialize, Serialize};
 
 /// The number of rows per account.
 const BUCKETS: u8 = 64;
@@ -18,7 +17,7 @@ const BUCKET_IDS_MAX: usize = 256;
 
 /// An ID to remember.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SeenId {
     /// A hash of the ID and of the list that it belongs to.
     #[cbor(n(0), with = "as_bytes")] pub hash: [u8; 16],

@@ -7,7 +7,6 @@ use crate::objects::{Object, ObjectKind};
 use crate::{Flags, SpecialUse};
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{EmailId, MailboxId, ThreadId};
-use serde::{Deserialize, Serialize};
 
 /// The maximum total [`Edit::weight`] of a command.
 pub const EDITS_MAX: usize = 1024;
@@ -16,7 +15,7 @@ const SCAN_WEIGHT: usize = 32;
 
 /// A change of a set: `clear` empties it, then `remove` and `add` apply. The default changes nothing.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Patch<T> {
     /// Whether the present members are dropped.
     #[n(0)] pub clear: bool,
@@ -35,7 +34,7 @@ impl<T: Default> Patch<T> {
 
 /// One change. `\Deleted` is ignored in all flags.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Edit {
     /// Adds an email with one copy in each mailbox. → [`Outcome::Email`].
@@ -132,7 +131,7 @@ impl Edit {
 
 /// The result of one edit.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Outcome {
     /// The edit succeeded and has nothing to report.
@@ -152,7 +151,7 @@ pub enum Outcome {
 
 /// The result of [`crate::Action::Edit`].
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Edited {
     /// The states before the first edit.
     #[n(0)] pub before: States,

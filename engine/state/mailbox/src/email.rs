@@ -9,7 +9,6 @@ use super::flags::SystemFlags;
 use estafette_record::{Decode, DecodeError, Decoder, Encode};
 use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ThreadId, Uid};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The maximum number of copies of an email. A further COPY makes a new email.
@@ -21,9 +20,8 @@ pub(crate) const LINKS_MAX: usize = 10;
 
 /// The hashes by which an email finds its thread: one for each message ID that it has or cites,
 /// combined with its base subject. The default is none, which gives it a thread of its own.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode)]
 #[cbor(transparent)]
-#[serde(from = "Vec<u64>")]
 pub struct ThreadLinks(Vec<u64>);
 
 impl ThreadLinks {

@@ -4,13 +4,12 @@
 use super::codec::{Reader, Writer};
 use estafette_record::{Decode, DecodeError, Decoder, Encode, EncodeResult, Encoder, Write};
 use estafette_types::{Keyword, KeywordError};
-use serde::{Deserialize, Serialize};
 
 /// The maximum number of keywords per mailbox.
 pub const KEYWORDS_MAX: usize = 128;
 
 /// System flags of a message as bits (RFC 9051 §2.3.2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Encode, Decode)]
 #[cbor(transparent)]
 pub struct SystemFlags(u8);
 
@@ -66,7 +65,7 @@ impl SystemFlags {
 
 /// System flags and keywords by name.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Default, Encode, Decode)]
 pub struct Flags {
     /// System flags.
     #[n(0)] pub system: SystemFlags,
@@ -111,7 +110,7 @@ impl From<SystemFlags> for Flags {
 }
 
 /// Keywords of a message, as the bits of their numbers in the mailbox's [`KeywordTable`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub struct KeywordSet(u128);
 
 /// CBOR has no integer of 128 bits, so a set is encoded as the list of its numbers.

@@ -17,7 +17,6 @@ use crate::rows::{DATA_TYPES, LogHead, MessageRow, NameRow};
 use estafette_record::{Decode, Encode};
 use estafette_storage::Row;
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
-use serde::{Deserialize, Serialize};
 
 /// The minimum time for which a change is kept, in ms of log time. It is not a setting, because all
 /// replicas must agree on it.
@@ -29,7 +28,7 @@ pub(crate) const ROW_CHANGES_MAX: usize = 256;
 
 /// What happened to an object (RFC 8620 §5.2).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
 pub enum Event {
     /// It became visible. An email can do so again, when it loses `\Deleted`.
@@ -54,7 +53,7 @@ impl Event {
 
 /// An entry of the change log.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Change {
     /// An email entered the account, visible or not.
@@ -193,7 +192,7 @@ impl Change {
 
 /// A type of objects that has a state of its own (RFC 8620 §5.1).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(flat)]
 pub enum DataType {
     /// Mailboxes, with their counts.
@@ -230,7 +229,7 @@ impl DataType {
 
 /// The states of an account at one moment.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct States {
     /// The number of the latest change of any kind.
     #[n(0)] pub last: u64,

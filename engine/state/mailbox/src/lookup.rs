@@ -3,14 +3,13 @@
 use crate::{AccountRef, Error, MailboxName, SpecialUse, duplicates, read};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
-use serde::{Deserialize, Serialize};
 
 /// The length in bytes at which the value of an annotation is truncated.
 const VALUE_MAX_BYTES: usize = 8 * 1024;
 
 /// A question about an account. Its answer is a text, or `None` if nothing is found.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(flat)]
 pub enum Lookup {
     /// Whether this mailbox exists and can hold messages. The text is empty.

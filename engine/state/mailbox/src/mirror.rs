@@ -23,7 +23,6 @@ use crate::rows::SpecialUse;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidValidity};
-use serde::{Deserialize, Serialize};
 
 /// The highest UIDNEXT of a folder whose UIDs are kept. It leaves room for 268 million messages.
 pub const ADOPTED_UID_NEXT_MAX: u32 = 0xF000_0000;
@@ -38,7 +37,7 @@ pub type MirrorKey = [u8; 16];
 
 /// One step of a pass.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Mirror {
     /// The folder. Its key must change with its name and its UIDVALIDITY.
     #[cbor(n(0), with = "as_bytes")] pub folder: MirrorKey,
@@ -51,7 +50,7 @@ pub struct Mirror {
 
 /// The operations of a pass.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum MirrorStep {
     /// Returns the folders that were copied from a source.
@@ -84,7 +83,7 @@ estafette_record::cluster_formats!(unchecked MirrorStep {
 
 /// A folder of the source.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MirrorFolder {
     /// The source that has the folder.
     #[cbor(n(0), with = "as_bytes")] pub source: MirrorKey,
@@ -101,7 +100,7 @@ pub struct MirrorFolder {
 
 /// A message of the source.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MirrorMessage {
     /// Its key within the folder.
     #[cbor(n(0), with = "as_bytes")] pub key: MirrorKey,
@@ -115,7 +114,7 @@ pub struct MirrorMessage {
 
 /// The response to a step. Fields that do not concern the step are zero or empty.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Mirrored {
     /// The number of the pass.
     #[n(0)] pub pass: u32,
@@ -135,7 +134,7 @@ pub struct Mirrored {
 
 /// The state of a folder. It outlives the folder and its mailbox, so that a UIDVALIDITY is taken once.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FolderRow {
     /// `None` after the source has lost the folder.
     #[cbor(n(0), with = "as_bytes")] pub(crate) source: Option<MirrorKey>,
@@ -154,7 +153,7 @@ pub(crate) struct FolderRow {
 
 /// A source message that was added.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct OriginRow {
     /// The email, which leads to the copy even after that has got another UID.
     #[n(0)] pub(crate) email: EmailId,

@@ -4,7 +4,6 @@
 use super::codec::{Reader, Writer};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::BlobHash;
-use serde::{Deserialize, Serialize};
 
 /// The maximum size of the value of an annotation.
 pub const ANNOTATION_MAX_BYTES: usize = 64 * 1024;
@@ -26,7 +25,7 @@ pub const OBJECT_BLOBS_MAX_BYTES: u64 = 1 << 30;
 
 /// The kinds of stored objects. Their numbers are on disk.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[repr(u8)]
 #[cbor(index_only)]
 pub enum ObjectKind {
@@ -67,10 +66,9 @@ impl ObjectKind {
 
 /// A blob that an object keeps from being garbage-collected.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct HeldBlob {
     /// Its hash.
-    #[serde(with = "super::codec::hash")]
     #[n(0)] pub hash: BlobHash,
     /// Its size in bytes.
     #[n(1)] pub size: u64,
@@ -78,7 +76,7 @@ pub struct HeldBlob {
 
 /// A stored object.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Object {
     /// The content, of at most [`OBJECT_MAX_BYTES`].
     #[cbor(n(0), with = "as_bytes")] pub value: Vec<u8>,

@@ -9,7 +9,6 @@ use super::flags::{KeywordSet, SystemFlags};
 use estafette_record::{Decode, Encode};
 use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidValidity};
-use serde::{Deserialize, Serialize};
 
 /// The lifecycle state of an account in one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,9 +57,7 @@ impl AccountState {
 }
 
 /// Identifies an account migration. Each one that the directory starts has a higher ID.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 #[cbor(transparent)]
 pub struct MigrationId(pub u64);
 
@@ -198,7 +195,7 @@ impl AccountRow {
 
 /// The special-use attribute of a mailbox (RFC 6154 §2).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[cbor(index_only)]
 pub enum SpecialUse {
     /// `\Drafts`
@@ -241,7 +238,7 @@ impl SpecialUse {
 
 /// The value of a mailbox name.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NameRow {
     /// The mailbox; `None` for a placeholder (`\Noselect`) that only has children.
     #[n(0)] pub mailbox: Option<MailboxId>,
@@ -413,7 +410,7 @@ impl MailboxRow {
 
 /// A message in a mailbox.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MessageRow {
     /// The mod-sequence at which the message was added. It never decreases with the UID.
     #[n(0)] pub arrival: ModSeq,
@@ -430,7 +427,6 @@ pub struct MessageRow {
     /// RFC822.SIZE in bytes.
     #[n(6)] pub size: u64,
     /// The hash of the blob.
-    #[serde(with = "super::codec::hash")]
     #[n(7)] pub blob: BlobHash,
     /// EMAILID.
     #[n(8)] pub email: EmailId,
@@ -492,7 +488,7 @@ impl MessageRow {
 
 /// The location of a delivered message. A retry of the delivery returns the same value.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Delivered {
     /// The mailbox.
     #[n(0)] pub mailbox: MailboxId,

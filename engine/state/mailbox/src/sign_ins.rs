@@ -5,7 +5,6 @@
 
 pub use estafette_model::{SignInProtocol, SignInResult};
 use estafette_record::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
 /// The most entries of successes, and the most entries of failures.
@@ -15,7 +14,7 @@ const MERGE_WINDOW_MS: u64 = 24 * 3600 * 1000;
 
 /// The properties by which attempts are merged.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct SignInAttempt {
     /// The protocol.
     #[n(0)] pub protocol: SignInProtocol,
@@ -27,7 +26,7 @@ pub struct SignInAttempt {
 
 /// One or more equal attempts.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SignIn {
     /// What the attempts have in common.
     #[n(0)] pub attempt: SignInAttempt,
@@ -46,7 +45,7 @@ impl SignIn {
 }
 
 /// The history of one account, latest attempt first.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 #[cbor(transparent)]
 pub struct SignInHistory(pub Vec<SignIn>);
 

@@ -8,7 +8,6 @@ use crate::{
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read, Transaction};
 use estafette_types::{AccountId, DomainId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The number of messages that one [`Command::Forget`] removes an account from.
@@ -16,7 +15,7 @@ const FORGOTTEN_MAX: usize = 200;
 
 /// A command of the log's state machine. All are idempotent.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Command {
     /// Stores records that no other command carries.

@@ -7,13 +7,12 @@ pub use estafette_model::Grouping;
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read};
 use estafette_types::{AccountId, DomainId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// The traffic of an address. A message counts once for each envelope recipient.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Counters {
     /// Messages that were accepted for the address, including spam.
     #[n(0)] pub received: u64,
@@ -46,7 +45,7 @@ impl Counters {
 
 /// The name of one sum.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(flat)]
 pub enum Total {
     /// A day, counted from 1970.
@@ -61,7 +60,7 @@ pub enum Total {
 
 /// Selects and groups counters.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct CountersQuery {
     /// The accounts, or whole domains, to include. A party with neither field includes everything.
     #[n(0)] pub parties: Vec<Party>,

@@ -1,14 +1,11 @@
 //! The queue ID, which names a message from the 250 reply to its last delivery attempt.
 
 use estafette_record::{Decode, Encode, as_bytes};
-use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The ID of a message, written as 32 hexadecimal digits. Queue entries and mailboxes deduplicate
 /// by the same bytes.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 #[cbor(transparent)]
 pub struct QueueId(#[cbor(n(0), with = "as_bytes")] pub [u8; 16]);
 

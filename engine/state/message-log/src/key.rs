@@ -13,7 +13,6 @@ use crate::{Body, DAY_MS, Party, Position, QueueId, Record};
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Key, prefix_range};
 use estafette_types::{AccountId, DomainId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// The byte after the shard.
@@ -32,7 +31,7 @@ const NOBODY: u64 = u64::MAX;
 
 /// An index of the log, in which messages are ordered by their time of arrival.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(flat)]
 pub enum Scope {
     /// All messages.

@@ -11,7 +11,6 @@ use crate::{
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read};
 use estafette_types::{AccountId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,7 +22,7 @@ const EXAMINED_MIN: usize = 20;
 
 /// The place of a message in the order of arrival. It serves as the cursor of a search.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Position {
     /// The time of arrival, in ms since 1970.
     #[n(0)] pub time_ms: u64,
@@ -52,7 +51,7 @@ impl fmt::Display for Position {
 
 /// A search for messages, in the order of their arrival.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct Search {
     /// The indexes to walk. They must hold only messages that the viewer may see, because a cursor
     /// can name any message in them.
@@ -73,7 +72,7 @@ pub struct Search {
 
 /// The matches of a search.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Hits {
     /// The matches, in order.
     #[n(0)] pub positions: Vec<Position>,
@@ -101,7 +100,7 @@ impl Hits {
 
 /// A question to one shard.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Encode, Decode)]
 #[cbor(flat)]
 pub enum Query {
     /// Returns [`Answer::Hits`].
@@ -118,7 +117,7 @@ pub enum Query {
 
 /// The response to a [`Query`].
 #[rustfmt::skip]
-#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Encode, Decode)]
 #[cbor(flat)]
 pub enum Answer {
     /// The matches of a search.

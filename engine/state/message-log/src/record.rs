@@ -4,14 +4,13 @@ use crate::{Error, QueueId};
 pub use estafette_model::{DeliveryStatus as Status, MessageOrigin as Origin};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId, EnhancedStatus};
-use serde::{Deserialize, Serialize};
 
 /// The number of deferrals that are kept for a destination. Later ones replace the last.
 const DEFERRALS_MAX: u32 = 8;
 
 /// Something that happened to a message.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Record {
     /// The message.
     #[n(0)] pub id: QueueId,
@@ -24,7 +23,7 @@ pub struct Record {
 
 /// The content of a [`Record`].
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Body {
     /// The message was accepted or rejected for these recipients.
@@ -35,7 +34,7 @@ pub enum Body {
 
 /// What is known about a message apart from its recipients.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Message {
     /// How it came to this server.
     #[n(0)] pub origin: Origin,
@@ -59,13 +58,12 @@ pub struct Message {
     /// receipt for each mailbox that it names.
     #[cbor(n(9), with = "as_bytes")] pub blob: Option<[u8; 32]>,
     /// The results of the filter's stages, in the filter's encoding.
-    #[serde(with = "serde_bytes")]
     #[cbor(n(10), with = "as_bytes")] pub results: Vec<u8>,
 }
 
 /// The owner of a part of the log. With neither field, only operators see that part.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Party {
     /// The domain whose administrators see it.
     #[n(0)] pub domain: Option<DomainId>,
@@ -75,7 +73,7 @@ pub struct Party {
 
 /// The account that sent a message.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Submitter {
     /// The account and its domain.
     #[n(0)] pub party: Party,
@@ -85,7 +83,7 @@ pub struct Submitter {
 
 /// An envelope recipient, or a mailbox or remote address to which one was expanded.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Recipient {
     /// The position in the envelope. It is `u32::MAX` for a recipient that was rejected at RCPT.
     #[n(0)] pub position: u32,
@@ -102,7 +100,6 @@ pub struct Recipient {
     /// Whether the message counts as spam.
     #[n(6)] pub is_spam: bool,
     /// The filter's verdict, in the filter's encoding; empty if there is none.
-    #[serde(with = "serde_bytes")]
     #[cbor(n(7), with = "as_bytes")] pub verdict: Vec<u8>,
     /// The outcome on arrival.
     #[n(8)] pub event: Event,
@@ -110,7 +107,7 @@ pub struct Recipient {
 
 /// The place to which a copy of a message goes.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(flat)]
 pub enum Destination {
     /// The message was rejected, discarded or only passed on.
@@ -123,7 +120,7 @@ pub enum Destination {
 
 /// One step in the history of a recipient.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Event {
     /// The time, in ms since 1970.
     #[n(0)] pub time_ms: u64,
@@ -143,7 +140,7 @@ pub struct Event {
 
 /// An SMTP reply.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Reply {
     /// The remote server, or empty for a reply of this server.
     #[n(0)] pub host: String,

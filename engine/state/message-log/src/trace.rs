@@ -3,12 +3,11 @@
 use crate::{Body, Destination, Event, Message, Party, QueueId, Recipient, Record, Status, key};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Who reads the log.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Viewer {
     /// An operator, who sees everything.
@@ -142,7 +141,7 @@ fn visible(
 
 /// The conditions of a search, all of which must hold. An empty text is no condition.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, Encode, Decode)]
 pub struct Filter {
     /// A client's IP address, or part of an address, the subject or the Message-ID, in lower case.
     #[n(0)] pub text: String,

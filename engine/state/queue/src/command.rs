@@ -4,7 +4,6 @@ use super::{DsnKind, Entry, EntryId, LastReply, State};
 use crate::Error;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::Domain;
-use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 
 /// The size limit of a command with attempt results. Commands up to 16 KiB are accepted even on a
@@ -15,7 +14,7 @@ const RESULT_BYTES: usize = 11;
 
 /// A command of the queue's state machine. All are idempotent.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Command {
     /// Adds an entry, with the time of the log entry. Returns `Added` or `Known`.
@@ -138,7 +137,7 @@ estafette_record::cluster_formats!(unchecked Command {
 
 /// The result of a delivery attempt for one recipient.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AttemptResult {
     /// The index of the recipient in the entry.
     #[n(0)] pub index: u32,
@@ -150,7 +149,7 @@ pub struct AttemptResult {
 
 /// The response to a [`Command`].
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Response {
     /// The entry was added.

@@ -3,12 +3,11 @@
 use crate::{DsnKind, Entry};
 pub use estafette_model::{Hold, Transcript};
 use estafette_record::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The part of an [`Entry`] that version 3 of its encoding added. Maps are by recipient index.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Control {
     /// Whether this server wrote the message: a DSN, an auto-reply or a report.
     #[n(0)] pub generated: bool,
@@ -31,7 +30,7 @@ pub struct Control {
 
 /// The retry schedule of one recipient.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Retry {
     /// The number of delivery attempts so far.
     #[n(0)] pub attempts: u32,

@@ -5,7 +5,6 @@ use super::local_action::LocalAction;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Address, BodyType, DsnNotify, DsnReturn, EnhancedStatus, ReversePath};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The maximum length of a stored reply text in bytes.
@@ -13,7 +12,7 @@ pub const REPLY_TEXT_MAX: usize = 512;
 
 /// A message in the queue.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Entry {
     /// The ID of the accepted message, by which mailboxes deduplicate deliveries.
     #[cbor(n(0), with = "as_bytes")] pub message: [u8; 16],
@@ -32,7 +31,6 @@ pub struct Entry {
     /// The authenticated account that submitted the message.
     #[n(7)] pub submitter: Option<AccountId>,
     /// The blob that holds the message.
-    #[serde(with = "hash")]
     #[n(8)] pub body: BlobHash,
     /// The size of the message in bytes.
     #[n(9)] pub size: u64,
@@ -48,16 +46,14 @@ pub struct Entry {
     /// The recipients. Commands refer to them by index.
     #[n(14)] pub recipients: Vec<Recipient>,
     /// Actions by recipient index, for recipients that need more than plain delivery or relaying.
-    #[serde(skip)]
     #[n(15)] pub local_actions: BTreeMap<u32, LocalAction>,
     /// Holds, routes and the schedule of each recipient.
-    #[serde(skip)]
     #[n(16)] pub control: Control,
 }
 
 /// A recipient and its delivery state.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Recipient {
     /// The address.
     #[n(0)] pub address: Address,
@@ -81,7 +77,7 @@ pub struct Recipient {
 
 /// The delivery state of a recipient. All states except `Pending` are final.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
 pub enum State {
     /// Not sent yet.
@@ -107,7 +103,7 @@ impl State {
 
 /// The kind of a delivery status notification (RFC 3461 §4.1).
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
 pub enum DsnKind {
     /// Delivery failed permanently (a bounce).
@@ -131,7 +127,7 @@ impl DsnKind {
 
 /// The SMTP reply from the last attempt for a recipient.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct LastReply {
     /// The remote server, or empty for a reply that this server generated.
     #[n(0)] pub server: String,
@@ -214,19 +210,5 @@ impl Entry {
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Entry> {
         estafette_record::decode(bytes).ok()
-    }
-}
-
-/// Serializes a blob hash as 32 bytes.
-mod hash {
-    use super::BlobHash;
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    pub(super) fn serialize<S: Serializer>(hash: &BlobHash, to: S) -> Result<S::Ok, S::Error> {
-        hash.0.serialize(to)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<BlobHash, D::Error> {
-        <[u8; 32]>::deserialize(from).map(BlobHash)
     }
 }

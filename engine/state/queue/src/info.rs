@@ -3,11 +3,10 @@
 use super::{Entry, EntryId, EntryKey, LastReply, Recipient, State};
 pub use estafette_model::{EntryInfo, RecipientInfo};
 use estafette_record::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 
 /// One page of a queue listing.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct EntryPage {
     /// The entries on this page.
     #[n(0)] pub entries: Vec<EntryInfo>,

@@ -7,12 +7,11 @@
 use crate::{Entry, LocalAction, Recipient};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Domain, ReversePath};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Where the mail of a lane goes.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 #[cbor(flat)]
 pub enum Destination {
     /// Work that needs no remote server: local recipients, auto-replies and DSNs.
@@ -28,7 +27,7 @@ pub enum Destination {
 
 /// The mail of one owner for one destination.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Lane {
     /// Where the mail goes.
     #[n(0)] pub destination: Destination,

@@ -10,7 +10,6 @@ use crate::{Destination, Entry, EntryId, EntryInfo, EntryKey, Error, Filter, Lan
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Family, Read};
 use estafette_types::ShardId;
-use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -26,7 +25,7 @@ const NEVER: u64 = u64::MAX;
 
 /// What a listing is sorted by.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
 pub enum Sort {
     /// The ID. That of a received message begins with its time of arrival.
@@ -42,7 +41,7 @@ pub type Place = (u64, EntryId, ShardId);
 
 /// A request for one page. It is the same for every shard.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Listing {
     /// The conditions.
     #[n(0)] pub filter: Filter,
@@ -60,7 +59,7 @@ pub struct Listing {
 
 /// One page of a listing. It may be empty although further pages follow.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Listed {
     /// The entries, in order.
     #[n(0)] pub entries: Vec<(Place, EntryInfo)>,

@@ -3,11 +3,10 @@
 use estafette_mailbox::{AutoReplyLimits, Flags, Target};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::Address;
-use serde::{Deserialize, Serialize};
 
 /// A deferred action on behalf of a local recipient.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum LocalAction {
     /// Store the message in a given mailbox or with flags.
@@ -25,7 +24,7 @@ pub enum LocalAction {
 
 /// The content of a notification by mail (RFC 5436).
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Notification {
     /// The recipient.
     #[n(0)] pub to: Address,
@@ -41,7 +40,7 @@ pub struct Notification {
 
 /// The mailbox and flags for one copy of a message, as from Sieve's `fileinto` or `keep`.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct FileTarget {
     /// The mailbox, or `None` for the default destination of the message.
     #[n(0)] pub target: Option<Target>,
@@ -53,7 +52,7 @@ pub struct FileTarget {
 
 /// The content and limits of an auto-reply.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AutoReply {
     /// The ID of the rule. Replies with the same ID share their limits.
     #[cbor(n(0), with = "as_bytes")] pub by: [u8; 16],
@@ -75,7 +74,7 @@ pub struct AutoReply {
 
 /// The format of the body of an auto-reply.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
 pub enum TextKind {
     /// Plain text.

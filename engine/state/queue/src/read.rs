@@ -7,11 +7,10 @@ use estafette_mailbox::HexKey;
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Family, Read};
 use estafette_types::ShardId;
-use serde::{Deserialize, Serialize};
 
 /// The totals of a shard's queue.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Counters {
     /// The number of entries.
     #[n(0)] pub entries: u64,
@@ -77,7 +76,7 @@ pub fn entry<R: Read + ?Sized>(rows: &R, shard: ShardId, id: EntryId) -> Result<
 
 /// The lease on an entry. It exists for the duration of a delivery attempt.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct LeaseRow {
     /// The node that holds the lease.
     #[n(0)] pub node: u64,

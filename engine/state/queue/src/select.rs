@@ -4,11 +4,10 @@ use crate::{Entry, EntryId, EntryInfo, Error, Listed, Listing};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
 use estafette_types::{AccountId, Address, Domain, ReversePath, ShardId};
-use serde::{Deserialize, Serialize};
 
 /// The conditions that an entry must all meet. The default selects every entry.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Filter {
     /// The queue ID of the message.
     #[cbor(n(0), with = "as_bytes")] pub message: Option<[u8; 16]>,
@@ -26,7 +25,7 @@ pub struct Filter {
 
 /// One page of selected entries. It may be empty although further pages follow.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Selection {
     /// The entries, in ID order.
     #[n(0)] pub entries: Vec<EntryInfo>,

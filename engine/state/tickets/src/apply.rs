@@ -8,11 +8,10 @@ use crate::{
 use estafette_record::{Decode, Encode};
 use estafette_storage::Transaction;
 use estafette_types::{AccountId, DomainId, ShardId};
-use serde::{Deserialize, Serialize};
 
 /// A change, as stored in the Raft log.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Command {
     /// Opens a ticket.
@@ -47,7 +46,7 @@ estafette_record::cluster_formats!(unchecked Command {
 
 /// The result of a command.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Response {
     /// The command has nothing to report.
@@ -60,7 +59,7 @@ pub enum Response {
 
 /// Why a command was refused.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, Encode, Decode)]
 #[cbor(index_only)]
 pub enum Refusal {
     /// No ticket has the number.

@@ -20,7 +20,6 @@ pub use rows::{Answer, FAMILY, Page, Position, Query, Scope, shard_range};
 
 use estafette_record::{Decode, Encode, Record, as_bytes};
 use estafette_types::{AccountId, DomainId};
-use serde::{Deserialize, Serialize};
 
 /// The most open tickets of one account.
 pub const OPEN_MAX: usize = 20;
@@ -42,7 +41,7 @@ pub enum Error {
 
 /// A ticket without its comments. Times are in milliseconds since the Unix epoch.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Summary {
     /// The running number, from 1.
     #[n(0)] pub number: u64,
@@ -70,7 +69,7 @@ pub struct Summary {
 
 /// A ticket.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Ticket {
     /// Its state.
     #[n(0)] pub summary: Summary,
@@ -80,7 +79,7 @@ pub struct Ticket {
 
 /// A text, a change of state, or both.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Comment {
     /// A random idempotency key.
     #[cbor(n(0), with = "as_bytes")] pub id: [u8; 16],

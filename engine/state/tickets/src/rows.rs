@@ -6,7 +6,6 @@ use crate::{Error, LISTED_MAX, Summary, SupportSettings, Ticket, decode};
 use estafette_record::{Decode, Encode, Record};
 use estafette_storage::{Direction, Family, Read};
 use estafette_types::{AccountId, DomainId, ShardId};
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// The column family of all rows, which the directory shares under another prefix.
@@ -21,7 +20,7 @@ const ESCALATED: u8 = 6;
 
 /// The tickets of one list.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Scope {
     /// Those that an account opened.
@@ -78,7 +77,7 @@ pub type Position = (bool, u64);
 
 /// Selects a page of an index.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct Page {
     /// The index.
     #[n(0)] pub scope: Scope,
@@ -111,7 +110,7 @@ fn suffix((is_open, number): Position) -> Vec<u8> {
 
 /// A request for rows.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, Encode, Decode)]
 #[cbor(flat)]
 pub enum Query {
     /// At most [`LISTED_MAX`] summaries.
@@ -128,7 +127,7 @@ pub enum Query {
 
 /// The result of the [`Query`] of the same name.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum Answer {
     /// The summaries, in the order of their index.

@@ -260,7 +260,7 @@ impl Machine for WebSessionMachine {
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let decoded = estafette_record::decode_after(&[PREFIX], command);
-        let decoded = decoded.ok_or(MachineError::BadCommand { version: PREFIX })?;
+        let decoded = decoded.ok_or(MachineError::BadCommand { tag: PREFIX })?;
         let applied = self.view.0.write().apply(context.time_ms, decoded, tx);
         Ok(if applied { Bytes::from_static(&[1]) } else { Bytes::new() })
     }

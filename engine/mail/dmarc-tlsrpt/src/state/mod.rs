@@ -125,8 +125,7 @@ impl Machine for StateMachine {
         _: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        let command =
-            command.get(1..).and_then(decode).ok_or(MachineError::BadCommand { version: PREFIX })?;
+        let command = command.get(1..).and_then(decode).ok_or(MachineError::BadCommand { tag: PREFIX })?;
         match command {
             Command::Count(batch) => outgoing::count(tx, context, batch)?,
             Command::Close { until } => outgoing::close(tx, context, until)?,

@@ -26,7 +26,6 @@ use crate::rows::MessageRow;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Read, Row};
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid};
-use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// The maximum number of emails and mailboxes in one [`HistoryAction`].
@@ -38,7 +37,7 @@ const RESTORES_MAX: usize = 64;
 
 /// The limits of an account's history. They are part of the command, so all replicas agree on them.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Retention {
     /// How long records are kept, in ms of log time. With 0, nothing is recorded.
     #[n(0)] pub keep_ms: u64,
@@ -50,7 +49,7 @@ pub struct Retention {
 
 /// An operation on the history.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum HistoryAction {
     /// Drops a batch of the records that exceed the command's [`Retention`].
@@ -77,7 +76,7 @@ estafette_record::cluster_formats!(unchecked HistoryAction {
 
 /// The result of a [`HistoryAction`].
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct HistoryOutcome {
     /// The number of emails that were dropped or restored, or whose flags were reset.
     #[n(0)] pub messages: u64,
@@ -156,7 +155,7 @@ impl Queue {
 
 /// The counters of a queue.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Extent {
     /// No entry has a lower sequence number. Scans start here, behind the tombstones of expired rows.
     #[n(0)] pub(crate) first: u64,
@@ -165,7 +164,7 @@ pub(crate) struct Extent {
 
 /// The counters of a history; see [`HistoryUsage`].
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Head {
     /// The next sequence number.
     #[n(0)] pub(crate) next: u64,
@@ -219,7 +218,7 @@ impl Head {
 
 /// An entry of a queue.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Entry {
     /// The time of the command, in ms since 1970.
     #[n(0)] pub(crate) time_ms: u64,
@@ -235,7 +234,7 @@ impl Entry {
 
 /// The content of an [`Entry`].
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub(crate) enum Record {
     /// Names a [`Deleted`] row.
@@ -265,7 +264,7 @@ impl Record {
 
 /// The state of a copy until a time, in ms since 1970.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub(crate) enum Version {
     #[n(0)] Flagged { #[n(0)] until_ms: u64, #[n(1)] flags: SystemFlags, #[n(2)] keywords: KeywordSet },
@@ -298,7 +297,7 @@ impl Version {
 
 /// An email that has lost its last copy.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub(crate) enum Deleted {
     /// It holds a reference to its blob.
@@ -309,7 +308,7 @@ pub(crate) enum Deleted {
 
 /// A deleted email that can be restored.
 #[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Kept {
     /// The sequence number of its entry.
     #[n(0)] pub(crate) sequence: u64,
