@@ -82,8 +82,8 @@ fn every_way_into_a_mailbox_takes_the_last_uid_or_is_refused() {
         Action::Deliver { id, target: Target::Inbox, message: message(), quota },
         append(INBOX, 1),
         Action::Import { name: MailboxName::inbox(), messages: vec![(id, message())], quota },
-        Action::Copy { from: OTHER, to: INBOX, uids: all(), quota },
-        Action::Move { from: OTHER, to: INBOX, uids: all() },
+        Action::Copy { from: OTHER, to: INBOX, uids: all(), require_all: false, quota },
+        Action::Move { from: OTHER, to: INBOX, uids: all(), require_all: false },
         Action::Replace { from: OTHER, uid: Uid::MIN, to: INBOX, message: message(), quota },
         Action::History(HistoryAction::Restore { mailboxes, reset_flags: false, quota }),
     ] {
@@ -131,7 +131,7 @@ fn the_last_uids_are_read_changed_and_restored() {
     reopen(&mut tx, AT, Reopening { backup_ms: NOW_MS, now_ms: NOW_MS, new_uid_validity: false }).unwrap();
     store.apply(tx).unwrap();
     assert!(shard.inbox().uid_validity > before, "there is no room for a margin");
-    shard.run(Action::Move { from: INBOX, to: OTHER, uids: all() });
+    shard.run(Action::Move { from: INBOX, to: OTHER, uids: all(), require_all: false });
     assert_has(&UidSet::new());
 }
 
