@@ -69,7 +69,7 @@ pub enum Error {
     Damaged(Vec<u8>),
 }
 
-fn encode<T: estafette_record::Record>(value: &T) -> Vec<u8> {
+fn encode<T: estafette_record::Encode<()>>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(512);
     estafette_record::encode_into(value, &mut bytes);
     bytes
