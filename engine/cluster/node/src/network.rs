@@ -96,7 +96,8 @@ pub trait JoinHandler: Send + Sync {
 pub(crate) type Handler<T> = Arc<dyn Fn(NodeId, &[u8]) -> Option<BoxFuture<'static, T>> + Send + Sync>;
 
 /// Handlers by name.
-struct Registry<T>(RwLock<BTreeMap<&'static [u8], (Name, Handler<T>)>>);
+struct Registry<T>(RwLock<BTreeMap<&'static [u8], Entry<T>>>);
+type Entry<T> = (Name, Handler<T>);
 
 impl<T> Default for Registry<T> {
     fn default() -> Self {
