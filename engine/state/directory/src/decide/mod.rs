@@ -24,6 +24,7 @@ pub(crate) const TEXT_MAX: usize = 1_000;
 pub(crate) const SLICE_WRITES: usize = 128;
 pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
+#[allow(clippy::large_enum_variant, reason = "most writes are puts, and they are short-lived")]
 pub(crate) enum Write {
     Put(Record),
     Remove(RecordName),

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::login::credentials::{
-    AppProtocol, CredentialChange, CredentialRefusal, Digest, Edit, LinkPurpose, TotpSecret,
+    AppProtocol, CredentialChange, CredentialEdit as Edit, CredentialRefusal, Digest, LinkPurpose, TotpSecret,
 };
 use crate::login::password::{Hasher, Parameters, PasswordHash};
 use estafette_types::Username;

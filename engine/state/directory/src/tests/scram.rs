@@ -3,7 +3,7 @@
 use super::credentials::hash;
 use super::*;
 use crate::hosting::HostingChange;
-use crate::login::credentials::{AppProtocol, CredentialChange, Digest, Edit};
+use crate::login::credentials::{AppProtocol, CredentialChange, CredentialEdit as Edit, Digest};
 use crate::login::scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};
 use std::num::NonZeroU32;
 
