@@ -12,6 +12,7 @@ use estafette_dmarc_tlsrpt::Reports;
 use estafette_import_export::Importer;
 use estafette_mailstore::MailStore;
 use estafette_node::{FIRST_NODE, MeshNetwork, Network, Peers};
+use estafette_outbound::signing::Keyring;
 use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
 use estafette_sending_limits::Limiter;
 use estafette_spam_filter::Antispam;
@@ -37,7 +38,7 @@ pub(crate) struct Services {
     pub(crate) auth: Arc<Authenticator>,
     pub(crate) sign_ins: Arc<estafette_auth::SignIns>,
     pub(crate) backups: Arc<estafette_backup::Backups>,
-    pub(crate) keyring: Arc<estafette_outbound::signing::Keyring>,
+    pub(crate) keyring: Arc<Keyring>,
     pub(crate) antispam: Arc<Antispam>,
     pub(crate) reports: Arc<Reports>,
     pub(crate) notifier: Arc<estafette_delivery::notices::Notifier>,
@@ -146,11 +147,7 @@ pub(crate) async fn open(
         importer: Importer::new(&mail, net.clone(), data.join("import-keys"), message_max_bytes),
         public,
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
-        keyring: estafette_outbound::signing::Keyring::new(
-            config.dkim.clone(),
-            Arc::clone(&peers),
-            net.resolver(),
-        ),
+        keyring: Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         reports: Reports::new(
             &config.reports,
             &hostname,

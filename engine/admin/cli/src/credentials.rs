@@ -1,6 +1,6 @@
 //! The commands for second factors, app passwords, recovery addresses, invitations and welcome mail.
 
-use crate::account::{AccountArgument, Role};
+use crate::account::AccountArgument;
 use crate::client::Client;
 use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
@@ -130,7 +130,7 @@ pub(crate) struct OnboardingOptions {
 pub struct PolicyArguments {
     /// The roles; without any, the present ones are shown
     #[arg(value_enum)]
-    roles: Vec<Role>,
+    roles: Vec<wire::Role>,
     /// Require it of no role
     #[arg(long, conflicts_with = "roles")]
     none: bool,
@@ -297,7 +297,7 @@ pub(super) fn onboarding_lines(result: Option<&wire::OnboardingResult>) -> Strin
 
 impl PolicyArguments {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let wanted = wire::SecondFactorPolicy { roles: self.roles.into_iter().map(Into::into).collect() };
+        let wanted = wire::SecondFactorPolicy { roles: self.roles };
         let policy: wire::SecondFactorPolicy = match wanted.roles.is_empty() && !self.none {
             true => client.get("/second-factor-policy")?,
             false => client.put("/second-factor-policy", &wanted)?,

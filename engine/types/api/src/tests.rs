@@ -33,7 +33,7 @@ fn names_of_variants_match_their_json() {
     for state in [DkimState::Pending, DkimState::Active, DkimState::Retired, DkimState::Removable] {
         assert_eq!(to_value(state).unwrap(), state.as_str());
     }
-    for action in SpamAction::ALL {
+    for action in SpamMode::ALL {
         assert_eq!(to_value(action).unwrap(), action.as_str());
     }
     for class in [Class::Ham, Class::Spam, Class::Virus] {

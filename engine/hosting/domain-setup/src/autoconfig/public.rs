@@ -93,7 +93,7 @@ impl Settings {
 }
 
 /// The announced ports; `None` if a service is not offered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Ports {
     /// IMAP with implicit TLS.
     pub imaps: Option<u16>,
