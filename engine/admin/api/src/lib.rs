@@ -49,6 +49,7 @@ pub use lists::{Lists, refresh_lists};
 pub use login::credentials::first_setup_link;
 pub use state::{ClusterServices, DomainServices, MailServices, Server, Services};
 
+use async_recursion::async_recursion as boxed;
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{HeaderValue, header};

@@ -81,6 +81,7 @@ async fn yield_leadership_when_full(mail: Arc<MailStore>) -> JobResult {
 }
 
 /// Whether every group of this node has a quorum of running voters without it.
+#[crate::boxed]
 pub async fn is_dispensable(mail: &MailStore) -> bool {
     if !mail.peers().is_joined() {
         return false;

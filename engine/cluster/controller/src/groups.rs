@@ -35,6 +35,7 @@ impl ClusterController {
     ///
     /// # Errors
     /// [`Error::Raft`] if a group cannot be opened.
+    #[crate::boxed]
     pub async fn open_shards(&self) -> Result<(), Error> {
         let placements = self.peers.directory().read().placements();
         let (wanted, raft) = (wanted(self, &placements), self.peers.raft());
@@ -50,6 +51,7 @@ impl ClusterController {
     }
 
     /// Starts serving the shards whose local replicas have caught up.
+    #[crate::boxed]
     pub async fn serve_caught_up_shards(&self) {
         let learned = self.mail.shards().learned().into_iter();
         let barriers = learned.map(async |(shard, group)| {

@@ -66,6 +66,7 @@ impl Membership {
     ///
     /// # Errors
     /// As [`MeshNetwork::connect`].
+    #[crate::boxed]
     pub async fn connect(&self) -> Result<(), Error> {
         // The certificate may have expired while the node was down.
         if let Err(error) = self.renew_certificate() {
@@ -81,6 +82,7 @@ impl Membership {
     /// # Errors
     /// [`Error::Joined`] if other nodes have joined, [`Error::Advertised`], or a failure of the
     /// directory or the mesh.
+    #[crate::boxed]
     pub async fn init(&self, actor: Actor, origin: Origin) -> Result<(), Error> {
         if self.peers.is_joined() {
             return self.resume_init(actor, origin).await;
@@ -133,6 +135,7 @@ impl Membership {
     ///
     /// # Errors
     /// [`Error::NotAdmitted`] on a standalone node, or a failure of the directory.
+    #[crate::boxed]
     pub async fn token(
         &self,
         actor: Actor,

@@ -107,6 +107,7 @@ pub struct Joined {
 /// # Errors
 /// [`Error::NotEmpty`], [`Error::Joined`], [`Error::Advertised`]; [`Error::NotAdmitted`] with the
 /// cluster's reason.
+#[crate::boxed]
 pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result<Joined, Error> {
     let (cluster, has_store) = (ClusterId(token.cluster), data.join("store").exists());
     may_start(data)?;

@@ -155,6 +155,7 @@ pub fn begin(data: &Path, store: &Store) -> Result<(), Error> {
 ///
 /// # Errors
 /// [`Error::Raft`] if a group fails.
+#[crate::boxed]
 pub async fn replay(mail: &MailStore) -> Result<(), Error> {
     let (raft, shards) = (mail.peers().raft(), mail.directory().read().shards().to_vec());
     let replayed = async {

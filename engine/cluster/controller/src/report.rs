@@ -18,6 +18,7 @@ const QUORUM_AGE_MAX_MS: u64 = 3_000;
 
 impl ClusterController {
     /// Collects the status of all nodes, groups and migrations from the groups' leaders.
+    #[crate::boxed]
     pub async fn status(&self) -> ClusterStatus {
         let (id, nodes, shards) = {
             let directory = self.peers.directory().read();
@@ -91,6 +92,7 @@ const COMPARE_INTERVAL: Duration = Duration::from_millis(150);
 impl ClusterController {
     /// Compares the checksums of the replicas of every group. Each replica reads all of its rows
     /// for this.
+    #[crate::boxed]
     pub async fn compare_replicas(&self) -> Vec<GroupComparison> {
         let shards = self.peers.directory().read().shards().to_vec();
         let ids = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();

@@ -54,6 +54,7 @@ impl Shutdown {
 
     /// Reports that this node has drained, and waits until no other node is draining, for at most
     /// `longest`.
+    #[crate::boxed]
     pub async fn wait_for_others(&self, longest: Duration) {
         *self.stage.lock() = Stage::Drained;
         if timeout(longest, self.until_none_is_draining()).await.is_err() {

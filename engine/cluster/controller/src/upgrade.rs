@@ -17,6 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 ///
 /// # Errors
 /// [`Error::Peers`] if the change cannot be committed.
+#[crate::boxed]
 pub async fn activate_format(peers: &Peers) -> Result<(), Error> {
     let members =
         || peers.directory().read().nodes().map(|node| node.id).chain([peers.id()]).collect::<Vec<_>>();

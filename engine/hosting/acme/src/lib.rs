@@ -24,6 +24,7 @@ mod tests;
 
 pub use settings::{ChallengeKind, Settings};
 
+use async_recursion::async_recursion as boxed;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header};

@@ -31,6 +31,7 @@ impl CertificateService {
     ///
     /// # Errors
     /// [`Error::Disabled`], [`Error::NotManaged`], or [`Error::Peers`] if the change fails.
+    #[crate::boxed]
     pub async fn request(
         &self,
         (actor, origin): (Actor, Origin),
@@ -69,6 +70,7 @@ impl CertificateService {
     ///
     /// # Errors
     /// [`Error::Invalid`] if it cannot be served, or [`Error::Peers`] if the change fails.
+    #[crate::boxed]
     pub async fn import(
         &self,
         (actor, origin): (Actor, Origin),
@@ -86,6 +88,7 @@ impl CertificateService {
     ///
     /// # Errors
     /// [`Error::NotStored`], or [`Error::Peers`] if the change fails.
+    #[crate::boxed]
     pub async fn remove(&self, (actor, origin): (Actor, Origin), name: &str) -> Result<(), Error> {
         let name = Domain::parse(name).map_or_else(|_| name.to_ascii_lowercase(), |name| name.to_ascii());
         if self.peers.directory().read().certified_host(&name).is_none() {

@@ -49,6 +49,7 @@ pub use web::{
 
 use app_passwords::{RECORD_INTERVAL, password_login};
 use arc_swap::ArcSwap;
+use async_recursion::async_recursion as boxed;
 use attempt::{ABANDONED_MAX_BYTES, Attempt, Undecided};
 use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};

@@ -42,6 +42,7 @@ impl Authenticator {
     ///
     /// # Errors
     /// If the shared-state group cannot commit them. They stay pending then.
+    #[crate::boxed]
     pub async fn flush(&self) -> Result<(), estafette_raft::Error> {
         let _flushing = self.flushing.lock().await;
         let Some(command) = self.next_batch() else { return Ok(()) };
@@ -84,6 +85,7 @@ impl Authenticator {
     ///
     /// # Errors
     /// If the shared-state group cannot commit the change. The call can be repeated.
+    #[crate::boxed]
     pub async fn reset_failures(
         &self,
         client: Option<IpAddr>,

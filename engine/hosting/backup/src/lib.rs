@@ -36,6 +36,8 @@ mod verify;
 mod walk;
 mod writer;
 
+use async_recursion::async_recursion as boxed;
+
 pub use error::Error;
 pub use format::parse_any;
 pub use key::generate_key;

@@ -216,6 +216,7 @@ impl Backups {
     ///
     /// # Errors
     /// [`Error::Remote`] if the home node fails.
+    #[crate::boxed]
     pub async fn list(
         &self,
         location: wire::BackupLocation,
@@ -231,6 +232,7 @@ impl Backups {
     ///
     /// # Errors
     /// [`Error::NotConfigured`], [`Error::Busy`] or [`Error::Remote`].
+    #[crate::boxed]
     pub async fn submit(&self, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
         let (peers, node) = (self.live.mail.peers(), self.node_for(&task.kind_and_location().1).await);
         if node == peers.id() {
@@ -243,6 +245,7 @@ impl Backups {
     ///
     /// # Errors
     /// [`Error::UnknownJob`] or [`Error::Remote`].
+    #[crate::boxed]
     pub async fn job(&self, id: &str, only: Option<AccountId>) -> Result<wire::BackupJob, Error> {
         let node = id.split_once('-').and_then(|(node, _)| node.parse().ok()).ok_or(Error::UnknownJob)?;
         let peers = self.live.mail.peers();

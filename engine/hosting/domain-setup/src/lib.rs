@@ -13,6 +13,7 @@ pub mod syntax;
 mod tests;
 mod zone;
 
+use async_recursion::async_recursion as boxed;
 pub use autoconfig::Ports;
 use estafette_api_types::DomainDns;
 pub use estafette_directory::DkimState;
@@ -83,6 +84,7 @@ pub struct Policy {
 
 /// Returns the records to publish. This asks DNS only if there are so many sending hosts that SPF
 /// must list their addresses instead of their names.
+#[crate::boxed]
 pub async fn records(setup: &Setup, net: &Net) -> DomainDns {
     let records = records::of(setup, records::spf(setup, net).await);
     let hosts = records::hosts(setup);
@@ -92,6 +94,7 @@ pub async fn records(setup: &Setup, net: &Net) -> DomainDns {
 
 /// Returns the records to publish, each with what is wrong with the published one. The node's DNS
 /// cache is bypassed.
+#[crate::boxed]
 pub async fn check(setup: &Setup, net: &Net) -> DomainDns {
     let net = net.uncached();
     let mut dns = records(setup, &net).await;

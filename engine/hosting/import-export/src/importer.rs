@@ -65,6 +65,7 @@ impl Importer {
     ///
     /// # Errors
     /// [`Error::Key`] if the key cannot be created or written.
+    #[crate::boxed]
     pub async fn seal(&self, password: &str) -> Result<SealedPassword, Error> {
         self.keys.seal(password).await
     }
@@ -73,6 +74,7 @@ impl Importer {
     ///
     /// # Errors
     /// Whatever would keep a job from listing the folders.
+    #[crate::boxed]
     pub async fn test(&self, source: &ImapSource, password: &str) -> Result<u64, Error> {
         let count = async {
             let mut client = Client::log_in(&self.net, source, password, self.message_max_bytes).await?;

@@ -15,6 +15,8 @@ mod keys;
 mod pass;
 mod steps;
 
+use async_recursion::async_recursion as boxed;
+
 pub use export::{ExportFormat, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;

@@ -44,6 +44,7 @@ async fn propose(
 ///
 /// # Errors
 /// [`Error::Refused`], for example if a later pass has begun; as [`MailStore::execute`].
+#[crate::boxed]
 pub async fn apply(mail: &MailStore, account: AccountId, mirror: Mirror) -> Result<Mirrored, Error> {
     propose(mail, account, mirror, Vec::new()).await
 }
@@ -52,6 +53,7 @@ pub async fn apply(mail: &MailStore, account: AccountId, mirror: Mirror) -> Resu
 ///
 /// # Errors
 /// As [`apply`], also if the account is over quota; [`Error::DiskFull`].
+#[crate::boxed]
 pub async fn add(
     mail: &MailStore,
     account: AccountId,

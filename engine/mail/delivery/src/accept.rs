@@ -353,6 +353,7 @@ impl Acceptor {
 
     /// Delivers and queues a message under a new random ID. Returns one outcome for each recipient,
     /// in envelope order.
+    #[crate::boxed]
     pub async fn accept(&self, incoming: Incoming) -> Accepted {
         let mut message = [0; 16];
         if getrandom::fill(&mut message).is_err() {
@@ -365,11 +366,13 @@ impl Acceptor {
 
     /// Like [`Acceptor::accept`], with a given message ID. Mailboxes and queues that already have
     /// this ID ignore the repetition.
+    #[crate::boxed]
     pub async fn accept_as(&self, message: EntryId, incoming: Incoming) -> Accepted {
         self.accept_again(message, message, incoming).await
     }
 
     /// Like [`Acceptor::accept_as`], but mailboxes that got the message under the ID `first` ignore it.
+    #[crate::boxed]
     pub async fn accept_again(&self, message: EntryId, first: EntryId, incoming: Incoming) -> Accepted {
         let submitter =
             incoming.submitter.and_then(|account| self.directory().read().account(account)?.shard);
@@ -384,6 +387,7 @@ impl Acceptor {
 
     /// Delivers a DSN or an auto-reply. Relaying is allowed and quotas are ignored. If the message
     /// must be queued, the queue of `shard` is preferred.
+    #[crate::boxed]
     pub async fn accept_generated(
         &self,
         message: EntryId,

@@ -44,6 +44,7 @@ pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 pub use texts::Texts;
 pub use user_rules::context::{Refusing, SieveFacts};
 
+use async_recursion::async_recursion as boxed;
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, EnhancedStatus};
 use std::pin::Pin;

@@ -114,6 +114,7 @@ impl Reports {
     ///
     /// # Errors
     /// [`Error::Raft`] without a quorum. The next call then tries again.
+    #[crate::boxed]
     pub async fn flush(&self) -> Result<(), Error> {
         let mut unconfirmed = self.unconfirmed.lock().await;
         for is_first in [true, false] {

@@ -40,6 +40,7 @@ pub use settings::Settings;
 pub use state::StateMachine;
 
 use arc_swap::ArcSwap;
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use estafette_delivery::Acceptor;
 use estafette_egress::Net;

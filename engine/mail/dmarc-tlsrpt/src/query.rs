@@ -25,6 +25,7 @@ impl Reports {
     ///
     /// # Errors
     /// [`Error::Raft`] without a quorum, or [`Error::Rows`].
+    #[crate::boxed]
     pub async fn list(&self, domain: DomainId, query: ReportQuery) -> Result<Page<ReportInfo>, Error> {
         let since_ms = self.since_ms(&query);
         let (after, limit) = (query.after.clone(), limit(&query));
@@ -44,6 +45,7 @@ impl Reports {
     ///
     /// # Errors
     /// As for [`Reports::list`].
+    #[crate::boxed]
     pub async fn show(&self, domain: DomainId, id: String) -> Result<Option<ReportDetails>, Error> {
         let since_ms = self.retained_since_ms();
         let found = self.read(move |rows| details(rows, domain, &id)).await?;
@@ -54,6 +56,7 @@ impl Reports {
     ///
     /// # Errors
     /// As for [`Reports::list`].
+    #[crate::boxed]
     pub async fn summary(&self, domain: DomainId, query: ReportQuery) -> Result<ReportSummary, Error> {
         let since_ms = self.since_ms(&query);
         self.read(move |rows| {

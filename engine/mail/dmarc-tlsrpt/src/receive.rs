@@ -40,6 +40,7 @@ impl Reports {
     /// # Errors
     /// If any report is not stored. Unless the error [is transient](Error::is_transient), the caller
     /// should deliver the message to a person.
+    #[crate::boxed]
     pub async fn receive(&self, message: NewBlob, authenticated: Option<&str>) -> Result<(), Error> {
         let received = self.read_and_store(message, authenticated).await;
         if let Err(error) = &received {

@@ -58,6 +58,8 @@ pub mod signing;
 mod tls;
 mod transcript;
 
+use async_recursion::async_recursion as boxed;
+
 pub use config::QueueSettings;
 pub use error::{CaFileError, Error};
 pub use leases::LeaseSettings;

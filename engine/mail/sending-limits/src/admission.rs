@@ -118,6 +118,7 @@ impl Limiter {
     ///
     /// # Errors
     /// The limit that the message would exceed.
+    #[crate::boxed]
     pub async fn admit(
         &self,
         account: AccountId,
@@ -147,6 +148,7 @@ impl Limiter {
 
     /// Counts the copy of a `message` that the rules of its submitter have redirected to `remote`
     /// addresses. It is already queued, so it counts even beyond a limit.
+    #[crate::boxed]
     pub async fn count_redirects(&self, account: AccountId, remote: &[Address], message: NewBlob) {
         if !self.settings.load().enabled {
             return;

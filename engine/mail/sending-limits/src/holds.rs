@@ -62,11 +62,13 @@ fn of_account(account: AccountId, held: Option<bool>) -> Filter {
 
 impl Limiter {
     /// Marks the waiting entries of an account that the directory holds.
+    #[crate::boxed]
     pub async fn hold_queued(&self, account: AccountId) -> QueueUpdate {
         self.sweep_all(&of_account(account, Some(false)), hold).await
     }
 
     /// Releases the entries of an account whose hold has ended.
+    #[crate::boxed]
     pub async fn release_queued(&self, account: AccountId) -> QueueUpdate {
         self.sweep_all(&of_account(account, Some(true)), |id, entry| self.release(id, entry)).await
     }
@@ -76,6 +78,7 @@ impl Limiter {
     ///
     /// # Errors
     /// [`Error::Raft`] if the shared-state group is unavailable. Nothing was deleted then.
+    #[crate::boxed]
     pub async fn purge(&self, account: AccountId) -> Result<QueueUpdate, Error> {
         let domain = self.directory().read().account(account).and_then(|account| account.domain);
         self.flush().await?;

@@ -43,6 +43,7 @@ pub use settings::Settings;
 pub use usage::{Activity, SentCounts, Subject};
 
 use arc_swap::ArcSwap;
+use async_recursion::async_recursion as boxed;
 use estafette_directory::View;
 use estafette_mailstore::MailStore;
 use estafette_node::job::{Backlog, Jobs};

@@ -88,6 +88,7 @@ impl Limiter {
     ///
     /// # Errors
     /// If the shared-state group cannot commit the counts. They are kept for the next call.
+    #[crate::boxed]
     pub async fn flush(&self) -> Result<Vec<Subject>, Error> {
         let _flushing = self.flushing.lock().await;
         let node = self.mail.peers().id().0;

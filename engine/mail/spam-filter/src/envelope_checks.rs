@@ -115,6 +115,7 @@ impl Antispam {
     ///
     /// # Errors
     /// The SMTP reply: 550 for a denylist match, 451 for a spamtrap hit or greylisting.
+    #[crate::boxed]
     pub async fn check_recipient(
         &self,
         caller: &Caller<'_>,

@@ -64,6 +64,7 @@ impl Antispam {
     ///
     /// # Errors
     /// The first failure of the shared-state group. The remaining events stay in the journal.
+    #[crate::boxed]
     pub async fn flush(&self) -> Result<(), Error> {
         let journal = &self.journal;
         let _turn = self.sharing.lock().await;

@@ -24,6 +24,7 @@ const READ_BYTES: usize = 1024 * 1024;
 impl Antispam {
     /// Completes a prefix scan with the stages that need the whole message. Does nothing if the
     /// whole message was scanned already.
+    #[crate::boxed]
     pub async fn rescan(
         &self,
         scan: &mut ScanResult,

@@ -90,6 +90,7 @@ impl Startup {
     }
 
     /// Closes the sockets.
+    #[crate::boxed]
     pub async fn end(mut self) {
         self.tasks.shutdown().await;
     }

@@ -58,6 +58,7 @@ impl Lists {
     }
 
     /// The total size of the messages in these domains, in bytes.
+    #[crate::boxed]
     pub async fn used_bytes(&self, domains: &[DomainId]) -> u64 {
         let index = self.read().await;
         domains.iter().map(|domain| index.usage(*domain).used_bytes).sum()

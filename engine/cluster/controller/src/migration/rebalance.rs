@@ -36,6 +36,7 @@ pub struct Planned {
 
 /// Plans migrations from the current usage. A migrating account counts for its target, and an
 /// account whose usage is unknown stays. The shards in `without` are emptied.
+#[crate::boxed]
 pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> {
     let directory = mail.directory();
     let shards = directory.read().shards().to_vec();

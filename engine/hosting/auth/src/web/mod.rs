@@ -121,6 +121,7 @@ impl SignIns {
     ///
     /// # Errors
     /// If the shared-state group has no quorum.
+    #[crate::boxed]
     pub async fn barrier(&self) -> Result<(), estafette_raft::Error> {
         self.auth.peers.require_quorum()?;
         self.group.read_barrier().await
@@ -153,6 +154,7 @@ impl SignIns {
     ///
     /// # Errors
     /// If the shared-state group cannot commit the session.
+    #[crate::boxed]
     pub async fn open(
         &self,
         hash: TokenHash,
@@ -178,6 +180,7 @@ impl SignIns {
     ///
     /// # Errors
     /// If the shared-state group cannot commit the change. The call can be repeated.
+    #[crate::boxed]
     pub async fn end(&self, ids: &[u64]) -> Result<(), estafette_raft::Error> {
         /// The most sessions in one command.
         const CHUNK: usize = 4096;
@@ -192,6 +195,7 @@ impl SignIns {
     ///
     /// # Errors
     /// If the group that holds the history cannot be read.
+    #[crate::boxed]
     pub async fn history(&self, account: AccountId) -> Result<SignInHistory, Error> {
         self.write(self.auth.attempts.take_now(Some(account))).await;
         if let Some(at) = self.mail.account_ref(account) {
@@ -202,6 +206,7 @@ impl SignIns {
     }
 
     /// Writes all collected attempts, before a shutdown.
+    #[crate::boxed]
     pub async fn flush(&self) {
         self.write(self.auth.attempts.take_now(None)).await;
     }

@@ -88,6 +88,7 @@ impl Notifier {
     ///
     /// # Errors
     /// [`Error::Deferred`] without a quorum or free space; [`Error::Rejected`].
+    #[crate::boxed]
     pub async fn send(&self, notice: Notice) -> Result<(), Error> {
         let (language, domain, shard) = {
             let directory = self.mail.directory().read();

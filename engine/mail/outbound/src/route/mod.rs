@@ -179,6 +179,7 @@ impl Router {
     /// # Errors
     /// A permanent failure if the domain does not exist, has a null MX or points back to this node.
     /// A temporary one if a look-up fails or the mail has no route.
+    #[crate::boxed]
     pub async fn resolve(
         &self,
         domain: &Domain,

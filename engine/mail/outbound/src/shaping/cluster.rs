@@ -54,6 +54,7 @@ impl Shaper {
 
     /// Reports on the sites of the whole cluster, those that need attention first. Also returns the
     /// nodes that did not answer.
+    #[crate::boxed]
     pub async fn destinations(&self) -> (Vec<SiteReport>, Vec<NodeId>) {
         let (responses, missing) = self.ask_others(&Request::Report).await;
         let theirs = responses.into_iter().flat_map(|response| match response {
@@ -75,6 +76,7 @@ impl Shaper {
 
     /// Ends the slow-down of a site in all pools and on all reachable nodes. Returns whether there
     /// was one.
+    #[crate::boxed]
     pub async fn resume(&self, name: &str) -> bool {
         let here = self.end_slow_down(name);
         let (responses, _) = self.ask_others(&Request::Resume(name.to_owned())).await;

@@ -17,6 +17,7 @@ impl Keyring {
     ///
     /// # Errors
     /// [`Error::Peers`] if the name is not hosted, or the first key cannot be committed.
+    #[crate::boxed]
     pub async fn keys(&self, name: &Domain) -> Result<Vec<DkimKey>, Error> {
         if let Some(keys) = self.existing(name)? {
             return Ok(keys);
@@ -44,6 +45,7 @@ impl Keyring {
     ///
     /// # Errors
     /// [`Error::Peers`] if the directory refuses the key or cannot commit it.
+    #[crate::boxed]
     pub async fn rotate(
         &self,
         (actor, origin): (Actor, Origin),
@@ -67,6 +69,7 @@ impl Keyring {
     ///
     /// # Errors
     /// [`Error::Key`] if the key cannot sign. [`Error::Peers`] as for [`Keyring::rotate`].
+    #[crate::boxed]
     pub async fn import(
         &self,
         (actor, origin): (Actor, Origin),
@@ -84,6 +87,7 @@ impl Keyring {
     ///
     /// # Errors
     /// As [`Keyring::keys`], and [`Error::Key`] if a stored key cannot sign.
+    #[crate::boxed]
     pub async fn sign(&self, name: &Domain, digest: Digest) -> Result<String, Error> {
         let mut active = Vec::new();
         for key in self.keys(name).await?.into_iter().filter(|key| key.state == DkimState::Active) {

@@ -59,6 +59,7 @@ impl Keyring {
     ///
     /// # Errors
     /// As [`Keyring::keys`], and [`Error::Peers`] if an activation cannot be committed.
+    #[crate::boxed]
     pub async fn check(&self, name: &Domain) -> Result<Vec<Checked>, Error> {
         let keys = self.keys(name).await?;
         let problems = join_all(keys.iter().map(|key| self.check_key(name, key))).await;

@@ -22,6 +22,7 @@ impl Keyring {
     ///
     /// # Errors
     /// [`Error::Peers`] if the first secret cannot be committed.
+    #[crate::boxed]
     pub async fn srs_address(
         &self,
         sender: &Address,

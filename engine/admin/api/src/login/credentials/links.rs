@@ -265,6 +265,7 @@ async fn setup_link(services: &Services, actor: Actor, origin: Origin) -> Result
 
 /// Returns a new link with which the first operator can be created in a browser, if a standalone
 /// node has no operator. A member of a cluster may have no quorum yet, and does not try.
+#[crate::boxed]
 pub async fn first_setup_link(services: &Services) -> Option<String> {
     if services.peers.is_joined() || services.peers.directory().read().has_operator() {
         return None;
