@@ -155,7 +155,7 @@ def test_header_edits_reach_only_the_copies_of_the_script(node, relay, account, 
 
     original, edited = stored(other), stored(editing)
     assert stored(editing, "Before") == original and original.endswith(text("edited", "X-Old: a\r\n", body))
-    assert edited == original.replace(b"X-Old: a", b"X-New: =?utf-8?q?=C3=A9t=C3=A9?=")
+    assert edited == original.replace(b"X-Old: a", b"X-New: =?utf-8?b?w6l0w6k=?=")
     assert arrival(relay, far)[1].endswith(edited[edited.index(b"From: "):])
 
 

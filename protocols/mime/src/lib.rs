@@ -24,6 +24,7 @@ mod codec;
 mod content;
 mod cursor;
 pub mod date;
+pub mod encode;
 mod envelope;
 mod fields;
 mod file_name;

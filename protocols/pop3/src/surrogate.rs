@@ -9,15 +9,12 @@
 //! - Non-ASCII parameters of Content-Type and Content-Disposition are removed.
 //! - Other non-ASCII headers are removed.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use estafette_mime::encode::encode_words;
 use estafette_mime::{EnvelopeAddress, Field, Structure, decode_words, fields};
 
 /// The replacement for a non-ASCII address (RFC 6858 §2.1).
 const INVALID: &str = "invalid@internationalized-address.invalid";
-/// Bytes of UTF-8 of one encoded word, so that it has at most 75 characters (RFC 2047 §2).
-const WORD_BYTES: usize = 45;
 /// The longest text that is encoded, in bytes.
 const TEXT_MAX_BYTES: usize = 16 * 1024;
 
@@ -115,19 +112,7 @@ fn downgraded(field: &Field<'_>) -> Option<String> {
 
 /// Encoded words, one a line.
 fn words(text: &str) -> String {
-    let mut out = String::new();
-    let mut rest = text;
-    while !rest.is_empty() {
-        let (word, after) = rest.split_at(rest.floor_char_boundary(WORD_BYTES));
-        if !out.is_empty() {
-            out.push_str("\r\n ");
-        }
-        out.push_str("=?utf-8?b?");
-        STANDARD.encode_string(word, &mut out);
-        out.push_str("?=");
-        rest = after;
-    }
-    out
+    encode_words(text).join("\r\n ")
 }
 
 /// The addresses of a field, one a line.

@@ -3,6 +3,7 @@
 //! An edit yields a new block in which all other bytes are unchanged, so that signatures over other
 //! fields stay valid. A value can never start a field of its own.
 
+use estafette_mime::encode::{encode_words, folded_field};
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,14 +12,10 @@ use std::sync::Arc;
 pub(crate) const FIELD_MAX_BYTES: usize = 16 * 1024;
 /// The maximum number of fields that are indexed.
 const FIELDS_MAX: usize = 10_000;
-/// The column after which an added field is folded (RFC 2047 §2).
-const FOLD_COLUMN: usize = 76;
 /// A longer word is encoded, so that it can be folded within the limit of RFC 5322 §2.1.1.
 const WORD_MAX_BYTES: usize = 800;
 /// The maximum length of the name of an added field.
 const NAME_MAX_BYTES: usize = 128;
-/// The length of the encoded text at which an encoded word ends. One more character fits.
-const ENCODED_TEXT_BYTES: usize = 50;
 
 /// The place of a field in its block.
 pub(crate) struct Span {
@@ -105,36 +102,10 @@ fn field(name: &str, value: &str) -> String {
     for run in given.chunk_by(|one, other| !is_plain(one) && !is_plain(other)) {
         match run {
             [word] if is_plain(word) => words.push((*word).to_owned()),
-            _ => words.extend(encoded_words(&run.join(" "))),
+            _ => words.extend(encode_words(&run.join(" "))),
         }
     }
-    let (mut field, mut column) = (format!("{name}:"), name.len() + 1);
-    for (index, word) in words.iter().enumerate() {
-        if index > 0 && column + 1 + word.len() > FOLD_COLUMN {
-            field.push_str("\r\n");
-            column = 0;
-        }
-        field.push(' ');
-        field.push_str(word);
-        column += 1 + word.len();
-    }
-    field + "\r\n"
-}
-
-/// Encodes text in the Q encoding, with the characters that a phrase allows (RFC 2047 §5).
-fn encoded_words(text: &str) -> Vec<String> {
-    let (mut words, mut word) = (Vec::new(), String::new());
-    for next in text.chars() {
-        if word.len() >= ENCODED_TEXT_BYTES {
-            words.push(std::mem::take(&mut word));
-        }
-        match next {
-            ' ' => word.push('_'),
-            _ if next.is_ascii_alphanumeric() => word.push(next),
-            _ => word.extend(next.encode_utf8(&mut [0; 4]).bytes().map(|byte| format!("={byte:02X}"))),
-        }
-    }
-    words.into_iter().chain([word]).map(|word| format!("=?utf-8?q?{word}?=")).collect()
+    folded_field(name, &words)
 }
 
 #[cfg(test)]
@@ -144,10 +115,7 @@ mod tests {
 
     #[test]
     fn only_words_outside_ascii_are_encoded() {
-        assert_eq!(
-            field("From", "Zoë Lé <z@x.example>"),
-            "From: =?utf-8?q?Zo=C3=AB_L=C3=A9?= <z@x.example>\r\n"
-        );
+        assert_eq!(field("From", "Zoë Lé <z@x.example>"), "From: =?utf-8?b?Wm/DqyBMw6k=?= <z@x.example>\r\n");
         assert_eq!(field("X-A", "a\r\nBcc: b\n"), "X-A: a Bcc: b\r\n");
     }
 

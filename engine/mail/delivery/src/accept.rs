@@ -14,6 +14,7 @@ mod enqueue;
 
 use crate::SieveFacts;
 use crate::edits::{self, Edits, Version};
+use crate::generated::Mail;
 use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
@@ -36,6 +37,10 @@ pub const AUTO_REPLY_PARTS: u32 = 1 << 31;
 /// A received message whose final SMTP reply has not been sent yet.
 #[derive(Clone, Debug)]
 pub struct Incoming {
+    /// The queue ID. Mailboxes and queues that already have it ignore a repetition.
+    pub id: EntryId,
+    /// Whether the message was received or generated.
+    pub source: Source,
     /// The arguments of MAIL and RCPT.
     pub envelope: Envelope,
     /// The routes of the recipients, in envelope order. Missing routes are resolved on delivery.
@@ -63,13 +68,30 @@ pub struct Incoming {
     pub sieve: SieveFacts,
 }
 
+/// The origin of an [`Incoming`] message.
+#[derive(Clone, Copy, Debug)]
+pub enum Source {
+    /// A client sent the message. Only a submitter may relay.
+    Received {
+        /// The queue ID of the client's first attempt. Mailboxes that got that attempt ignore this one.
+        first: EntryId,
+    },
+    /// This server wrote the message. Relaying is allowed, and quotas are ignored.
+    Generated {
+        /// The shard whose queue is preferred.
+        shard: ShardId,
+    },
+}
+
 impl Incoming {
     /// Wraps a message that this server generated, such as a DSN. It triggers no auto-reply.
-    pub fn own(envelope: Envelope, body: NewBlob) -> Incoming {
+    pub fn generated(id: EntryId, shard: ShardId, (envelope, content): Mail) -> Incoming {
         Incoming {
+            id,
+            source: Source::Generated { shard },
             envelope,
             routes: Vec::new(),
-            body,
+            body: NewBlob::of(content),
             submitter: None,
             strict_quota: false,
             place: Place::Inbox,
@@ -128,6 +150,16 @@ pub struct Accepted {
     pub indirect: Vec<AccountId>,
     /// The remote addresses to which the submitter's own rules have redirected the message.
     pub redirected: Vec<estafette_types::Address>,
+}
+
+impl Accepted {
+    /// Returns the problem of the first recipient that failed.
+    pub fn problem(self) -> Option<Problem> {
+        self.outcomes.into_iter().find_map(|outcome| match outcome {
+            Outcome::Failed(problem) => Some(problem),
+            Outcome::Done | Outcome::Sieve(_) => None,
+        })
+    }
 }
 
 /// The result of delivery for one recipient.
@@ -351,60 +383,20 @@ impl Acceptor {
         }
     }
 
-    /// Delivers and queues a message under a new random ID. Returns one outcome for each recipient,
-    /// in envelope order.
-    #[crate::boxed]
-    pub async fn accept(&self, incoming: Incoming) -> Accepted {
-        let mut message = [0; 16];
-        if getrandom::fill(&mut message).is_err() {
-            let problem = Problem::Fault(Arc::new(Error::Random));
-            let outcomes = vec![Outcome::Failed(problem); incoming.envelope.recipients.len()];
-            return Accepted { outcomes, indirect: Vec::new(), redirected: Vec::new() };
-        }
-        self.accept_as(EntryId(message), incoming).await
+    fn options(&self, incoming: &Incoming) -> Options {
+        let shard_of = |account| self.directory().read().account(account)?.shard;
+        let (first, generated, shard) = match incoming.source {
+            Source::Received { first } => (first, false, incoming.submitter.and_then(shard_of)),
+            Source::Generated { shard } => (incoming.id, true, Some(shard)),
+        };
+        let (relay, wait) = (generated || incoming.submitter.is_some(), self.shards().deadline());
+        Options { message: incoming.id, first, relay, generated, shard, wait, place: incoming.place.clone() }
     }
 
-    /// Like [`Acceptor::accept`], with a given message ID. Mailboxes and queues that already have
-    /// this ID ignore the repetition.
+    /// Delivers a message to its local recipients, and queues it for the others.
     #[crate::boxed]
-    pub async fn accept_as(&self, message: EntryId, incoming: Incoming) -> Accepted {
-        self.accept_again(message, message, incoming).await
-    }
-
-    /// Like [`Acceptor::accept_as`], but mailboxes that got the message under the ID `first` ignore it.
-    #[crate::boxed]
-    pub async fn accept_again(&self, message: EntryId, first: EntryId, incoming: Incoming) -> Accepted {
-        let submitter =
-            incoming.submitter.and_then(|account| self.directory().read().account(account)?.shard);
-        let (relay, wait) = (incoming.submitter.is_some(), self.shards().deadline());
-        let place = incoming.place.clone();
-        self.take(
-            incoming,
-            Options { message, first, relay, generated: false, shard: submitter, wait, place },
-        )
-        .await
-    }
-
-    /// Delivers a DSN or an auto-reply. Relaying is allowed and quotas are ignored. If the message
-    /// must be queued, the queue of `shard` is preferred.
-    #[crate::boxed]
-    pub async fn accept_generated(
-        &self,
-        message: EntryId,
-        shard: ShardId,
-        incoming: Incoming,
-    ) -> Vec<Outcome> {
-        let (shard, wait) = (Some(shard), self.shards().deadline());
-        let place = Place::Inbox;
-        self.take(
-            incoming,
-            Options { message, first: message, relay: true, generated: true, shard, wait, place },
-        )
-        .await
-        .outcomes
-    }
-
-    async fn take(&self, mut incoming: Incoming, mut options: Options) -> Accepted {
+    pub async fn accept(&self, mut incoming: Incoming) -> Accepted {
+        let mut options = self.options(&incoming);
         let forwarded = Forwarded::of(&incoming.body);
         let mut plan = self.plan(&mut incoming, &forwarded, &options);
         let addressees = plan.addressees.clone();

@@ -1,7 +1,8 @@
 //! Final delivery: routes an accepted message to mailboxes and to the outbound queue.
 //!
 //! [`Acceptor`] resolves recipients, applies their Sieve scripts and auto-replies ([`user_rules`]),
-//! and commits one proposal per shard. [`compose`] builds the headers that the server adds.
+//! and commits one proposal per shard. [`compose`] builds the headers that the server adds, and
+//! [`generated`] composes the mail that it writes.
 //!
 //! Invariants:
 //! - A recipient succeeds only when every shard that it resolves to has committed the message.
@@ -10,14 +11,15 @@
 //! This crate talks to no client and checks no login.
 //!
 //! ```no_run
-//! use estafette_delivery::{Acceptor, Incoming, Outcome};
-//! use estafette_raft::NewBlob;
-//! use estafette_types::Envelope;
+//! use estafette_delivery::generated::{Composer, Part};
+//! use estafette_delivery::{Acceptor, Incoming};
+//! use estafette_queue::EntryId;
+//! use estafette_types::{ForwardPath, ShardId};
 //!
-//! async fn deliver(acceptor: &Acceptor, envelope: Envelope) -> bool {
-//!     let blob = NewBlob::of(vec!["Subject: Hello\r\n\r\nHi\r\n".into()]);
-//!     let accepted = acceptor.accept(Incoming::own(envelope, blob)).await;
-//!     accepted.outcomes.iter().all(Outcome::is_done)
+//! async fn greet(acceptor: &Acceptor, id: EntryId, shard: ShardId) -> bool {
+//!     let composer = Composer::new("1@example.org", 0, "Hello").auto_generated();
+//!     let mail = composer.with_envelope(ForwardPath::Postmaster, Part::text("Hi"));
+//!     acceptor.accept(Incoming::generated(id, shard, mail)).await.problem().is_none()
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -25,23 +27,22 @@
 mod accept;
 pub mod compose;
 mod edits;
+pub mod generated;
 mod log;
 mod loops;
 pub mod notices;
 mod plan;
 mod report_address;
 mod srs;
-mod texts;
 pub mod user_rules;
 
 pub use accept::{
-    AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, delivery, delivery_id,
-    problem,
+    AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, Source, delivery,
+    delivery_id, problem,
 };
 pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
 pub use loops::forwarding_headers;
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
-pub use texts::Texts;
 pub use user_rules::context::{Refusing, SieveFacts};
 
 use async_recursion::async_recursion as boxed;

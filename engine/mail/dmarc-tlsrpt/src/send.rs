@@ -11,12 +11,11 @@ use crate::state::{Command, Id, id_of};
 use crate::{DAY_SECONDS, Error, Reports};
 use bytes::Bytes;
 use estafette_api_types::{DmarcRecord, Report, ReportKind, SentReports, TlsPolicyResult};
-use estafette_delivery::{Incoming, Outcome, ReportAddress, compose};
+use estafette_delivery::{Incoming, ReportAddress, compose};
 use estafette_egress::{ConnectError, HttpError, HttpLimits};
 use estafette_queue::EntryId;
-use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
-use estafette_types::{Address, Domain, Envelope, ForwardPath, Recipient, ReversePath};
+use estafette_types::{Address, Domain};
 use futures_util::{StreamExt, stream};
 use std::collections::HashSet;
 use std::time::Duration;
@@ -160,7 +159,7 @@ impl Reports {
     /// Returns the report without its rows.
     fn head(&self, period: &Period, unique: &Id, subject: &Subject) -> Report {
         let settings = self.settings.load();
-        let from = Address::parse(&settings.from).map(|from| mail::ascii(&from));
+        let from = Address::parse(&settings.from).map(|from| compose::header_address(&from));
         let contact = from.unwrap_or_else(|_| format!("postmaster@{}", self.own_domain()));
         let submitter = contact.rsplit('@').next().unwrap_or_default().to_owned();
         Report {
@@ -226,15 +225,12 @@ impl Reports {
             }
         }
         let shard = shard.ok_or_else(|| Error::Deferred("the cluster has no shard yet".to_owned()))?;
-        let envelope =
-            Envelope::new(ReversePath::Null, vec![Recipient::new(ForwardPath::Address(to.clone()))]);
-        let text = mail::compose(report, file, to, now_ms());
-        let blob = NewBlob::of(vec![compose::return_path(&ReversePath::Null), text.into()]);
-        match self.acceptor.accept_generated(EntryId(id), shard, Incoming::own(envelope, blob)).await.pop() {
-            Some(Outcome::Failed(problem)) if problem.is_transient() => {
+        let incoming = Incoming::generated(EntryId(id), shard, mail::compose(report, file, to, now_ms()));
+        match self.acceptor.accept(incoming).await.problem() {
+            Some(problem) if problem.is_transient() => {
                 Err(Error::Deferred(format!("cannot queue the report for {to}: {problem:?}")))
             }
-            Some(Outcome::Failed(_)) => Ok(Some("the address is hosted here and rejects mail".to_owned())),
+            Some(_) => Ok(Some("the address is hosted here and rejects mail".to_owned())),
             _ => Ok(None),
         }
     }

@@ -7,9 +7,9 @@
 
 use super::job::Job;
 use crate::Error;
+use estafette_delivery::Incoming;
 use estafette_delivery::user_rules::auto_reply::{Inputs, compose};
 use estafette_delivery::user_rules::{MessagePrefix, files, name_of};
-use estafette_delivery::{Incoming, Outcome};
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, Refusal, Response};
 use estafette_mailstore::{NewQueueEntry, NewRecipient};
 use estafette_queue::{AutoReply, Entry, EntryId, LastReply, LocalAction, Recipient, State};
@@ -73,7 +73,7 @@ impl Job<'_> {
             None => return Ok(later("Auto-reply attachments are not available on this node")),
         };
         let reading = MessagePrefix::of(&NewBlob::stored(&self.body(entry)?))?;
-        let (envelope, body) = compose(Inputs {
+        let mail = compose(Inputs {
             auto_reply,
             sender,
             written_to: &recipient.address,
@@ -84,11 +84,10 @@ impl Job<'_> {
             hostname: &self.context.settings.hostname,
             now_ms: estafette_storage::now_ms(),
         });
-        let body = NewBlob::of(body);
-        let incoming = Incoming::own(envelope, body).caused_by(entry.message, Some(account.id));
-        match self.context.acceptor.accept_generated(id, shard, incoming).await.into_iter().next() {
-            Some(Outcome::Failed(problem)) if problem.is_transient() => Ok(later("Auto-reply deferred")),
-            Some(Outcome::Failed(problem)) => {
+        let incoming = Incoming::generated(id, shard, mail).caused_by(entry.message, Some(account.id));
+        match self.context.acceptor.accept(incoming).await.problem() {
+            Some(problem) if problem.is_transient() => Ok(later("Auto-reply deferred")),
+            Some(problem) => {
                 tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %sender, ?problem, "auto-reply is undeliverable");
                 Ok(done("Auto-reply is undeliverable"))
             }

@@ -6,11 +6,10 @@
 
 use super::auto_reply::{done, later};
 use super::job::Job;
+use estafette_delivery::Incoming;
 use estafette_delivery::user_rules::{name_of, notification};
-use estafette_delivery::{Incoming, Outcome};
 use estafette_mailbox::{Action, AutoReplyKey, Response};
 use estafette_queue::{Entry, LastReply, Notification, State};
-use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, ForwardPath};
 
 impl Job<'_> {
@@ -42,18 +41,19 @@ impl Job<'_> {
             Err(error) => return self.deferred(&error),
         }
         let message_id = format!("{id}@{}", settings.hostname);
-        let (envelope, body) = notification::compose(wanted, &message_id, estafette_storage::now_ms());
-        let body = NewBlob::of(body);
+        let mail = notification::compose(wanted, &message_id, estafette_storage::now_ms());
+        let incoming = Incoming { submitter: Some(account), ..Incoming::generated(id, at.shard, mail) };
         if let Some(observer) = &settings.observer
-            && !observer.admit_generated(account, self.remote_targets(&wanted.to), body.clone()).await
+            && !observer
+                .admit_generated(account, self.remote_targets(&wanted.to), incoming.body.clone())
+                .await
         {
             return self.dropped(wanted, "a sending limit is reached");
         }
-        let incoming = Incoming { submitter: Some(account), ..Incoming::own(envelope, body) };
         let incoming = incoming.caused_by(entry.message, Some(account));
-        match acceptor.accept_generated(id, at.shard, incoming).await.into_iter().next() {
-            Some(Outcome::Failed(problem)) if problem.is_transient() => later("Notification deferred"),
-            Some(Outcome::Failed(_)) => self.dropped(wanted, "it is undeliverable"),
+        match acceptor.accept(incoming).await.problem() {
+            Some(problem) if problem.is_transient() => later("Notification deferred"),
+            Some(_) => self.dropped(wanted, "it is undeliverable"),
             _ => {
                 tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %wanted.to, account = account.0, "notification sent");
                 done("Notification sent")

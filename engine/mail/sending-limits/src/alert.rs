@@ -6,15 +6,14 @@
 
 use crate::Limiter;
 use crate::usage::DAY_MS;
-use bytes::Bytes;
-use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
+use estafette_delivery::generated::{Composer, Part, english};
+use estafette_delivery::{Acceptor, Incoming};
 use estafette_directory::SendingHold;
 use estafette_message_log::QueueId;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::EntryId;
-use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
-use estafette_types::{AccountId, Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
+use estafette_types::{AccountId, Address, ForwardPath};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -84,19 +83,17 @@ impl Limiter {
             configured.as_ref().map_or_else(|| format!("postmaster@{}", self.hostname), Address::to_string);
         let id = queue_id(account, hold.since_ms);
         let name = address.map_or_else(|| username.clone(), |address| format!("{username} ({address})"));
-        let text = self.alert_text(id, &to, (&username, &name), hold);
-        let smtputf8 = configured.as_ref().is_some_and(Address::needs_smtputf8);
-        let recipient = Recipient::new(configured.map_or(ForwardPath::Postmaster, ForwardPath::Address));
-        let envelope = Envelope {
-            body_type: if text.is_ascii() { BodyType::SevenBit } else { BodyType::EightBitMime },
-            smtputf8,
-            ..Envelope::new(ReversePath::Null, vec![recipient])
-        };
-        let body = NewBlob::of(vec![compose::return_path(&ReversePath::Null), text]);
-        let outcomes = Box::pin(acceptor.accept_generated(id, shard, Incoming::own(envelope, body))).await;
-        match outcomes.first() {
-            Some(Outcome::Failed(problem)) if problem.is_transient() => return false,
-            Some(Outcome::Failed(problem)) => {
+        let (host, reasons) = (&self.hostname, hold.reason.replace("; ", "\n    "));
+        let values = [("username", username.as_str()), ("name", &name), ("reasons", &reasons)];
+        let body = Part::unencoded_text(&english("hold-body", &values));
+        let mail = Composer::new(&format!("{id}@{host}"), hold.since_ms, &english("hold-subject", &values))
+            .address("From", "Mail System", &format!("postmaster@{host}"))
+            .address("To", "", &to)
+            .auto_generated()
+            .with_envelope(configured.map_or(ForwardPath::Postmaster, ForwardPath::Address), body);
+        match acceptor.accept(Incoming::generated(id, shard, mail)).await.problem() {
+            Some(problem) if problem.is_transient() => return false,
+            Some(problem) => {
                 tracing::error!(
                     recipient = to,
                     ?problem,
@@ -106,24 +103,5 @@ impl Limiter {
             _ => tracing::info!(recipient = to, account = username, "alert about a held account sent"),
         }
         true
-    }
-
-    fn alert_text(&self, id: EntryId, to: &str, (username, name): (&str, &str), hold: &SendingHold) -> Bytes {
-        Bytes::from(format!(
-            "Date: {date}\r\nFrom: Mail System <postmaster@{host}>\r\nTo: <{to}>\r\n\
-             Subject: Outgoing mail of {username} is held\r\nMessage-ID: <{id}@{host}>\r\n\
-             Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n\
-             Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n\
-             The account {name} may have been hijacked:\r\n\r\n    {reasons}\r\n\r\n\
-             Its mail to other servers is accepted, but stays in the queue. To inspect it:\r\n\r\n    \
-             estafette sender show {username}\r\n    estafette queue list --account {username}\r\n\r\n\
-             If the mail is legitimate:\r\n\r\n    estafette sender release {username}\r\n\r\n\
-             Otherwise change the password, delete the mail, and end the hold:\r\n\r\n    \
-             estafette account password {username}\r\n    estafette sender purge {username}\r\n    \
-             estafette sender release {username}\r\n",
-            date = compose::date(hold.since_ms),
-            host = self.hostname,
-            reasons = hold.reason.replace("; ", "\r\n    "),
-        ))
     }
 }

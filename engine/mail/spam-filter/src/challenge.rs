@@ -7,24 +7,21 @@
 use super::ScanResult;
 use super::stats::Run;
 use crate::Antispam;
-use bytes::Bytes;
-use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
+use estafette_delivery::generated::{Composer, Mail, Part, translate};
+use estafette_delivery::{Acceptor, Incoming, compose};
 use estafette_directory::Language;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::EntryId;
-use estafette_raft::NewBlob;
 use estafette_spam_checks::stages::CHALLENGE;
 use estafette_spam_checks::state::{Challenge, Event};
 use estafette_storage::now_ms;
-use estafette_types::{AccountId, Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
+use estafette_types::{AccountId, Address, ForwardPath};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The interval between polls for unsent challenges.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The longest Message-ID that is copied to `In-Reply-To`, in bytes.
-const MESSAGE_ID_MAX: usize = 250;
 
 /// Formats a challenge ID as it appears in the release URL.
 pub fn link_name(id: &[u8; 16]) -> String {
@@ -88,69 +85,44 @@ impl Antispam {
     async fn send_challenge(&self, acceptor: &Acceptor, challenge: &Challenge) -> bool {
         let home = self.mail.account_ref(AccountId(challenge.account));
         let (Ok(sender), Some(home)) = (Address::parse(&challenge.sender), home) else { return true };
-        let text = self.text_of(challenge, &sender);
-        let eight_bit = !text.is_ascii();
-        let recipient = Recipient::new(ForwardPath::Address(sender.clone()));
-        let envelope = Envelope {
-            body_type: if eight_bit { BodyType::EightBitMime } else { BodyType::SevenBit },
-            smtputf8: sender.needs_smtputf8(),
-            ..Envelope::new(ReversePath::Null, vec![recipient])
-        };
-        let body = NewBlob::of(vec![compose::return_path(&ReversePath::Null), text]);
-        let incoming = Incoming::own(envelope, body);
-        match acceptor.accept_generated(EntryId(challenge.id), home.shard, incoming).await.first() {
-            Some(Outcome::Failed(problem)) if problem.is_transient() => false,
-            outcome => {
+        let incoming =
+            Incoming::generated(EntryId(challenge.id), home.shard, self.challenge_mail(challenge, &sender));
+        match acceptor.accept(incoming).await.problem() {
+            Some(problem) if problem.is_transient() => false,
+            problem => {
                 metrics::counter!("estafette_filter_challenges_total", "event" => "sent").increment(1);
-                tracing::info!(recipient = %sender, queue_id = challenge.trace, ?outcome, "quarantine challenge sent");
+                tracing::info!(recipient = %sender, queue_id = challenge.trace, ?problem, "quarantine challenge sent");
                 true
             }
         }
     }
 
-    fn text_of(&self, challenge: &Challenge, sender: &Address) -> Bytes {
+    fn challenge_mail(&self, challenge: &Challenge, sender: &Address) -> Mail {
         let (name, host) = (link_name(&challenge.id), &self.hostname);
-        let mut references = String::new();
-        let id = challenge.message_id.trim();
-        let is_plain = id.starts_with('<') && id.ends_with('>') && id.bytes().all(|b| b.is_ascii_graphic());
-        if is_plain && id.len() <= MESSAGE_ID_MAX {
-            references = format!("In-Reply-To: {id}\r\nReferences: {id}\r\n");
-        }
         let subject: String = challenge.subject.chars().filter(|c| !c.is_control()).collect();
         let settings = self.settings();
         let (url, days) = (
             settings.release_url.trim_end_matches('/'),
             settings.quarantine_retention.millis() / estafette_spam_checks::state::DAY_MS,
         );
-        let (link, recipient) = (format!("{url}/release/{name}"), &challenge.recipient);
-        let english = format!(
-            "Your message to <{recipient}> has not been delivered.\r\n\
-             Our filter classified it as spam and placed it in quarantine.\r\n\r\n    Subject: {subject}\r\n\r\n\
-             To have it delivered, open this link within {days} days and enter the\r\n\
-             five letters of the CAPTCHA:\r\n\r\n    {link}\r\n\r\n\
-             If you did not send this message, no action is needed.\r\n"
-        );
-        let french = format!(
-            "Votre message à <{recipient}> n’a pas été distribué.\r\n\
-             Notre filtre l’a classé comme indésirable et l’a placé en quarantaine.\r\n\r\n    \
-             Objet\u{a0}: {subject}\r\n\r\n\
-             Pour qu’il soit distribué, ouvrez ce lien sous {days} jours et saisissez\r\n\
-             les cinq lettres du CAPTCHA\u{a0}:\r\n\r\n    {link}\r\n\r\n\
-             Si vous n’avez pas envoyé ce message, vous n’avez rien à faire.\r\n"
-        );
+        let (link, days) = (format!("{url}/release/{name}"), days.to_string());
+        let values = [
+            ("recipient", challenge.recipient.as_str()),
+            ("subject", &subject),
+            ("days", &days),
+            ("link", &link),
+        ];
         // The sender's language is unknown, so the mail has both, that of the recipient's domain first.
-        let (title, first, second) = match self.domain_language(AccountId(challenge.account)) {
-            Language::Fr => ("Action requise\u{a0}: votre message est en quarantaine", french, english),
-            Language::En => ("Action required: your message was quarantined", english, french),
-        };
-        Bytes::from(format!(
-            "Date: {date}\r\nFrom: Mail Filter <postmaster@{host}>\r\nTo: <{sender}>\r\n\
-             Subject: {title}\r\nMessage-ID: <{name}@{host}>\r\n{references}\
-             Auto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n\
-             Content-Transfer-Encoding: 8bit\r\n\r\n{first}\r\n* * *\r\n\r\n{second}",
-            date = compose::date(now_ms()),
-            title = compose::encoded_words(title).replace("?= =?", "?=\r\n =?"),
-        ))
+        let first = self.domain_language(AccountId(challenge.account));
+        let second = if first == Language::En { Language::Fr } else { Language::En };
+        let text = [first, second]
+            .map(|language| translate(language, "challenge-body", &values))
+            .join("\n\n* * *\n\n");
+        Composer::new(&format!("{name}@{host}"), now_ms(), &translate(first, "challenge-subject", &[]))
+            .address("From", "Mail Filter", &format!("postmaster@{host}"))
+            .address("To", "", &compose::header_address(sender))
+            .auto_replied(&challenge.message_id)
+            .with_envelope(ForwardPath::Address(sender.clone()), Part::unencoded_text(&text))
     }
 
     fn domain_language(&self, account: AccountId) -> Language {

@@ -2,7 +2,7 @@
 //! `[filter]` settings supply the defaults.
 
 use crate::{Antispam, PolicyOwner};
-use estafette_delivery::compose::encoded_words;
+use estafette_delivery::compose::subject_tag;
 use estafette_directory::{FilterOptions, FilterPolicy};
 use estafette_spam_checks::state::DAY_MS;
 use estafette_types::AccountId;
@@ -40,7 +40,7 @@ impl Antispam {
         let tag = self.option(owner, |options| options.subject_tag.clone());
         let warning = self.option(owner, |options| options.warning_text.clone());
         Marking {
-            tag: encoded_words(tag.as_ref().unwrap_or(&settings.tag)),
+            tag: subject_tag(tag.as_ref().unwrap_or(&settings.tag)),
             adds_reason: warning.is_none(),
             warning: warning.unwrap_or_else(|| settings.tag_text.clone()),
         }

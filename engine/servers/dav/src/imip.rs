@@ -7,55 +7,44 @@ use crate::target::{Home, Target};
 use estafette_dav::Error;
 use estafette_dav::itip::{self, Message, Purpose};
 use estafette_dav::xml::{CALDAV, Element};
+use estafette_delivery::generated::{Composer, Part, english};
 use estafette_smtp_server::{Rejected, Submitter};
 use estafette_storage::NewBlob;
 use estafette_types::{Address, Envelope, ForwardPath, Recipient, ReversePath};
-use mail_builder::MessageBuilder;
-use mail_builder::headers::address::Address as Mailbox;
-use mail_builder::headers::content_type::ContentType;
-use mail_builder::mime::MimePart;
 use std::collections::BTreeMap;
 
 /// The most characters of an event's title in a subject.
 const TITLE_MAX_CHARS: usize = 200;
 
-fn compose(context: &Context, message: &Message, from: &Address, to: &[Address]) -> Option<NewBlob> {
-    let label = match message.purpose {
-        Purpose::Invite => "Invitation",
-        Purpose::Update => "Updated invitation",
-        Purpose::Cancel => "Cancelled",
-        Purpose::Reply("ACCEPTED") => "Accepted",
-        Purpose::Reply("DECLINED") => "Declined",
-        Purpose::Reply("TENTATIVE") => "Tentative",
-        Purpose::Reply(_) => "Reply",
+fn compose(context: &Context, message: &Message, from: &Address, to: &[Address]) -> NewBlob {
+    let purpose = match message.purpose {
+        Purpose::Invite => "invite",
+        Purpose::Update => "update",
+        Purpose::Cancel => "cancel",
+        Purpose::Reply(status) => status,
     };
     let title: String =
         message.summary.replace(char::is_control, " ").chars().take(TITLE_MAX_CHARS).collect();
-    let subject = format!("{label}: {title}");
-    let calendar = ContentType::new("text/calendar").attribute("method", message.purpose.method());
+    let subject = english("imip-subject", &[("purpose", purpose), ("title", &title)]);
     let parts = vec![
-        MimePart::new("text/plain", format!("{subject}\n\n{}", message.details)),
-        MimePart::new(calendar.attribute("charset", "utf-8"), message.text.as_str()),
+        Part::text(&format!("{subject}\n\n{}", message.details)),
+        Part::typed_text("text/calendar", &[("method", message.purpose.method())], &message.text),
     ];
-    let name = Some(&*context.account.real_name).filter(|name| !name.is_empty());
-    let recipients = to.iter().map(|to| Mailbox::new_address(None::<&str>, to.to_string())).collect();
+    let recipients: Vec<_> = to.iter().map(|to| format!("<{to}>")).collect();
     let unique = format!("{} {to:?} {}", estafette_storage::now_ms(), message.text);
     let id =
         format!("{}@{}", hex::encode(crate::digest(unique.as_bytes())), context.dav.inbound.get().hostname);
-    let builder = MessageBuilder::new()
-        .message_id(id)
-        .from(Mailbox::new_address(name, from.to_string()))
-        .to(Mailbox::new_list(recipients))
-        .subject(subject.as_str())
-        .body(MimePart::new("multipart/alternative", parts));
-    Some(NewBlob::of(vec![builder.write_to_vec().ok()?.into()]))
+    let composer = Composer::new(&id, estafette_storage::now_ms(), &subject)
+        .address("From", &context.account.real_name, &from.to_string())
+        .field("To", &recipients.join(", "));
+    NewBlob::of(composer.finish(Part::multipart("multipart/alternative", parts)))
 }
 
 /// `None` if the outcome is unknown.
 fn submit(context: &Context, message: &Message, to: &[Address]) -> Option<Result<(), Rejected>> {
     context.check_time().ok()?;
     let from = Address::parse(&message.from).ok()?;
-    let content = compose(context, message, &from, to)?;
+    let content = compose(context, message, &from, to);
     let recipients = to.iter().map(|to| Recipient::new(ForwardPath::Address(to.clone()))).collect();
     let smtputf8 = from.needs_smtputf8();
     let envelope = Envelope { smtputf8, ..Envelope::new(ReversePath::Address(from), recipients) };

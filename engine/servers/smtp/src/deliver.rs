@@ -1,21 +1,17 @@
-//! The pipeline's steps `deliver` and `record`.
+//! The pipeline's step `deliver`.
 
 use crate::log::recipient_details;
 use crate::pipeline::{Pipeline, Recipients};
-use crate::replies;
 use crate::retries::Attempt;
-use estafette_delivery::{Accepted, Incoming, LogDetails, Outcome, Place, Refusing, SieveFacts};
+use estafette_delivery::{Accepted, Incoming, LogDetails, Outcome, Place, Refusing, SieveFacts, Source};
 use estafette_message_log::{Message, Status};
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_smtp::server::Kind;
 use estafette_spam_checks::antivirus::Scanner;
 use estafette_spam_checks::verdict::{Class, Effect, Verdict};
-use estafette_spam_filter::{Disposition, Group, Record, ScanResult};
+use estafette_spam_filter::{Disposition, Group, ScanResult};
 use estafette_types::Envelope;
-
-/// The number of recipient addresses that the log line of a message lists.
-const LOGGED_RECIPIENTS_MAX: usize = 10;
 
 /// The message as one group of recipients gets it.
 pub(crate) struct Variant<'a> {
@@ -29,11 +25,11 @@ pub(crate) struct Delivered {
     /// One for each recipient of the envelope.
     pub(crate) outcomes: Vec<Outcome>,
     /// Accounts that received the message through Bcc or a Sieve redirect.
-    indirect: Vec<u64>,
+    pub(crate) indirect: Vec<u64>,
     /// The recipients whose policy has discarded the message.
     discarded: Vec<usize>,
     /// The ID by which mailboxes know the message, which is the queue ID of the first attempt.
-    first: EntryId,
+    pub(crate) first: EntryId,
 }
 
 impl Delivered {
@@ -84,6 +80,8 @@ impl Pipeline<'_> {
             let received = Some(Message { blob: group.map(|_| blob.hash().0), ..message.clone() });
             let submitted = self.client.identity.as_ref().map(|identity| (identity.account, blob.clone()));
             let incoming = Incoming {
+                id: EntryId(self.id.0),
+                source: Source::Received { first },
                 envelope: Envelope { recipients: pick(all, &indexes), ..self.envelope.clone() },
                 routes: pick(&recipients.routes, &indexes),
                 body: blob,
@@ -97,8 +95,7 @@ impl Pipeline<'_> {
                 sieve: self.sieve_facts(scan, group, indexes.len()),
                 log: LogDetails { received, recipients: details, ..LogDetails::default() },
             };
-            let Accepted { outcomes, indirect, redirected } =
-                self.inbound.acceptor.accept_again(EntryId(self.id.0), first, incoming).await;
+            let Accepted { outcomes, indirect, redirected } = self.inbound.acceptor.accept(incoming).await;
             if let Some((account, blob)) = submitted.filter(|_| outcomes.iter().all(Outcome::is_done)) {
                 if !redirected.is_empty() {
                     Box::pin(self.inbound.limiter.count_redirects(account, &redirected, blob.clone())).await;
@@ -134,62 +131,6 @@ impl Pipeline<'_> {
                 .map(|group| spam_percent(&group.verdict)),
             is_virus_free: scan.is_some_and(is_virus_free),
             client: Some(self.remote.to_canonical()),
-        }
-    }
-
-    /// Logs the message, and gives the filter its counts.
-    pub(crate) fn record(
-        &self,
-        scan: Option<Box<ScanResult>>,
-        groups: &[Group],
-        recipients: Recipients,
-        delivered: &Delivered,
-        size: u64,
-    ) {
-        let outcomes = &delivered.outcomes;
-        let failed = outcomes.iter().filter(|outcome| !outcome.is_done()).count();
-        let is_accepted = failed < outcomes.len();
-        for (index, outcome) in outcomes.iter().enumerate() {
-            if let Outcome::Failed(problem) = outcome {
-                self.log_refused(&replies::of_problem(problem), std::iter::once(index));
-            }
-        }
-        let targets = recipients.routes.iter().filter_map(|route| route.targets.as_ref().ok());
-        self.inbound.notifier.received(targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account));
-        if let Some(scan) = scan {
-            groups.iter().for_each(|group| self.challenge(&scan, group, &recipients, outcomes));
-            let verdicts =
-                groups.iter().flat_map(|group| group.recipients.iter().map(|index| (&group.verdict, *index)));
-            let verdicts = verdicts.filter_map(|(verdict, index)| {
-                Some((verdict, recipients.resolved.get(index)?.accounts.as_slice()))
-            });
-            let mut indirect = delivered.indirect.clone();
-            indirect.retain(|account| !recipients.accounts.contains(account));
-            let accounts = if is_accepted { recipients.accounts.clone() } else { Vec::new() };
-            let record =
-                Record { message: delivered.first.0, accounts, indirect, recipients: verdicts.collect() };
-            self.inbound.antispam.record(&self.caller(), *scan, record);
-        }
-        let what = if is_accepted { "message accepted" } else { "message not accepted" };
-        let sender = self.envelope.reverse_path.to_string();
-        let logged = recipients.addresses.get(..LOGGED_RECIPIENTS_MAX).unwrap_or(&recipients.addresses);
-        let (recipient, recipients) = (logged.join(","), outcomes.len());
-        tracing::info!(sender, recipient, recipients, failed, size, "{what}");
-    }
-
-    /// Offers the sender to release a quarantined message, for the group's first personal recipient.
-    fn challenge(&self, scan: &ScanResult, group: &Group, recipients: &Recipients, outcomes: &[Outcome]) {
-        if !group.may_be_released() {
-            return;
-        }
-        let is_stored = |outcome: &Outcome| outcome.is_done() && !crate::reports::is_taken(outcome);
-        let mut stored = group.recipients.iter().filter(|index| outcomes.get(**index).is_some_and(is_stored));
-        let personal = stored.find_map(|index| {
-            Some((recipients.resolved.get(*index)?.sole()?, recipients.addresses.get(*index)?.as_str()))
-        });
-        if let Some(recipient) = personal {
-            let sender = self.envelope.reverse_path.to_string();
-            self.inbound.antispam.challenge_sender(scan, &sender, recipient, self.queue_id);
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::headers::warning;
 use crate::pipeline::{Content, Pipeline, Transaction};
 use crate::replies;
 use bytes::Bytes;
-use estafette_delivery::compose::{Text, encoded_words};
+use estafette_delivery::compose::{Text, subject_tag};
 use estafette_mailstore::{Error, Spool};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
@@ -155,7 +155,7 @@ impl Pipeline<'_> {
             let others = || sharing().filter_map(|other| other.marking.as_ref());
             let subject_tag = match others().all(|other| other.tag == own.tag) {
                 true => own.tag.clone(),
-                false => encoded_words(&defaults.tag),
+                false => subject_tag(&defaults.tag),
             };
             let is_common = others().all(|other| other.warning == own.warning);
             let text = if is_common { &own.warning } else { &defaults.tag_text };

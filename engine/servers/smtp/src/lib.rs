@@ -23,8 +23,8 @@ mod headers;
 mod large;
 mod limits;
 mod log;
-mod observer;
 mod pipeline;
+mod record;
 mod replies;
 mod reports;
 mod retries;
@@ -36,7 +36,7 @@ mod submission;
 mod tests;
 
 pub use estafette_smtp::server::Kind;
-pub use observer::{DeliveryObserver, Observer};
+pub use record::{DeliveryObserver, Observer};
 pub use retries::Retries;
 pub use settings::Settings;
 pub use stored::{Rejected, StoredMessage, Submitter};

@@ -10,7 +10,6 @@ use crate::Inbound;
 use crate::pipeline::{Pipeline, Recipients};
 use estafette_delivery::Route;
 use estafette_directory::{Directory, Right, SendingLimit, UNLIMITED, Via};
-use estafette_raft::NewBlob;
 use estafette_sending_limits::{Admission, Exceeded, SentCounts};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
@@ -208,24 +207,5 @@ impl<'a> Pipeline<'a> {
             paths().zip(&recipients.routes).flat_map(|to| remote(&directory, identity.account, to)).collect()
         };
         self.inbound.limiter.admit(identity.account, &remote).await.map_err(|limit| exceeded(limit, 451))
-    }
-
-    /// The step `count`: an `accepted` message is a user's outgoing mail, or may be a returned DSN.
-    pub(crate) fn count(
-        &self,
-        admission: Option<Admission<'_>>,
-        accepted: Option<NewBlob>,
-        recipients: &Recipients,
-    ) {
-        let Some(message) = accepted else { return };
-        if let Some(admission) = admission {
-            return admission.commit(message);
-        }
-        if let (ReversePath::Null, None, [route]) =
-            (&self.envelope.reverse_path, &self.client.identity, recipients.routes.as_slice())
-            && let Some(account) = route.targets.as_ref().ok().and_then(|targets| targets.addressee())
-        {
-            self.inbound.limiter.returned(account, message);
-        }
     }
 }

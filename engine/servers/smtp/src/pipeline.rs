@@ -5,6 +5,7 @@
 
 use crate::deliver::Delivered;
 use crate::large::{Partial, Prefix};
+use crate::record::Completed;
 use crate::retries::{Attempt, Fingerprint};
 use crate::{Inbound, replies};
 use bytes::Bytes;
@@ -129,10 +130,15 @@ impl Pipeline<'_> {
         if let Some((key, content)) = &retriable {
             Box::pin(self.note_attempt(*key, content, earlier, &recipients, &delivered)).await;
         }
-        self.count_for_reports(scan.as_deref(), &groups, &delivered);
-        self.tell_observer(blob.as_ref(), scan.as_deref(), &groups, &recipients, &delivered);
-        self.count(admission, blob.filter(|_| delivered.outcomes.iter().all(Outcome::is_done)), &recipients);
-        self.record(scan, &groups, recipients, &delivered, size);
+        self.record(Completed {
+            admission,
+            blob,
+            size,
+            scan,
+            groups: &groups,
+            recipients: &recipients,
+            delivered: &delivered,
+        });
         Ok(self.reply(&delivered))
     }
 

@@ -1,13 +1,12 @@
-//! The pipeline's step `take_reports`, and the counts for DMARC aggregate reports.
+//! The pipeline's step `take_reports`.
 
-use crate::deliver::{Delivered, Variant};
+use crate::deliver::Variant;
 use crate::pipeline::Pipeline;
 use crate::{Inbound, replies};
 use estafette_delivery::{Outcome, ReportAddress};
 use estafette_smtp::Reply;
-use estafette_smtp::server::Kind;
-use estafette_spam_filter::{Group, ScanResult};
-use estafette_types::{ForwardPath, Recipient, ReversePath};
+use estafette_spam_filter::ScanResult;
+use estafette_types::{ForwardPath, Recipient};
 
 /// What the message log says about a recipient whose message was taken.
 pub(crate) const STORED: &str = "stored as a DMARC or TLS report";
@@ -62,25 +61,6 @@ impl Pipeline<'_> {
                 );
                 Ok(Vec::new())
             }
-        }
-    }
-
-    /// Counts a message for DMARC, unless the client will send it again or it goes to a report
-    /// address. LMTP is left out, because its client is not the server that sent the message.
-    pub(crate) fn count_for_reports(
-        &self,
-        scan: Option<&ScanResult>,
-        groups: &[Group],
-        delivered: &Delivered,
-    ) {
-        if let Some(scan) = scan.filter(|scan| scan.dmarc_evaluation.is_some())
-            && self.kind == Kind::Mx
-            && delivered.outcomes.iter().all(Outcome::is_done)
-            && !self.envelope.recipients.iter().all(|to| self.inbound.report_address(to).is_some())
-        {
-            let has_sender = self.envelope.reverse_path != ReversePath::Null;
-            let dispositions = groups.iter().map(|group| group.disposition);
-            self.inbound.reports.count_message(self.remote, has_sender, scan, dispositions);
         }
     }
 }

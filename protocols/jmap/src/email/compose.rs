@@ -5,6 +5,7 @@
 use super::encode::{self, field_of, in_brackets, is_token, parameter};
 use super::header::{Form, Property};
 use crate::{Error, Fields, Object};
+use estafette_mime::encode::folded_field;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -255,7 +256,7 @@ impl Part {
             header.add("disposition", "Content-Disposition", Some(field))?;
         }
         if let Some(cid) = &self.cid {
-            header.add("cid", "Content-ID", in_brackets(cid).map(|id| encode::field("Content-ID", &[id])))?;
+            header.add("cid", "Content-ID", in_brackets(cid).map(|id| folded_field("Content-ID", &[id])))?;
         }
         if !self.language.is_empty() {
             let field =

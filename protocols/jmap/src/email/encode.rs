@@ -5,34 +5,23 @@
 use super::header::{Address, Form, Group};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
+use estafette_mime::encode::{WORD_MAX_BYTES, folded_field, is_plain, phrase, quoted, text_words};
 use estafette_mime::{CrlfConverter, FIELD_MAX_BYTES, Scanner};
 use mail_builder::encoders::QuotedPrintableEncoder;
 use serde_json::Value;
 use time::format_description::well_known::Rfc2822;
 
-/// The line length from which a field is folded (RFC 2047 §2).
-const FOLD_AT: usize = 76;
-/// The longest text that cannot be folded. It fits on a line with any field name (RFC 5322 §2.1.1).
-const WORD_MAX_BYTES: usize = 750;
 /// The longest line of a body without transfer encoding.
 const LINE_MAX_BYTES: usize = 998;
-/// The bytes in one encoded word, or in one section of a parameter.
+/// The bytes in one section of a parameter.
 const SECTION_BYTES: usize = 39;
 /// The bytes in one line of base64 (RFC 2045 §6.8).
 const BASE64_LINE_BYTES: usize = 57;
-
-pub(super) fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
-}
 
 /// Whether a text is one word without special characters (RFC 2045 §5.1).
 pub(super) fn is_token(text: &str) -> bool {
     let is_plain = |byte: u8| byte.is_ascii_graphic() && !b"()<>@,;:\\\"/[]?=".contains(&byte);
     (1..=WORD_MAX_BYTES / 3).contains(&text.len()) && text.bytes().all(is_plain)
-}
-
-fn is_plain(text: &str) -> bool {
-    text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic()) && !text.contains("=?")
 }
 
 /// Splits a text between characters.
@@ -42,23 +31,6 @@ fn sections(mut text: &str) -> impl Iterator<Item = &str> {
         text = rest;
         Some(section).filter(|section| !section.is_empty())
     })
-}
-
-fn encoded_words(text: &str) -> Vec<String> {
-    let text = text.replace(['\r', '\n'], " ");
-    sections(&text).map(|section| format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(section))).collect()
-}
-
-fn text_words(text: &str) -> Vec<String> {
-    let is_foldable = |word: &str| (1..=WORD_MAX_BYTES).contains(&word.len());
-    if is_plain(text) && text.split(' ').all(is_foldable) {
-        return text.split(' ').map(str::to_owned).collect();
-    }
-    encoded_words(text)
-}
-
-fn phrase(text: &str) -> Vec<String> {
-    if is_plain(text) && text.len() <= WORD_MAX_BYTES / 2 { vec![quoted(text)] } else { encoded_words(text) }
 }
 
 /// Puts a message ID, a URL or an address between angle brackets.
@@ -93,21 +65,6 @@ fn group_words(group: &Group) -> Option<Vec<String>> {
     Some([phrase(name), vec![":".to_owned()], members, vec![";".to_owned()]].concat())
 }
 
-/// Writes a field, and folds it between its words.
-pub(super) fn field(name: &str, words: &[String]) -> String {
-    let (mut field, mut column) = (format!("{name}:"), name.len() + 1);
-    for (index, word) in words.iter().enumerate() {
-        if index > 0 && column + 1 + word.len() > FOLD_AT {
-            field.push_str("\r\n");
-            column = 0;
-        }
-        field.push(' ');
-        field.push_str(word);
-        column += 1 + word.len();
-    }
-    field + "\r\n"
-}
-
 fn raw_field(name: &str, value: &str) -> Option<String> {
     let field = format!("{name}:{value}");
     let is_line = |(index, line): (usize, &str)| {
@@ -125,7 +82,7 @@ pub(super) fn field_of(name: &str, form: Form, value: Value) -> Option<String> {
         // A list of words takes many times the memory of their text.
         Form::Text => {
             let text = value.as_str().filter(|text| text.len() <= FIELD_MAX_BYTES)?;
-            return Some(field(name, &text_words(text)));
+            return Some(folded_field(name, &text_words(text)));
         }
         Form::Date => vec![crate::date::parse(value.as_str()?)?.format(&Rfc2822).ok()?],
         Form::Addresses => {
@@ -145,7 +102,7 @@ pub(super) fn field_of(name: &str, form: Form, value: Value) -> Option<String> {
         }
         Form::Urls => listed(value.as_array()?.iter().map(|url| Some(vec![in_brackets(url.as_str()?)?])))?,
     };
-    Some(if words.is_empty() { String::new() } else { field(name, &words) })
+    Some(if words.is_empty() { String::new() } else { folded_field(name, &words) })
 }
 
 /// Writes a parameter of `Content-Type` or `Content-Disposition`, with the semicolon before it. A value

@@ -133,7 +133,7 @@ fn address(entry: &EnvelopeAddress) -> Option<Address> {
     let local = present(&entry.mailbox, &["MISSING_MAILBOX"]).unwrap_or_default();
     let needs_quotes = local.contains(|c| " \"(),:;<>@[\\]".contains(c));
     let email = match present(&entry.host, &["MISSING_DOMAIN", "SYNTAX_ERROR"]) {
-        Some(domain) if needs_quotes => format!("{}@{domain}", super::encode::quoted(&local)),
+        Some(domain) if needs_quotes => format!("{}@{domain}", estafette_mime::encode::quoted(&local)),
         Some(domain) => format!("{local}@{domain}"),
         None => local,
     };

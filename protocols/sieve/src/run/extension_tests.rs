@@ -208,7 +208,7 @@ fn each_action_gets_the_header_of_its_moment() {
     );
     assert_eq!(abbreviated(&outcome), ["before", ">a@x.example", "keep"]);
     let second =
-        FIELDS.replace(">\r\n", ">\r\nX-New: =?utf-8?q?=C3=A9?=\r\n").replace("X-A: two,\r\n folded\r\n", "");
+        FIELDS.replace(">\r\n", ">\r\nX-New: =?utf-8?b?w6k=?=\r\n").replace("X-A: two,\r\n folded\r\n", "");
     let second = second.replace("Text", "");
     let third = second.replace("X-A: three", "X-End: z");
     let headers: Vec<_> =

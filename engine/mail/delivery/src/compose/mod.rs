@@ -5,7 +5,7 @@
 mod tags;
 mod text;
 
-pub use tags::encoded_words;
+pub use tags::subject_tag;
 pub use text::{HEADER_MAX_BYTES, Text};
 
 use bytes::Bytes;

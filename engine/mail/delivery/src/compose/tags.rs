@@ -5,6 +5,7 @@
 
 use super::Text;
 use bytes::{Bytes, BytesMut};
+use estafette_mime::encode::encode_words;
 use estafette_mime::{Field, fields};
 
 /// The prefix of the MIME boundary that separates the warning from the original content.
@@ -13,32 +14,18 @@ const BOUNDARY: &str = "=_notice_";
 const HASH_DIGITS: usize = 24;
 /// A space as an encoded word. Plain white space between two encoded words is not displayed.
 const ENCODED_SPACE: &str = "=?utf-8?q?_?= ";
-/// The length after which an encoded word is ended, so that it stays within 75 characters.
-const WORD_BYTES: usize = 48;
 
-/// Returns `text` for an unstructured header: unchanged if it is printable ASCII, and otherwise as
+/// Returns `text` as the prefix of a subject: unchanged if it is printable ASCII, and otherwise as
 /// encoded words (RFC 2047).
-pub fn encoded_words(text: &str) -> String {
+pub fn subject_tag(text: &str) -> String {
     if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
         return text.to_owned();
     }
-    let (mut words, mut word) = (Vec::new(), String::new());
-    for next in text.chars() {
-        if word.len() > WORD_BYTES {
-            words.push(std::mem::take(&mut word));
-        }
-        match next {
-            ' ' => word.push('_'),
-            _ if next.is_ascii_alphanumeric() => word.push(next),
-            _ => word.extend(next.to_string().bytes().map(|byte| format!("={byte:02X}"))),
-        }
-    }
-    words.push(word);
-    words.iter().map(|word| format!("=?utf-8?q?{word}?=")).collect::<Vec<_>>().join(" ")
+    encode_words(text).join(" ")
 }
 
 impl Text {
-    /// Prefixes the subject with `tag`, which is the output of [`encoded_words`]. A message without
+    /// Prefixes the subject with `tag`, which is the output of [`subject_tag`]. A message without
     /// a subject gets `tag` as its subject. An empty tag changes nothing.
     pub fn tag_subject(&mut self, tag: &str) {
         if !self.whole || tag.is_empty() {
@@ -179,14 +166,14 @@ mod tests {
 
     #[test]
     fn a_tag_outside_ascii_is_encoded_and_can_be_removed() {
-        let (given, tag) = ("Subject: =?utf-8?q?a?=\r\n\r\nbody", encoded_words("[é x]"));
+        let (given, tag) = ("Subject: =?utf-8?q?a?=\r\n\r\nbody", subject_tag("[é x]"));
         let mut split = Text::split(pieces(given, 5));
         split.tag_subject(&tag);
-        let expected = "=?utf-8?q?=5B=C3=A9_x=5D?= =?utf-8?q?_?= =?utf-8?q?a?=";
+        let expected = "=?utf-8?b?W8OpIHhd?= =?utf-8?q?_?= =?utf-8?q?a?=";
         assert_eq!(split.field("Subject").as_deref(), Some(expected));
         split.remove_tags(&tag, "1");
         assert_eq!(text(split.under([])), given);
-        assert!(encoded_words(&"a😀".repeat(20)).split(' ').all(|word| word.len() <= 75));
+        assert!(subject_tag(&"a😀".repeat(20)).split(' ').all(|word| word.len() <= 75));
     }
 
     #[test]

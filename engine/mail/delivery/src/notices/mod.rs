@@ -2,7 +2,7 @@
 //! news of support tickets. DSNs belong to `estafette-outbound`.
 //!
 //! A notice is a plain-text message from the postmaster of its domain. Its texts are the Fluent
-//! messages `TEMPLATE-subject` and `TEMPLATE-body` in `en.ftl` and `fr.ftl`.
+//! messages `TEMPLATE-subject` and `TEMPLATE-body` of [`crate::generated`].
 //!
 //! Invariants:
 //! - A notice has the null sender and `Auto-Submitted`, so it causes no DSN and no auto-reply.
@@ -12,14 +12,13 @@
 mod quota;
 mod text;
 
-use crate::{Acceptor, Incoming, Outcome, compose};
-use estafette_directory::{Directory, Language};
+use crate::generated::language;
+use crate::{Acceptor, Incoming};
 use estafette_mailstore::MailStore;
 use estafette_message_log::QueueId;
 use estafette_queue::EntryId;
-use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
-use estafette_types::{AccountId, Address, DomainId, Envelope, ForwardPath, Recipient, ReversePath};
+use estafette_types::{AccountId, Address, DomainId};
 use std::sync::Arc;
 
 const HTTPS_PORT: u16 = 443;
@@ -99,26 +98,16 @@ impl Notifier {
             (language(&directory, notice.about, notice.domain), domain, shard)
         };
         let id = EntryId(queue_id()?);
-        let text = text::compose(&notice, language, domain.as_deref().unwrap_or(&self.hostname), id);
-        let recipient = Recipient::new(ForwardPath::Address(notice.to.clone()));
-        let smtputf8 = notice.to.needs_smtputf8();
-        let envelope = Envelope { smtputf8, ..Envelope::new(ReversePath::Null, vec![recipient]) };
-        let blob = NewBlob::of(vec![compose::return_path(&ReversePath::Null), text.into()]);
-        match Box::pin(self.acceptor.accept_generated(id, shard, Incoming::own(envelope, blob))).await.pop() {
-            Some(Outcome::Failed(problem)) if problem.is_transient() => Err(Error::Deferred),
-            Some(Outcome::Failed(_)) => Err(Error::Rejected(notice.to)),
-            _ => {
+        let mail = text::compose(&notice, language, domain.as_deref().unwrap_or(&self.hostname), id);
+        match self.acceptor.accept(Incoming::generated(id, shard, mail)).await.problem() {
+            Some(problem) if problem.is_transient() => Err(Error::Deferred),
+            Some(_) => Err(Error::Rejected(notice.to)),
+            None => {
                 tracing::info!(queue_id = %id, template = notice.template, "notice sent");
                 Ok(())
             }
         }
     }
-}
-
-/// Returns the language that an account prefers, or else that of the domain.
-fn language(directory: &Directory, account: Option<AccountId>, domain: Option<DomainId>) -> Language {
-    let of_domain = || Some(directory.sending_of(&directory.domain(domain?)?.name)?.language);
-    account.and_then(|account| directory.preferences(account).language).or_else(of_domain).unwrap_or_default()
 }
 
 /// Makes a queue ID for the current time.

@@ -4,24 +4,16 @@
 //! sanitized before it goes into a header.
 
 use super::files::AttachmentFile;
-use crate::compose;
-use bytes::Bytes;
+use crate::compose::header_address;
+use crate::generated::{Composer, Mail, Part, english, quotable_id};
 use estafette_queue::{AutoReply, TextKind};
 use estafette_spam_checks::Message;
-use estafette_types::{Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
-use mail_builder::MessageBuilder;
-use mail_builder::headers::address::Address as Mailbox;
-use mail_builder::headers::date::Date;
-use mail_builder::headers::message_id::MessageId;
-use mail_builder::headers::raw::Raw;
-use mail_builder::mime::MimePart;
+use estafette_types::{Address, ForwardPath};
 
 /// The maximum number of characters in the subject.
 const SUBJECT_MAX_CHARS: usize = 250;
 /// The maximum number of message IDs in References. The first and the most recent ones are kept.
 const REFERENCES_MAX: usize = 20;
-/// The maximum length of one message ID.
-const REFERENCE_MAX: usize = 250;
 
 /// The inputs for composing an auto-reply.
 pub struct Inputs<'a> {
@@ -46,48 +38,39 @@ pub struct Inputs<'a> {
 }
 
 /// Returns the envelope and the content of an auto-reply.
-pub fn compose(inputs: Inputs<'_>) -> (Envelope, Vec<Bytes>) {
+pub fn compose(inputs: Inputs<'_>) -> Mail {
     let Inputs { auto_reply, sender, written_to, real_name, message, .. } = &inputs;
-    let from = compose::header_address(auto_reply.from.as_ref().unwrap_or(written_to));
-    let name = Some(real_name.trim()).filter(|name| !name.is_empty());
-    let seconds = i64::try_from(inputs.now_ms / 1000).unwrap_or(0);
-    let mut builder = MessageBuilder::new()
-        .date(Date::new(seconds))
-        .from(Mailbox::new_address(name, from))
-        .to(Mailbox::new_address(display_name(sender, message), compose::header_address(sender)))
-        .subject(subject(auto_reply.subject.as_deref(), message))
-        .message_id(MessageId::new(format!("{}@{}", inputs.name, inputs.hostname)))
-        .header("Auto-Submitted", Raw::new("auto-replied"));
+    let subject = subject(auto_reply.subject.as_deref(), message);
+    let mut composer =
+        Composer::new(&format!("{}@{}", inputs.name, inputs.hostname), inputs.now_ms, &subject)
+            .address(
+                "From",
+                real_name.trim(),
+                &header_address(auto_reply.from.as_ref().unwrap_or(written_to)),
+            )
+            .address("To", &display_name(sender, message).unwrap_or_default(), &header_address(sender))
+            .field("Auto-Submitted", "auto-replied");
     if let Some(reply_to) = &auto_reply.reply_to {
-        builder = builder.reply_to(Mailbox::new_address(None::<&str>, compose::header_address(reply_to)));
+        composer = composer.address("Reply-To", "", &header_address(reply_to));
     }
-    let (answered, references) = conversation(message);
-    if let Some(answered) = answered {
-        builder = builder
-            .in_reply_to(MessageId::new(answered))
-            .references(MessageId::new_list(references.into_iter()));
+    if let (Some(answered), references) = conversation(message) {
+        composer = composer.field("In-Reply-To", &answered).field("References", &references.join(" "));
     }
     let text = auto_reply.text.replace("\r\n", "\n");
-    builder = match auto_reply.kind {
-        TextKind::Plain => builder.text_body(text),
-        TextKind::Html => builder.text_body(visible(&text)).html_body(text),
-        TextKind::Mime => match entity(&auto_reply.text) {
-            Some(entity) => builder.body(MimePart::raw(entity)),
-            None => builder.text_body(text),
-        },
+    let mut body = match auto_reply.kind {
+        TextKind::Plain => Part::text(&text),
+        TextKind::Html => {
+            let parts = vec![Part::text(&visible(&text)), Part::typed_text("text/html", &[], &text)];
+            Part::multipart("multipart/alternative", parts)
+        }
+        TextKind::Mime => Part::parse(&auto_reply.text).unwrap_or_else(|| Part::text(&text)),
     };
-    for (file, content) in &inputs.files {
-        builder = builder.attachment(file.media_type.as_str(), file.name.as_str(), content.as_slice());
+    if !inputs.files.is_empty() {
+        let files =
+            inputs.files.iter().map(|(file, bytes)| Part::file(&file.media_type, Some(&file.name), bytes));
+        body = Part::multipart("multipart/mixed", [body].into_iter().chain(files).collect());
     }
-    let mut text = Vec::new();
-    builder.serialize(&mut text);
-    let recipient = Recipient::new(ForwardPath::Address((*sender).clone()));
-    let envelope = Envelope {
-        body_type: if text.is_ascii() { BodyType::SevenBit } else { BodyType::EightBitMime },
-        smtputf8: sender.needs_smtputf8(),
-        ..Envelope::new(ReversePath::Null, vec![recipient])
-    };
-    (envelope, vec![compose::return_path(&ReversePath::Null), text.into()])
+    composer.with_envelope(ForwardPath::Address((*sender).clone()), body)
 }
 
 /// Returns the subject and the plain text of a reply to a message whose subject is `…`.
@@ -96,25 +79,13 @@ pub fn preview(own_subject: Option<&str>, text: &str, is_html: bool) -> (String,
     (subject(own_subject, &original), if is_html { visible(text) } else { text.to_owned() })
 }
 
-/// Strips all headers except Content-* (RFC 2045 §3) from a user-supplied MIME entity. Returns
-/// `None` if no header remains.
-fn entity(text: &str) -> Option<String> {
-    let (header, body) = text.split_once("\r\n\r\n")?;
-    let header = format!("{header}\r\n");
-    let fields = estafette_mime::fields(header.as_bytes());
-    let is_own = |name: &[u8]| name.get(..8).is_some_and(|start| start.eq_ignore_ascii_case(b"content-"));
-    let own = fields.filter(|field| is_own(field.name())).map(|field| String::from_utf8_lossy(field.raw()));
-    let own: String = own.collect();
-    (!own.is_empty()).then(|| format!("{own}\r\n{body}"))
-}
-
 /// Returns the configured subject, or `Auto: ` and the original subject (RFC 3834 §3.1.5), or a
 /// fixed text if the original has none (RFC 5230 §5.3).
 fn subject(own: Option<&str>, message: &Message<'_>) -> String {
     one_line(&match own.filter(|own| !own.trim().is_empty()) {
         Some(own) => own.to_owned(),
-        None if message.subject().trim().is_empty() => "Automated reply".to_owned(),
-        None => format!("Auto: {}", message.subject()),
+        None if message.subject().trim().is_empty() => english("auto-reply-no-subject", &[]),
+        None => english("auto-reply-subject", &[("subject", message.subject())]),
     })
 }
 
@@ -136,14 +107,11 @@ fn display_name(sender: &Address, message: &Message<'_>) -> Option<String> {
     })
 }
 
-/// Returns the values for In-Reply-To and References (RFC 5322 §3.6.4), without angle brackets.
+/// Returns the values for In-Reply-To and References (RFC 5322 §3.6.4).
 fn conversation(message: &Message<'_>) -> (Option<String>, Vec<String>) {
     let ids = |name: &str| {
         let field = message.field(name).unwrap_or_default();
-        let inner = field.split_ascii_whitespace().filter_map(|id| id.strip_prefix('<')?.strip_suffix('>'));
-        let is_plain =
-            |id: &&str| id.len() <= REFERENCE_MAX && id.bytes().all(|b| b.is_ascii_graphic() && b != b'<');
-        inner.filter(is_plain).map(str::to_owned).collect::<Vec<String>>()
+        field.split_ascii_whitespace().filter_map(quotable_id).map(str::to_owned).collect::<Vec<String>>()
     };
     let Some(answered) = ids("message-id").into_iter().next() else { return (None, Vec::new()) };
     let mut references = ids("references");
@@ -169,6 +137,7 @@ mod tests {
     use super::*;
     use crate::user_rules::name_of;
     use estafette_mailbox::AutoReplyLimits;
+    use estafette_types::ReversePath;
     use mail_parser::MimeHeaders as _;
 
     fn auto_reply(kind: TextKind, text: &str) -> AutoReply {

@@ -4,17 +4,12 @@
 //! notification, so there is no loop even through a server that drops one of the two marks.
 
 use super::auto_reply::one_line;
-use crate::compose;
-use bytes::Bytes;
+use crate::compose::header_address;
+use crate::generated::{Composer, Mail, Part};
 use estafette_mailbox::AutoReplyLimits;
 use estafette_queue::Notification;
 use estafette_spam_checks::Message;
-use estafette_types::{Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
-use mail_builder::MessageBuilder;
-use mail_builder::headers::address::Address as Mailbox;
-use mail_builder::headers::date::Date;
-use mail_builder::headers::message_id::MessageId;
-use mail_builder::headers::raw::Raw;
+use estafette_types::{Address, ForwardPath, ReversePath};
 
 /// The limits on the notifications of one account to one address. They also cover local addresses,
 /// which the sending limits do not.
@@ -42,32 +37,22 @@ pub(super) fn of(
 }
 
 /// Returns the envelope and the content of a notification. `now_ms` counts from 1970.
-pub fn compose(notification: &Notification, message_id: &str, now_ms: u64) -> (Envelope, Vec<Bytes>) {
+pub fn compose(notification: &Notification, message_id: &str, now_ms: u64) -> Mail {
     let Notification { to, from, importance, subject, text } = notification;
-    let mailbox = |address| Mailbox::new_address(None::<&str>, compose::header_address(address));
-    let owner = compose::header_address(from).replace('\\', "\\\\").replace('"', "\\\"");
+    let owner = estafette_mime::encode::quoted(&header_address(from));
     let importance = match importance {
         1 => "high",
         3 => "low",
         _ => "normal",
     };
-    let mut content = Vec::new();
-    MessageBuilder::new()
-        .date(Date::new(i64::try_from(now_ms / 1000).unwrap_or(0)))
-        .from(mailbox(from))
-        .to(mailbox(to))
-        .subject(subject.as_str())
-        .message_id(MessageId::new(message_id))
-        .header("Auto-Submitted", Raw::new(format!("auto-notified; owner-email=\"{owner}\"")))
-        .header("Importance", Raw::new(importance))
-        .text_body(text.replace("\r\n", "\n"))
-        .serialize(&mut content);
-    let envelope = Envelope {
-        body_type: if content.is_ascii() { BodyType::SevenBit } else { BodyType::EightBitMime },
-        smtputf8: to.needs_smtputf8() || from.needs_smtputf8(),
-        ..Envelope::new(ReversePath::Null, vec![Recipient::new(ForwardPath::Address(to.clone()))])
-    };
-    (envelope, vec![compose::return_path(&ReversePath::Null), content.into()])
+    let (mut envelope, content) = Composer::new(message_id, now_ms, subject)
+        .address("From", "", &header_address(from))
+        .address("To", "", &header_address(to))
+        .field("Auto-Submitted", &format!("auto-notified; owner-email={owner}"))
+        .field("Importance", importance)
+        .with_envelope(ForwardPath::Address(to.clone()), Part::text(&text.replace("\r\n", "\n")));
+    envelope.smtputf8 |= from.needs_smtputf8();
+    (envelope, content)
 }
 
 #[cfg(test)]

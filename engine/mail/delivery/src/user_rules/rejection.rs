@@ -6,6 +6,7 @@
 
 use super::name_of;
 use crate::compose::header_address;
+use crate::generated::{Part, english, quotable_id};
 use estafette_mailbox::AutoReplyLimits;
 use estafette_queue::{AutoReply, TextKind};
 use estafette_sieve::Rejection;
@@ -18,8 +19,6 @@ const LIMITS: AutoReplyLimits = AutoReplyLimits { per_day: 10, interval_ms: 0, r
 pub(super) const DEFAULT_REASON: &str = "Message rejected by the recipient's mail filter";
 /// The maximum number of characters in one line of a notice, which keeps it within 998 bytes.
 const LINE_MAX_CHARS: usize = 240;
-/// The maximum length of a Message-ID that is quoted.
-const MESSAGE_ID_MAX_BYTES: usize = 250;
 
 /// Returns the text of the SMTP or LMTP reply, which can only be ASCII (RFC 5429 §2.1.1).
 pub(super) fn reply_text(rejection: &Rejection) -> String {
@@ -53,28 +52,24 @@ pub(super) fn notice(rejection: &Rejection, recipient: &Address, message: &Messa
             ),
         )
     } else {
-        let is_plain =
-            |id: &String| id.len() <= MESSAGE_ID_MAX_BYTES && id.bytes().all(|byte| byte.is_ascii_graphic());
-        let id =
-            message.field("message-id").filter(is_plain).map(|id| format!("Original-Message-ID: {id}\r\n"));
+        let id = message.field("message-id").unwrap_or_default();
+        let id = quotable_id(&id).map(|id| format!("Original-Message-ID: {id}\r\n"));
         let disposition = "Disposition: automatic-action/MDN-sent-automatically; deleted\r\n";
         ("disposition-notification", format!("{final_recipient}{}{disposition}", id.unwrap_or_default()))
     };
     let reason = lines(&rejection.reason).join("\r\n");
-    // A text cannot contain its own hash.
-    let boundary = format!("=_{:.32}", blake3::hash(reason.as_bytes()).to_hex().as_str());
-    let text = format!(
-        "Content-Type: multipart/report; report-type={kind};\r\n\tboundary=\"{boundary}\"\r\n\r\n\
-         --{boundary}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n\
-         Your message to <{address}> was rejected:\r\n\r\n{reason}\r\n\r\n\
-         --{boundary}\r\nContent-Type: message/{kind}\r\n\r\n{fields}\r\n--{boundary}--\r\n"
-    );
+    let parts = vec![
+        Part::unencoded_text(&english("rejection-body", &[("address", &address), ("reason", &reason)])),
+        Part::unencoded(&format!("message/{kind}"), vec![fields.into()]),
+    ];
+    let report = Part::multipart(&format!("multipart/report; report-type={kind}"), parts);
+    let text = String::from_utf8_lossy(&report.into_pieces().concat()).into_owned();
     AutoReply {
         by: name_of(&["rejection"]),
         limits: LIMITS,
         from: None,
         reply_to: None,
-        subject: Some(format!("Rejected: {}", message.subject())),
+        subject: Some(english("rejection-subject", &[("subject", message.subject())])),
         text,
         kind: TextKind::Mime,
         files: Vec::new(),

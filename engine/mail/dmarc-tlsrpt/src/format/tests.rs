@@ -146,9 +146,13 @@ fn limits_and_damage_are_errors() {
 fn what_is_written_is_read_back_also_by_mail_auth() {
     for (report, is_dmarc) in [(one(XML), true), (one(JSON), false)] {
         let to = Address::parse("rua@bücher.example").unwrap();
-        let message = mail::compose(&report, &mail::compressed(&report), &to, 0);
+        let (envelope, pieces) = mail::compose(&report, &mail::compressed(&report), &to, 0);
+        assert!(!envelope.smtputf8);
+        let message = String::from_utf8(pieces.concat()).unwrap();
         assert!(message.is_ascii() && !message.contains("=?"));
-        assert!(message.contains("Subject: Report Domain: example.org\r\n Submitter: receiver.example\r\n"));
+        assert!(
+            message.contains("Subject: Report Domain: example.org Submitter: receiver.example Report-ID:")
+        );
         assert_eq!(message.contains("TLS-Report-Domain: example.org\r\n"), !is_dmarc);
         assert_eq!(read_message(message.as_bytes()).unwrap(), std::slice::from_ref(&report));
         let document = write(&report);

@@ -4,8 +4,7 @@
 //! Invariant: a rewritten field names the same addresses, because submission has checked them.
 
 use super::LINE_MAX_BYTES;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use estafette_mime::encode::encode_words;
 use estafette_mime::{Field, decode_words};
 use estafette_types::Domain;
 
@@ -35,8 +34,6 @@ const STRUCTURED_FIELDS: [&str; 8] = [
     "Content-Type",
     "Content-Disposition",
 ];
-/// The bytes of text in one encoded word, which then fits on a line beside a field name.
-const WORD_MAX_BYTES: usize = 36;
 
 /// Returns the field in ASCII with its line ending, or `None` if it is ASCII already or has no
 /// ASCII form.
@@ -127,11 +124,5 @@ fn comment(chars: &mut std::str::Chars<'_>) -> Option<(String, String)> {
 /// Encodes a text, which may be folded and may already contain encoded words.
 fn encoded_words(text: &str) -> String {
     let text = decode_words(text.as_bytes(), estafette_mime::FIELD_MAX_BYTES);
-    let (mut rest, mut words) = (text.trim(), Vec::new());
-    while !rest.is_empty() {
-        let (word, after) = rest.split_at(rest.floor_char_boundary(WORD_MAX_BYTES));
-        words.push(format!("=?utf-8?b?{}?=", STANDARD.encode(word)));
-        rest = after;
-    }
-    words.join("\r\n ")
+    encode_words(text.trim()).join("\r\n ")
 }

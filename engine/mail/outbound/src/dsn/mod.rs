@@ -14,11 +14,11 @@ mod text;
 mod tests;
 
 use bytes::Bytes;
-use estafette_delivery::compose;
+use estafette_delivery::generated::Mail;
 use estafette_directory::{Directory, Language};
 use estafette_queue::{DsnKind, Entry, EntryId, EntryKey};
 use estafette_storage::{Blob, Error as StorageError};
-use estafette_types::{BodyType, DsnReturn, Envelope, ForwardPath, Recipient, ReversePath};
+use estafette_types::{BodyType, DsnReturn, ReversePath};
 
 /// The size up to which a bounce includes the full message if the sender gave no RET parameter.
 const RETURN_WHOLE_MAX_BYTES: u64 = 64 * 1024;
@@ -126,17 +126,9 @@ pub(crate) fn without_return_path(mut pieces: Vec<Bytes>) -> Vec<Bytes> {
 }
 
 /// Returns the envelope and the content of a DSN, or `None` if the original had a null sender.
-pub(crate) fn compose(inputs: &Inputs<'_>, returned: &Returned) -> Option<(Envelope, Vec<Bytes>)> {
+pub(crate) fn compose(inputs: &Inputs<'_>, returned: &Returned) -> Option<Mail> {
     let ReversePath::Address(sender) = &inputs.entry.reverse_path else { return None };
-    let mut body = vec![compose::return_path(&ReversePath::Null)];
-    body.extend(report::message(inputs, sender, returned, &inputs.name().to_string()));
-    let eight_bit = body.iter().any(|piece| !piece.is_ascii());
-    let recipient = Recipient::new(ForwardPath::Address(sender.clone()));
-    let envelope = Envelope {
-        body_type: if eight_bit { BodyType::EightBitMime } else { BodyType::SevenBit },
-        smtputf8: sender.needs_smtputf8(),
-        require_tls: inputs.entry.require_tls,
-        ..Envelope::new(ReversePath::Null, vec![recipient])
-    };
+    let (mut envelope, body) = report::message(inputs, sender, returned);
+    envelope.require_tls = inputs.entry.require_tls;
     Some((envelope, body))
 }

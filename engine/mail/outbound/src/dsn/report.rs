@@ -1,38 +1,20 @@
 //! The MIME structure of a DSN: multipart/report with message/delivery-status (RFC 3462, RFC 3464).
 
 use super::{Inputs, Returned, text};
-use bytes::Bytes;
 use estafette_delivery::compose;
+use estafette_delivery::generated::{Composer, Mail, Part};
 use estafette_mime::{field_values, unfolded};
 use estafette_queue::{DsnKind, EntryId, LastReply, Recipient, State};
-use estafette_types::Address;
+use estafette_types::{Address, ForwardPath};
 use std::fmt::Write as _;
 
-/// The maximum length of a Message-ID that is quoted.
-const MESSAGE_ID_MAX: usize = 250;
-
 /// Builds the complete DSN.
-pub(super) fn message(inputs: &Inputs<'_>, sender: &Address, returned: &Returned, name: &str) -> Vec<Bytes> {
+pub(super) fn message(inputs: &Inputs<'_>, sender: &Address, returned: &Returned) -> Mail {
     let index = |index: &u32| inputs.entry.recipients.get(usize::try_from(*index).ok()?);
     let recipients: Vec<&Recipient> = inputs.indexes.iter().filter_map(index).collect();
-    let boundary = format!("=_report_{name}");
-    let mut top = head(inputs, sender, returned, name, &boundary);
-    let text = text::text(inputs, &recipients, returned);
-    let encoding = if text.is_ascii() { "7bit" } else { "8bit" };
-    let language = inputs.language.as_str();
-    // Writing to a String cannot fail.
-    let _ = write!(
-        top,
-        "\r\n--{boundary}\r\nContent-Type: text/plain; charset=utf-8\r\n\
-         Content-Language: {language}\r\nContent-Transfer-Encoding: {encoding}\r\n\
-         Content-Description: Notification\r\n\r\n{text}\r\n\
-         --{boundary}\r\nContent-Type: message/delivery-status\r\n\
-         Content-Description: Delivery report\r\n\r\n"
-    );
-    top.push_str(&per_message(inputs));
-    for recipient in recipients {
-        top.push_str("\r\n");
-        top.push_str(&per_recipient(inputs, recipient));
+    let mut status = per_message(inputs);
+    for recipient in &recipients {
+        status.extend(["\r\n", &per_recipient(inputs, recipient)]);
     }
     let (kind, description) = match (returned, inputs.entry.smtputf8 && !returned.is_ascii()) {
         (Returned::Whole(_), false) => ("message/rfc822", "Undelivered message"),
@@ -40,47 +22,21 @@ pub(super) fn message(inputs: &Inputs<'_>, sender: &Address, returned: &Returned
         (Returned::Header(_), false) => ("text/rfc822-headers", "Message headers"),
         (Returned::Header(_), true) => ("message/global-headers", "Message headers"),
     };
-    let encoding = if returned.is_ascii() { "7bit" } else { "8bit" };
-    let _ = write!(
-        top,
-        "\r\n--{boundary}\r\nContent-Type: {kind}\r\nContent-Transfer-Encoding: {encoding}\r\n\
-         Content-Description: {description}\r\n\r\n"
-    );
-    let end = Bytes::from(format!("\r\n--{boundary}--\r\n"));
-    let returned = returned.pieces().iter().filter(|piece| !piece.is_empty()).cloned();
-    std::iter::once(Bytes::from(top)).chain(returned).chain([end]).collect()
-}
-
-fn head(inputs: &Inputs<'_>, sender: &Address, returned: &Returned, name: &str, boundary: &str) -> String {
-    let sender = estafette_delivery::compose::header_address(sender);
-    let hostname = inputs.hostname;
-    let mut head = format!(
-        "Date: {}\r\nFrom: Mail Delivery System <postmaster@{hostname}>\r\nTo: <{sender}>\r\n\
-         Subject: {}\r\nMessage-ID: <{name}@{hostname}>\r\n",
-        compose::date(inputs.now_ms),
-        text::subject(inputs),
-    );
-    if let Some(id) = message_id(returned.start()) {
-        let _ = write!(head, "In-Reply-To: {id}\r\nReferences: {id}\r\n");
-    }
-    let _ = write!(
-        head,
-        "Auto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\n\
-         Content-Type: multipart/report; report-type=delivery-status;\r\n\tboundary=\"{boundary}\"\r\n\r\n\
-         This is a delivery status notification in MIME format.\r\n"
-    );
-    head
-}
-
-/// Returns the original Message-ID if it is safe to quote.
-fn message_id(header: &[u8]) -> Option<String> {
-    let value = field_values(header, "Message-ID").next().map(unfolded)?;
-    let id = String::from_utf8(value).ok()?;
-    let fine = id.len() <= MESSAGE_ID_MAX
-        && id.starts_with('<')
-        && id.ends_with('>')
-        && id.bytes().all(|byte| byte.is_ascii_graphic());
-    fine.then_some(id)
+    let parts = vec![
+        Part::unencoded_text(&text::text(inputs, &recipients, returned))
+            .field("Content-Language", inputs.language.as_str())
+            .field("Content-Description", "Notification"),
+        Part::unencoded("message/delivery-status", vec![status.into()])
+            .field("Content-Description", "Delivery report"),
+        Part::unencoded(kind, returned.pieces().to_vec()).field("Content-Description", description),
+    ];
+    let report = Part::multipart("multipart/report; report-type=delivery-status", parts);
+    let original = field_values(returned.start(), "Message-ID").next().map(unfolded).unwrap_or_default();
+    Composer::new(&format!("{}@{}", inputs.name(), inputs.hostname), inputs.now_ms, &text::subject(inputs))
+        .address("From", "Mail Delivery System", &format!("postmaster@{}", inputs.hostname))
+        .address("To", "", &compose::header_address(sender))
+        .auto_replied(&String::from_utf8_lossy(&original))
+        .with_envelope(ForwardPath::Address(sender.clone()), report)
 }
 
 /// Builds the per-message fields (RFC 3464 §2.2).

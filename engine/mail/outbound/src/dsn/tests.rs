@@ -60,7 +60,7 @@ fn status(text: &str) -> Vec<BTreeMap<String, String>> {
     let start = text.find("Content-Type: message/delivery-status").unwrap();
     let part = &text[start..];
     let part = &part[part.find("\r\n\r\n").unwrap() + 4..];
-    let part = &part[..part.find("\r\n--=_report_").unwrap()];
+    let part = &part[..part.find("\r\n--=_").unwrap()];
     let unfolded = part.replace("\r\n\t", " ");
     let groups = unfolded.split("\r\n\r\n");
     let fields = |group: &str| {
@@ -190,7 +190,7 @@ fn null_sender_gets_no_dsn() {
 
 #[test]
 fn hostile_replies_and_headers_are_sanitized() {
-    let reply = Reply::new(599, (5, 999, 999), format!("--=_report_\r\n\r\n{}\u{0}é", "x".repeat(5000)));
+    let reply = Reply::new(599, (5, 999, 999), format!("--=_\r\n\r\n{}\u{0}é", "x".repeat(5000)));
     let mut hostile = failed("bob@example.net");
     hostile.last = Some(LastReply::new("a\r\nb", &reply));
     hostile.original = Some(("x\r\ny: z".into(), "a\r\n\r\nb".into()));

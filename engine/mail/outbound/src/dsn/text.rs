@@ -1,73 +1,65 @@
 //! The subject and the human-readable part of a DSN, in English or French.
 //!
-//! The texts are in `locales/`. Each recipient gets the cause in plain words, then the reply itself.
+//! The texts are the Fluent messages `dsn-*`. Each recipient gets the cause in plain words, then
+//! the reply itself.
 
 use super::{Inputs, Returned};
-use base64::prelude::{BASE64_STANDARD, Engine};
-use estafette_delivery::Texts;
+use estafette_delivery::generated::translate;
 use estafette_directory::Language;
 use estafette_queue::{DsnKind, EntryId, LastReply, Recipient, State};
 use estafette_smtp::BounceClass;
-use std::sync::LazyLock;
 
-const ENGLISH: &str = include_str!("locales/en.ftl");
-const FRENCH: &str = include_str!("locales/fr.ftl");
 /// The number of characters after which lines are wrapped (RFC 5322 §2.1.1).
 const LINE_WIDTH: usize = 76;
 const INDENT: &str = "    ";
 
-fn texts(language: Language) -> &'static Texts {
-    static EN: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::En, ENGLISH));
-    static FR: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::Fr, FRENCH));
-    match language {
-        Language::En => &EN,
-        Language::Fr => &FR,
-    }
-}
-
-/// Returns the value of the Subject header, as an encoded word if necessary (RFC 2047).
+/// Returns the subject, which names the kind of the DSN.
 pub(super) fn subject(inputs: &Inputs<'_>) -> String {
-    let subject = texts(inputs.language).get(&format!("subject-{}", inputs.kind.word()), &[]);
-    if subject.is_ascii() { subject } else { format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(subject)) }
+    translate(inputs.language, &format!("dsn-subject-{}", inputs.kind.word()), &[])
 }
 
 /// Builds the first part of the multipart/report.
 pub(super) fn text(inputs: &Inputs<'_>, recipients: &[&Recipient], returned: &Returned) -> String {
-    let texts = texts(inputs.language);
-    let mut text = wrapped("", &texts.get("greeting", &[("host", inputs.hostname)])) + "\r\n";
-    text += &wrapped("", &texts.get(&format!("intro-{}", inputs.kind.word()), &[]));
+    let language = inputs.language;
+    let mut text = wrapped("", &translate(language, "dsn-greeting", &[("host", inputs.hostname)])) + "\r\n";
+    text += &wrapped("", &translate(language, &format!("dsn-intro-{}", inputs.kind.word()), &[]));
     text += &match (inputs.kind, returned) {
-        (DsnKind::Failure, Returned::Whole(_)) => wrapped("", &texts.get("attached-message", &[])),
-        (DsnKind::Failure, Returned::Header(_)) => wrapped("", &texts.get("attached-headers", &[])),
+        (DsnKind::Failure, Returned::Whole(_)) => {
+            wrapped("", &translate(language, "dsn-attached-message", &[]))
+        }
+        (DsnKind::Failure, Returned::Header(_)) => {
+            wrapped("", &translate(language, "dsn-attached-headers", &[]))
+        }
         (DsnKind::Delay, _) => {
-            wrapped("", &texts.get("retry-until", &[("date", &date(inputs.retry_until_ms))]))
+            wrapped("", &translate(language, "dsn-retry-until", &[("date", &date(inputs.retry_until_ms))]))
         }
         (DsnKind::Success, _) => String::new(),
     };
     for recipient in recipients {
         text += &format!("\r\n<{}>:\r\n", recipient.address);
-        text.extend(explanation(texts, recipient).iter().map(|paragraph| wrapped(INDENT, paragraph)));
+        text.extend(explanation(language, recipient).iter().map(|paragraph| wrapped(INDENT, paragraph)));
     }
     let id = EntryId(inputs.entry.message).to_string();
-    text + "\r\n" + &wrapped("", &texts.get("queue-id", &[("id", &id)]))
+    text + "\r\n" + &wrapped("", &translate(language, "dsn-queue-id", &[("id", &id)]))
 }
 
 /// Returns the paragraphs about one recipient.
-fn explanation(texts: &Texts, recipient: &Recipient) -> Vec<String> {
+fn explanation(language: Language, recipient: &Recipient) -> Vec<String> {
     let mut paragraphs = match recipient.state {
-        State::Delivered => return vec![texts.get("delivered", &[])],
-        State::Relayed | State::Passed => vec![texts.get("relayed", &[])],
-        State::Expired => vec![texts.get("expired", &[])],
+        State::Delivered => return vec![translate(language, "dsn-delivered", &[])],
+        State::Relayed | State::Passed => vec![translate(language, "dsn-relayed", &[])],
+        State::Expired => vec![translate(language, "dsn-expired", &[])],
         State::Failed | State::Pending => Vec::new(),
     };
     let Some(last) = &recipient.last else { return paragraphs };
     if !recipient.state.is_delivered() {
         let parts: &[&str] = if recipient.is_pending() { &["cause"] } else { &["cause", "advice"] };
-        let sentences = parts.iter().map(|part| texts.get(&format!("{part}-{}", cause(last)), &[]));
+        let sentences =
+            parts.iter().map(|part| translate(language, &format!("dsn-{part}-{}", cause(last)), &[]));
         paragraphs.push(sentences.collect::<Vec<_>>().join(" "));
     }
-    let id = if last.server.is_empty() { "local-reply" } else { "remote-reply" };
-    paragraphs.push(texts.get(id, &[("server", &last.server), ("reply", &last.to_string())]));
+    let id = if last.server.is_empty() { "dsn-local-reply" } else { "dsn-remote-reply" };
+    paragraphs.push(translate(language, id, &[("server", &last.server), ("reply", &last.to_string())]));
     paragraphs
 }
 
@@ -110,27 +102,14 @@ fn wrapped(indent: &str, paragraph: &str) -> String {
 mod tests {
     use super::*;
 
-    fn ids(source: &str) -> Vec<&str> {
-        Texts::ids(source).unwrap()
-    }
-
     #[test]
-    fn every_text_exists_in_both_languages() {
+    fn every_cause_has_its_texts() {
         use BounceClass::*;
-        assert_eq!(ids(ENGLISH), ids(FRENCH));
         let classes = [Recipient, Quota, Size, Policy, Reputation, Authentication, Tls, Connection, Other];
         for cause in classes.map(BounceClass::name).into_iter().chain(["domain", "cancelled", "loop"]) {
-            assert!(
-                ["cause", "advice"].iter().all(|part| ids(ENGLISH).contains(&&*format!("{part}-{cause}")))
-            );
-        }
-    }
-
-    #[test]
-    fn subjects_fit_one_encoded_word() {
-        for id in ids(FRENCH).into_iter().filter(|id| id.starts_with("subject-")) {
-            // RFC 2047 §2: 76 characters in the line, of which the name and the delimiters take 21.
-            assert!(BASE64_STANDARD.encode(texts(Language::Fr).get(id, &[])).len() <= 55, "{id}");
+            for id in ["cause", "advice"].map(|part| format!("dsn-{part}-{cause}")) {
+                assert_ne!(translate(Language::En, &id, &[]), id);
+            }
         }
     }
 }

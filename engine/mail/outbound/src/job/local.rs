@@ -3,7 +3,7 @@
 use super::{End, Job, Results};
 use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
-use estafette_delivery::{Incoming, Outcome as Accepted, Problem};
+use estafette_delivery::{Incoming, Problem};
 use estafette_mailbox::{AccountRef, Target, ThreadLinks};
 use estafette_queue::{Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State};
 use estafette_raft::NewBlob;
@@ -113,16 +113,14 @@ impl Job<'_> {
             language: dsn::language(&self.context.acceptor.directory().read(), entry),
         };
         let returned = Returned::of(kind, entry, &self.body(entry)?)?;
-        if let Some((envelope, body)) = dsn::compose(&inputs, &returned) {
-            let name = inputs.name();
-            let body = NewBlob::of(body);
-            let incoming = Incoming::own(envelope, body).caused_by(entry.message, None);
-            let outcomes = self.context.acceptor.accept_generated(name, self.key.shard, incoming).await;
-            match outcomes.into_iter().next() {
-                Some(Accepted::Failed(problem)) if problem.is_transient() && !self.is_stale(entry) => {
+        if let Some(mail) = dsn::compose(&inputs, &returned) {
+            let incoming =
+                Incoming::generated(inputs.name(), self.key.shard, mail).caused_by(entry.message, None);
+            match self.context.acceptor.accept(incoming).await.problem() {
+                Some(problem) if problem.is_transient() && !self.is_stale(entry) => {
                     return Err(Error::Dsn(problem));
                 }
-                Some(Accepted::Failed(problem)) => {
+                Some(problem) => {
                     let to = &entry.reverse_path;
                     tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %to, ?problem, "{} DSN is undeliverable", kind.word());
                 }

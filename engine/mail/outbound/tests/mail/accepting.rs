@@ -1,7 +1,7 @@
 //! Delivery to mailboxes on several shards and to remote addresses.
 
 use crate::node::*;
-use estafette_delivery::{Outcome, Problem};
+use estafette_delivery::{Incoming, Outcome, Problem, Source};
 use estafette_directory::{Change, QuotaChoice};
 use estafette_queue::EntryId;
 use estafette_raft::GroupId;
@@ -64,15 +64,15 @@ async fn delivery_is_idempotent() {
         )
     };
     for _ in 0..3 {
-        assert!(all_done(&node.acceptor.accept_as(EntryId([1; 16]), incoming()).await.outcomes));
+        assert!(all_done(&node.acceptor.accept(with_id(1, incoming())).await.outcomes));
     }
     // A different route to the same mailbox creates no duplicate.
     let mut other = incoming();
     other.envelope.recipients.remove(0);
     other.envelope.recipients.reverse();
-    assert!(all_done(&node.acceptor.accept_as(EntryId([1; 16]), other).await.outcomes));
+    assert!(all_done(&node.acceptor.accept(with_id(1, other)).await.outcomes));
     assert_eq!((node.inbox("b").len(), node.inbox("c").len(), node.entries().len()), (1, 1, 1));
-    assert!(all_done(&node.acceptor.accept_as(EntryId([2; 16]), incoming()).await.outcomes));
+    assert!(all_done(&node.acceptor.accept(with_id(2, incoming())).await.outcomes));
     assert_eq!((node.inbox("b").len(), node.inbox("c").len(), node.entries().len()), (2, 2, 2));
     node.close().await;
 }
@@ -113,12 +113,10 @@ async fn unavailable_shard_gets_its_mail_later() {
     // The shard committed this message before it failed, which the retry cannot know.
     let to = ["a@example.org", "b@example.org"];
     let incoming = |to: &[&str]| node.incoming(envelope("z@example.com", to), BODY, false);
-    assert!(all_done(
-        &node.acceptor.accept_as(EntryId([1; 16]), incoming(&["b@example.org"])).await.outcomes
-    ));
+    assert!(all_done(&node.acceptor.accept(with_id(1, incoming(&["b@example.org"]))).await.outcomes));
     node.shards.insert(SHARDS[1], bad);
-    assert!(all_done(&node.acceptor.accept_as(EntryId([1; 16]), incoming(&to)).await.outcomes));
-    assert!(all_done(&node.acceptor.accept_as(EntryId([2; 16]), incoming(&to)).await.outcomes));
+    assert!(all_done(&node.acceptor.accept(with_id(1, incoming(&to))).await.outcomes));
+    assert!(all_done(&node.acceptor.accept(with_id(2, incoming(&to))).await.outcomes));
     let entries = node.entries();
     assert_eq!((entries.len(), node.inbox("a").len(), node.inbox("b").len()), (2, 2, 1));
     assert!(entries.iter().all(|entry| entry.id.starts_with("1-") && entry.recipients.len() == 1));
@@ -159,4 +157,9 @@ async fn the_postmaster_without_a_domain_is_reached_through_the_queue_too() {
     assert!(all_done(&node.acceptor.accept(incoming).await.outcomes));
     assert_eq!(node.inbox("admin").len(), 1);
     node.close().await;
+}
+
+fn with_id(byte: u8, incoming: Incoming) -> Incoming {
+    let id = EntryId([byte; 16]);
+    Incoming { id, source: Source::Received { first: id }, ..incoming }
 }

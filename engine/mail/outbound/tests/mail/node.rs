@@ -1,7 +1,7 @@
 //! A test node with a store, Raft groups and a directory.
 
 use bytes::Bytes;
-use estafette_delivery::{Acceptor, Incoming, Outcome, Place};
+use estafette_delivery::{Acceptor, Incoming, Outcome, Place, Source};
 use estafette_directory::{
     Actor, Administrator, AliasOptions, Change, Command, Destination, DirectoryMachine, NewAccount, NewAlias,
     NewDomain, Origin, PlanFields, PlanId, PlanSource, QuotaChoice, Reply, Role, View,
@@ -10,7 +10,7 @@ use estafette_mailbox::{AccountRef, MailboxName, Watchers, read};
 use estafette_mailstore::{AccountLocator, QueueClient, ShardMachine, Shards, Spool};
 use estafette_outbound::{LeaseSettings, RelayTarget, RelayTls, Router, Routing, Schedule, Sender, Settings};
 use estafette_queue as queue;
-use estafette_queue::{EntryInfo, Wakeup};
+use estafette_queue::{EntryId, EntryInfo, Wakeup};
 use estafette_raft::{Group, GroupClient, GroupId, NewBlob, Node as RaftNode, NodeId, Proposal, Timeouts};
 use estafette_storage::Store;
 use estafette_types::{
@@ -185,7 +185,11 @@ impl Node {
     }
 
     pub(crate) fn incoming(&self, envelope: Envelope, body: &str, submitted: bool) -> Incoming {
+        let mut id = EntryId([0; 16]);
+        getrandom::fill(&mut id.0).unwrap();
         Incoming {
+            id,
+            source: Source::Received { first: id },
             strict_quota: envelope.recipients.len() == 1,
             envelope,
             routes: Vec::new(),

@@ -93,7 +93,9 @@ async fn the_queue_delivers_a_retried_message_once() {
         let mut envelope = envelope("a@example.org", &[to]);
         notify(&mut envelope, true, true, false);
         let [message, first] = [attempt, 1].map(|byte| estafette_queue::EntryId([byte; 16]));
-        let accepted = node.acceptor.accept_again(message, first, node.incoming(envelope, BODY, true)).await;
+        let mut incoming = node.incoming(envelope, BODY, true);
+        (incoming.id, incoming.source) = (message, estafette_delivery::Source::Received { first });
+        let accepted = node.acceptor.accept(incoming).await;
         assert!(all_done(&accepted.outcomes));
     }
     let working = node.work(None);

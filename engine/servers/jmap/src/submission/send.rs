@@ -5,6 +5,7 @@ use crate::blob::Content;
 use crate::context::Context;
 use crate::error::{OrFail, unavailable};
 use crate::{identity, random};
+use estafette_delivery::generated::{Composer, Part, language, translate};
 use estafette_jmap::email::{chunks, header_block};
 use estafette_jmap::submission::{Envelope, addresses_in};
 use estafette_jmap::{Capability, Error, Fields, Id, Object};
@@ -220,29 +221,24 @@ pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u
 fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -> Result<(), Error> {
     let recipients: String =
         record.envelope.rcpt_to.iter().map(|path| format!("  {}\n", path.email)).collect();
-    let text = format!(
-        "Your message for {} was not sent to these recipients:\n\n{recipients}\nThe reason: {reply}\n",
-        estafette_jmap::date::utc(record.send_ms)
-    );
-    let hostname = context.jmap.inbound.get().hostname.to_string();
-    let properties = estafette_jmap::object(serde_json::json!({
-        "from": [{"name": "Mail Delivery System", "email": format!("MAILER-DAEMON@{hostname}")}],
-        "subject": "Your message was not sent", "header:Auto-Submitted": " auto-generated",
-        "bodyValues": {"1": {"value": text}},
-        "bodyStructure": {"partId": "1"},
-    }));
-    let draft = estafette_jmap::email::Draft {
-        now_ms: now_ms(),
-        random: u128::from_be_bytes(queue_id),
-        hostname: &hostname,
+    let language = {
+        let (directory, account) = (context.jmap.mail.directory().read(), context.at.account);
+        language(&directory, Some(account), directory.account(account).and_then(|account| account.domain))
     };
-    let texts = draft.compose(Fields::properties(properties))?.into_iter().flat_map(|piece| match piece {
-        estafette_jmap::email::Piece::Text(text) => text,
-        estafette_jmap::email::Piece::Blob { .. } => Vec::new(),
-    });
+    let date = estafette_jmap::date::utc(record.send_ms);
+    let text =
+        |id| translate(language, id, &[("date", &date), ("recipients", &recipients), ("reply", reply)]);
+    let hostname = context.jmap.inbound.get().hostname.to_string();
+    let message_id = format!("{:032x}@{hostname}", u128::from_be_bytes(queue_id));
+    let pieces = Composer::new(&message_id, now_ms(), &text("not-sent-subject"))
+        .address("From", "Mail Delivery System", &format!("MAILER-DAEMON@{hostname}"))
+        .auto_generated()
+        .finish(Part::text(&(text("not-sent-body") + "\n")));
     let id = DeliveryId { message: queue_id, recipient: u32::MAX };
-    let (at, message) =
-        (context.at, ImportedMessage { id, flags: Flags::default(), date_ms: None, body: texts.collect() });
+    let (at, message) = (
+        context.at,
+        ImportedMessage { id, flags: Flags::default(), date_ms: None, body: pieces.concat().into() },
+    );
     context
         .wait(|mail| async move { mail.import(at, MailboxName::inbox(), vec![message]).await })?
         .or_fail()

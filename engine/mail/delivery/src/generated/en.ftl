@@ -1,0 +1,184 @@
+## Notices
+
+sender-name = Mail service
+
+quota-warning-subject = Your mailbox is { $percent }% full
+quota-warning-body =
+    The mailbox { $address } uses { $used } of its { $quota }.
+
+    When it is full, new mail is delayed, and after some days it is returned
+    to its senders. To free space, empty Trash and Junk and delete large
+    messages, or ask your administrator for a larger quota.
+
+    This page shows what takes up the space:
+    { $url }
+
+ticket-opened-subject = [Ticket { $number }] { $subject }
+ticket-opened-body =
+    { $author } has opened a support ticket:
+
+    { $text }
+
+    Replies to this message are not added to the ticket. Answer it here:
+    { $url }
+ticket-comment-subject = [Ticket { $number }] { $subject }
+ticket-comment-body =
+    { $author } has replied:
+
+    { $text }
+
+    Replies to this message are not added to the ticket. Answer it here:
+    { $url }
+ticket-closed-subject = [Ticket { $number }] Closed: { $subject }
+ticket-closed-body =
+    { $author } has closed the ticket.
+
+    { $text }
+
+    If the problem remains, you can reopen it here:
+    { $url }
+ticket-reopened-subject = [Ticket { $number }] Reopened: { $subject }
+ticket-reopened-body =
+    { $author } has reopened the ticket.
+
+    { $text }
+
+    { $url }
+ticket-escalated-subject = [Ticket { $number }] Passed to the provider: { $subject }
+ticket-escalated-body =
+    { $author } has passed the ticket to the provider.
+
+    { $text }
+
+    { $url }
+
+welcome-subject = Your mail account { $login }
+welcome-body =
+    Welcome to your mail account { $login }.
+
+    { account-settings }
+
+    If you do not know your password, ask your administrator for an
+    invitation.
+invitation-subject = Choose the password of { $login }
+invitation-body =
+    You are invited to use the account { $login }.
+    Choose your password with this link. It works once, for seven days:
+
+    { $link }
+
+    { account-settings }
+account-settings =
+    { $role ->
+        [operator] You manage the server here:
+        [administrator]
+            You manage the domain's accounts, aliases and spam filter here, and
+            find the DNS records that the domain needs:
+       *[owner] You manage your password, forwarding, auto-replies and spam here:
+    }
+    { $pages }
+
+    { $role ->
+        [operator] Your login is { $username }.
+       *[other]
+            Most mail apps need only your address and your password. If yours asks
+            for more, your login is { $login } or { $username },
+            and these are the servers:
+
+            { $servers }
+    }
+
+reset-subject = A new password for { $login }
+reset-body =
+    Someone, probably you, has asked for a new password for { $login }.
+    Choose it with this link. It works once, for one hour:
+
+    { $link }
+
+    If you did not ask for this, ignore this message. Your password stays as
+    it is.
+recovery-address-subject = Confirm the recovery address of { $login }
+recovery-address-body =
+    This address is to receive a link whenever the password of { $login }
+    is forgotten. Confirm it with this link, within one day:
+
+    { $link }
+
+    If you do not know this account, ignore this message.
+
+## The human-readable part of a DSN. Line breaks within a message are replaced by word wrapping.
+
+dsn-subject-failure = Undelivered Mail Returned to Sender
+dsn-subject-delay = Delayed Mail (still being retried)
+dsn-subject-success = Successful Mail Delivery Report
+
+dsn-greeting = This is the mail system at { $host }.
+dsn-intro-failure = Your message could not be delivered to one or more recipients.
+dsn-intro-delay = Your message could not yet be delivered to one or more recipients.
+    This is a warning only. You do not need to resend your message.
+dsn-intro-success = This is the delivery report that you requested for your message.
+dsn-retry-until = Delivery will be retried until { $date }.
+dsn-attached-message = The message is attached below.
+dsn-attached-headers = The headers of the message are attached below.
+dsn-queue-id = Queue ID, for your mail provider: { $id }
+
+dsn-delivered = The message was delivered to the mailbox.
+dsn-relayed = The message was relayed to a server that does not send delivery reports.
+dsn-expired = The delivery time expired after repeated attempts.
+dsn-remote-reply = { $server } said: { $reply }
+dsn-local-reply = Details: { $reply }
+
+# A cause is always shown. The advice follows it only if delivery has failed for good.
+dsn-cause-recipient = The address does not exist, or its mailbox is closed.
+dsn-advice-recipient = Check the spelling of the address.
+dsn-cause-domain = The domain of the address (the part after the @) does not exist or accepts no mail.
+dsn-advice-domain = Check the spelling of the domain.
+dsn-cause-quota = The recipient's mailbox is full.
+dsn-advice-quota = Tell the recipient by other means, and send the message again later.
+dsn-cause-size = The message is larger than the recipient's server allows.
+dsn-advice-size = Send it again with smaller attachments, or with a link to them.
+dsn-cause-policy = A rule of the recipient's server did not let the message in.
+dsn-advice-policy = The cause can be the text, a link or an attachment. If the details below do not help,
+    ask the recipient to contact their mail provider.
+dsn-cause-reputation = The recipient's server currently limits or blocks mail from our server or from
+    your domain.
+dsn-advice-reputation = The address itself may be correct. Forward this report to your mail provider.
+dsn-cause-authentication = The receiving server could not verify that our server may send this message.
+dsn-advice-authentication = The DNS records of your domain (SPF, DKIM, DMARC) may be wrong. Forward this
+    report to your mail provider.
+dsn-cause-tls = The message must be sent over a secure connection, and the recipient's server did not
+    offer a valid one.
+dsn-advice-tls = Ask the recipient to contact their mail provider.
+dsn-cause-connection = The recipient's server could not be reached.
+dsn-advice-connection = Check the spelling of the domain. If it is correct, send the message again later.
+dsn-cause-loop = The message was forwarded in a loop.
+dsn-advice-loop = Ask the recipient to check the forwarding of their mail.
+dsn-cause-cancelled = The administrator of our server cancelled the delivery.
+dsn-advice-cancelled = To learn more, forward this report to your mail provider.
+dsn-cause-other = The message was not accepted.
+dsn-advice-other = If the details below do not help, forward this report to your mail provider.
+
+## Quarantine challenges
+
+challenge-subject = Action required: your message was quarantined
+challenge-body =
+    Your message to <{ $recipient }> has not been delivered.
+    Our filter classified it as spam and placed it in quarantine.
+
+        Subject: { $subject }
+
+    To have it delivered, open this link within { $days } days and enter the
+    five letters of the CAPTCHA:
+
+        { $link }
+
+    If you did not send this message, no action is needed.
+
+## A scheduled message that could not be sent
+
+not-sent-subject = Your message was not sent
+not-sent-body =
+    Your message for { $date } was not sent to these recipients:
+
+    { $recipients }
+    The reason: { $reply }

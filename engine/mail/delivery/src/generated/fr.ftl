@@ -1,0 +1,191 @@
+## Notices
+
+sender-name = Service de messagerie
+
+quota-warning-subject = Votre boîte aux lettres est pleine à { $percent } %
+quota-warning-body =
+    La boîte aux lettres { $address } occupe { $used } sur { $quota }.
+
+    Lorsqu’elle est pleine, les nouveaux messages sont retardés, puis
+    renvoyés à leurs expéditeurs après quelques jours. Pour libérer de la
+    place, videz la corbeille et les indésirables et supprimez les messages
+    volumineux, ou demandez un quota plus élevé à votre administrateur.
+
+    Cette page montre ce qui occupe la place :
+    { $url }
+
+ticket-opened-subject = [Ticket { $number }] { $subject }
+ticket-opened-body =
+    { $author } a ouvert un ticket d’assistance :
+
+    { $text }
+
+    Les réponses à ce message ne sont pas ajoutées au ticket. Répondez ici :
+    { $url }
+ticket-comment-subject = [Ticket { $number }] { $subject }
+ticket-comment-body =
+    { $author } a répondu :
+
+    { $text }
+
+    Les réponses à ce message ne sont pas ajoutées au ticket. Répondez ici :
+    { $url }
+ticket-closed-subject = [Ticket { $number }] Fermé : { $subject }
+ticket-closed-body =
+    { $author } a fermé le ticket.
+
+    { $text }
+
+    Si le problème persiste, vous pouvez le rouvrir ici :
+    { $url }
+ticket-reopened-subject = [Ticket { $number }] Rouvert : { $subject }
+ticket-reopened-body =
+    { $author } a rouvert le ticket.
+
+    { $text }
+
+    { $url }
+ticket-escalated-subject = [Ticket { $number }] Transmis à l’hébergeur : { $subject }
+ticket-escalated-body =
+    { $author } a transmis le ticket à l’hébergeur.
+
+    { $text }
+
+    { $url }
+
+welcome-subject = Votre compte de messagerie { $login }
+welcome-body =
+    Bienvenue sur votre compte de messagerie { $login }.
+
+    { account-settings }
+
+    Si vous ne connaissez pas votre mot de passe, demandez une invitation à
+    votre administrateur.
+invitation-subject = Choisissez le mot de passe de { $login }
+invitation-body =
+    Voici votre invitation à utiliser le compte { $login }.
+    Choisissez votre mot de passe avec ce lien, valable une seule fois pendant
+    sept jours :
+
+    { $link }
+
+    { account-settings }
+account-settings =
+    { $role ->
+        [operator] Vous gérez le serveur ici :
+        [administrator]
+            Vous gérez ici les comptes, les alias et le filtre antispam du domaine,
+            et y trouvez les enregistrements DNS dont il a besoin :
+       *[owner]
+            Vous gérez ici votre mot de passe, vos transferts, vos réponses
+            automatiques et vos indésirables :
+    }
+    { $pages }
+
+    { $role ->
+        [operator] Votre identifiant est { $username }.
+       *[other]
+            La plupart des applications de messagerie ne demandent que votre adresse
+            et votre mot de passe. Sinon, votre identifiant est { $login }
+            ou { $username }, et voici les serveurs :
+
+            { $servers }
+    }
+
+reset-subject = Un nouveau mot de passe pour { $login }
+reset-body =
+    Quelqu’un, sans doute vous, a demandé un nouveau mot de passe pour
+    { $login }. Choisissez-le avec ce lien, valable une seule fois
+    pendant une heure :
+
+    { $link }
+
+    Si vous n’avez rien demandé, ignorez ce message. Votre mot de passe reste
+    inchangé.
+recovery-address-subject = Confirmez l’adresse de secours de { $login }
+recovery-address-body =
+    Cette adresse recevra un lien en cas d’oubli du mot de passe de
+    { $login }. Confirmez-la avec ce lien, dans les 24 heures :
+
+    { $link }
+
+    Si vous ne connaissez pas ce compte, ignorez ce message.
+
+## The French translation of en.ftl.
+
+dsn-subject-failure = Message non distribué
+dsn-subject-delay = Message retardé (envoi en cours)
+dsn-subject-success = Accusé de distribution
+
+dsn-greeting = Ceci est un message automatique du serveur { $host }.
+dsn-intro-failure = Votre message n’a pas pu être distribué à un ou plusieurs destinataires.
+dsn-intro-delay = Votre message n’a pas encore pu être distribué à un ou plusieurs destinataires.
+    Ceci n’est qu’un avertissement. Il est inutile de renvoyer votre message.
+dsn-intro-success = Voici l’accusé de distribution que vous avez demandé pour votre message.
+dsn-retry-until = De nouvelles tentatives auront lieu jusqu’au { $date }.
+dsn-attached-message = Votre message est joint ci-dessous.
+dsn-attached-headers = Les en-têtes de votre message sont joints ci-dessous.
+dsn-queue-id = Identifiant à donner à votre fournisseur : { $id }
+
+dsn-delivered = Le message a été déposé dans la boîte aux lettres.
+dsn-relayed = Le message a été transmis à un serveur qui n’envoie pas d’accusés de distribution.
+dsn-expired = Le délai de distribution a expiré après plusieurs tentatives.
+dsn-remote-reply = Réponse de { $server } : { $reply }
+dsn-local-reply = Détails : { $reply }
+
+dsn-cause-recipient = L’adresse n’existe pas, ou sa boîte aux lettres est fermée.
+dsn-advice-recipient = Vérifiez l’orthographe de l’adresse.
+dsn-cause-domain = Le domaine de l’adresse (la partie après le @) n’existe pas ou ne reçoit pas de courrier.
+dsn-advice-domain = Vérifiez l’orthographe du domaine.
+dsn-cause-quota = La boîte aux lettres du destinataire est pleine.
+dsn-advice-quota = Prévenez le destinataire par un autre moyen, et renvoyez le message plus tard.
+dsn-cause-size = Le message dépasse la taille autorisée par le serveur du destinataire.
+dsn-advice-size = Renvoyez-le avec des pièces jointes plus petites, ou avec un lien vers celles-ci.
+dsn-cause-policy = Une règle du serveur du destinataire n’a pas laissé passer le message.
+dsn-advice-policy = La cause peut être le texte, un lien ou une pièce jointe. Si les détails ci-dessous
+    ne vous aident pas, demandez au destinataire de contacter son fournisseur de messagerie.
+dsn-cause-reputation = Le serveur du destinataire limite ou bloque actuellement le courrier provenant de
+    notre serveur ou de votre domaine.
+dsn-advice-reputation = L’adresse est peut-être correcte. Transférez ce rapport à votre fournisseur de
+    messagerie.
+dsn-cause-authentication = Le serveur de réception n’a pas pu vérifier que notre serveur est autorisé à
+    envoyer ce message.
+dsn-advice-authentication = Les enregistrements DNS de votre domaine (SPF, DKIM, DMARC) sont peut-être
+    incorrects. Transférez ce rapport à votre fournisseur de messagerie.
+dsn-cause-tls = Le message doit être envoyé par une connexion sécurisée, et le serveur du destinataire
+    n’en a pas proposé de valide.
+dsn-advice-tls = Demandez au destinataire de contacter son fournisseur de messagerie.
+dsn-cause-connection = Le serveur du destinataire est injoignable.
+dsn-advice-connection = Vérifiez l’orthographe du domaine. Si elle est correcte, renvoyez le message plus tard.
+dsn-cause-loop = Le message a été transféré en boucle.
+dsn-advice-loop = Demandez au destinataire de vérifier le transfert de son courrier.
+dsn-cause-cancelled = L’administrateur de notre serveur a annulé l’envoi.
+dsn-advice-cancelled = Pour en savoir plus, transférez ce rapport à votre fournisseur de messagerie.
+dsn-cause-other = Le message n’a pas été accepté.
+dsn-advice-other = Si les détails ci-dessous ne vous aident pas, transférez ce rapport à votre fournisseur
+    de messagerie.
+
+## Quarantine challenges
+
+challenge-subject = Action requise : votre message est en quarantaine
+challenge-body =
+    Votre message à <{ $recipient }> n’a pas été distribué.
+    Notre filtre l’a classé comme indésirable et l’a placé en quarantaine.
+
+        Objet : { $subject }
+
+    Pour qu’il soit distribué, ouvrez ce lien sous { $days } jours et saisissez
+    les cinq lettres du CAPTCHA :
+
+        { $link }
+
+    Si vous n’avez pas envoyé ce message, vous n’avez rien à faire.
+
+## A scheduled message that could not be sent
+
+not-sent-subject = Votre message n’a pas été envoyé
+not-sent-body =
+    Votre message prévu pour { $date } n’a pas été envoyé à ces destinataires :
+
+    { $recipients }
+    Motif : { $reply }

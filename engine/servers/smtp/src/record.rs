@@ -1,0 +1,156 @@
+//! The pipeline's step `record`: the one hook after delivery.
+//!
+//! The step tells the reports, the observer, the sending limits, the quota warning, the filter and the
+//! server's log what became of a message.
+//!
+//! Invariant: the step neither waits nor fails, so it cannot change the reply.
+
+use crate::deliver::Delivered;
+use crate::pipeline::{Pipeline, Recipients};
+use crate::replies;
+use estafette_delivery::Outcome;
+use estafette_raft::NewBlob;
+use estafette_sending_limits::Admission;
+use estafette_smtp::server::Kind;
+use estafette_spam_filter::{Disposition, Group, Record, ScanResult};
+use estafette_types::{AccountId, ReversePath};
+use std::sync::{Arc, OnceLock, Weak};
+
+/// The number of recipient addresses that the log line of a message lists.
+const LOGGED_RECIPIENTS_MAX: usize = 10;
+
+/// Is told of messages that an account has submitted, or whose From domain SPF or DKIM authenticates.
+pub trait DeliveryObserver: Send + Sync {
+    /// Called once `message`, which is in memory, is durable for `accounts` and is no spam for them.
+    /// `author` is the authenticated From address; `None` for a submission, all of whose originators
+    /// have been checked. The call must not block.
+    fn delivered(self: Arc<Self>, message: &NewBlob, author: Option<&str>, accounts: &[AccountId]);
+}
+
+/// The place of the observer, which is set after the listeners are open and outlives a reload.
+pub type Observer = Arc<OnceLock<Weak<dyn DeliveryObserver>>>;
+
+/// The results of the earlier steps for a message whose delivery has ended, with or without success.
+pub(crate) struct Completed<'a> {
+    /// The reservation in the sending limits, if a user submitted the message.
+    pub(crate) admission: Option<Admission<'a>>,
+    /// The first variant of the message.
+    pub(crate) blob: Option<NewBlob>,
+    /// The size of the message as it was received, in bytes.
+    pub(crate) size: u64,
+    pub(crate) scan: Option<Box<ScanResult>>,
+    pub(crate) groups: &'a [Group],
+    pub(crate) recipients: &'a Recipients,
+    pub(crate) delivered: &'a Delivered,
+}
+
+impl Pipeline<'_> {
+    /// Passes the outcome of a message to every service that learns from deliveries.
+    pub(crate) fn record(&self, mut completed: Completed<'_>) {
+        self.update_observer(&completed);
+        // After any failure, the client sends the message again, and it is counted then.
+        if completed.delivered.outcomes.iter().all(Outcome::is_done) {
+            self.update_reports(&completed);
+            self.update_limits(&mut completed);
+        }
+        let targets = completed.recipients.routes.iter().filter_map(|route| route.targets.as_ref().ok());
+        self.inbound.notifier.received(targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account));
+        self.update_logs(&completed);
+        self.update_filter(completed);
+    }
+
+    /// Shows mail whose author is known to a higher layer, which applies the replies to invitations.
+    fn update_observer(&self, Completed { blob, scan, groups, recipients, delivered, .. }: &Completed<'_>) {
+        let (blob, scan) = (blob.as_ref(), scan.as_deref());
+        let author = scan.filter(|scan| scan.is_author_authenticated).map(|scan| scan.author.as_str());
+        let is_known = author.is_some() || self.client.identity.is_some();
+        let Some(blob) = blob.filter(|blob| is_known && !blob.is_spooled()) else { return };
+        let Some(observer) = self.inbound.observer.get().and_then(Weak::upgrade) else { return };
+        let is_wanted = |index: &usize| {
+            let is_spam =
+                |group: &Group| group.disposition != Disposition::Deliver && group.recipients.contains(index);
+            delivered.outcomes.get(*index).is_some_and(Outcome::is_done) && !groups.iter().any(is_spam)
+        };
+        let routes = recipients.routes.iter().enumerate().filter(|(index, _)| is_wanted(index));
+        let targets = routes.filter_map(|(_, route)| route.targets.as_ref().ok());
+        let accounts: Vec<_> = targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account).collect();
+        observer.delivered(blob, author, &accounts);
+    }
+
+    /// Counts a message for DMARC, unless it goes to a report address. LMTP is left out, because its
+    /// client is not the server that sent the message.
+    fn update_reports(&self, Completed { scan, groups, .. }: &Completed<'_>) {
+        if let Some(scan) = scan.as_deref().filter(|scan| scan.dmarc_evaluation.is_some())
+            && self.kind == Kind::Mx
+            && !self.envelope.recipients.iter().all(|to| self.inbound.report_address(to).is_some())
+        {
+            let has_sender = self.envelope.reverse_path != ReversePath::Null;
+            let dispositions = groups.iter().map(|group| group.disposition);
+            self.inbound.reports.count_message(self.remote, has_sender, scan, dispositions);
+        }
+    }
+
+    /// Counts a message that is a user's outgoing mail, or that may be a returned DSN.
+    fn update_limits(&self, Completed { admission, blob, recipients, .. }: &mut Completed<'_>) {
+        let Some(message) = blob.take() else { return };
+        if let Some(admission) = admission.take() {
+            return admission.commit(message);
+        }
+        if let (ReversePath::Null, None, [route]) =
+            (&self.envelope.reverse_path, &self.client.identity, recipients.routes.as_slice())
+            && let Some(account) = route.targets.as_ref().ok().and_then(|targets| targets.addressee())
+        {
+            self.inbound.limiter.returned(account, message);
+        }
+    }
+
+    /// Writes the failed recipients to the message log, and one line to the server's log.
+    fn update_logs(&self, &Completed { recipients, delivered, size, .. }: &Completed<'_>) {
+        let outcomes = &delivered.outcomes;
+        for (index, outcome) in outcomes.iter().enumerate() {
+            if let Outcome::Failed(problem) = outcome {
+                self.log_refused(&replies::of_problem(problem), std::iter::once(index));
+            }
+        }
+        let failed = outcomes.iter().filter(|outcome| !outcome.is_done()).count();
+        let what = if failed < outcomes.len() { "message accepted" } else { "message not accepted" };
+        let sender = self.envelope.reverse_path.to_string();
+        let logged = recipients.addresses.get(..LOGGED_RECIPIENTS_MAX).unwrap_or(&recipients.addresses);
+        let (recipient, recipients) = (logged.join(","), outcomes.len());
+        tracing::info!(sender, recipient, recipients, failed, size, "{what}");
+    }
+
+    /// Gives the filter its counts, and queues its challenges.
+    fn update_filter(&self, Completed { scan, groups, recipients, delivered, .. }: Completed<'_>) {
+        let Some(scan) = scan else { return };
+        groups.iter().for_each(|group| self.challenge(&scan, group, recipients, &delivered.outcomes));
+        let verdicts =
+            groups.iter().flat_map(|group| group.recipients.iter().map(|index| (&group.verdict, *index)));
+        let verdicts = verdicts.filter_map(|(verdict, index)| {
+            Some((verdict, recipients.resolved.get(index)?.accounts.as_slice()))
+        });
+        let mut indirect = delivered.indirect.clone();
+        indirect.retain(|account| !recipients.accounts.contains(account));
+        let is_accepted = delivered.outcomes.iter().any(Outcome::is_done);
+        let accounts = if is_accepted { recipients.accounts.clone() } else { Vec::new() };
+        let record =
+            Record { message: delivered.first.0, accounts, indirect, recipients: verdicts.collect() };
+        self.inbound.antispam.record(&self.caller(), *scan, record);
+    }
+
+    /// Offers the sender to release a quarantined message, for the group's first personal recipient.
+    fn challenge(&self, scan: &ScanResult, group: &Group, recipients: &Recipients, outcomes: &[Outcome]) {
+        if !group.may_be_released() {
+            return;
+        }
+        let is_stored = |outcome: &Outcome| outcome.is_done() && !crate::reports::is_taken(outcome);
+        let mut stored = group.recipients.iter().filter(|index| outcomes.get(**index).is_some_and(is_stored));
+        let personal = stored.find_map(|index| {
+            Some((recipients.resolved.get(*index)?.sole()?, recipients.addresses.get(*index)?.as_str()))
+        });
+        if let Some(recipient) = personal {
+            let sender = self.envelope.reverse_path.to_string();
+            self.inbound.antispam.challenge_sender(scan, &sender, recipient, self.queue_id);
+        }
+    }
+}
