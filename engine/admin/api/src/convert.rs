@@ -32,7 +32,7 @@ pub(super) fn verdict(verdict: Verdict, own: Option<&StageResult>, results: &[St
         score: verdict.score,
         threshold: verdict.threshold,
         decided_by: verdict.decided_by,
-        reason: verdict.reason,
+        reason: verdict.reason.to_string(),
     }
 }
 
@@ -43,19 +43,26 @@ pub fn explanation(verdict: Verdict, results: &[StageResult], terms: &EffectiveP
         name: result.stage.clone(),
         score: score_of(result, terms),
         effect: effect(&result.effect),
-        description: result.description.clone(),
+        description: result.description.to_string(),
+        phrase: result.description.clone(),
     });
     wire::Explanation {
         advice: explain::advice(&verdict, results),
         verdict: verdict.class,
         score: verdict.score,
         threshold: verdict.threshold,
-        reason: verdict.reason,
+        reason: verdict.reason.to_string(),
+        phrase: verdict.reason,
         stages: stages.collect(),
         note: None,
     }
 }
 
 pub(super) fn stage_result(result: StageResult) -> wire::StageResult {
-    wire::StageResult { stage: result.stage, effect: effect(&result.effect), description: result.description }
+    wire::StageResult {
+        stage: result.stage,
+        effect: effect(&result.effect),
+        description: result.description.to_string(),
+        phrase: result.description,
+    }
 }

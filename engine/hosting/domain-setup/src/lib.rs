@@ -18,6 +18,7 @@ pub use autoconfig::Ports;
 use estafette_api_types::DomainDns;
 pub use estafette_directory::DkimState;
 use estafette_egress::Net;
+use estafette_model::Phrase;
 use std::net::IpAddr;
 
 /// How the server handles the mail of one domain. All names are in lower-case ASCII, without a
@@ -59,7 +60,7 @@ pub struct Sender {
 }
 
 /// Checks the TXT records of a DKIM selector, and returns what keeps verifiers from using the key.
-pub type KeyCheck = Box<dyn Fn(&[String]) -> Result<(), String> + Send + Sync>;
+pub type KeyCheck = Box<dyn Fn(&[String]) -> Result<(), Phrase> + Send + Sync>;
 
 /// The record of a DKIM key.
 pub struct Key {

@@ -23,6 +23,7 @@ use estafette_mailbox::{
     AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
 };
 use estafette_mailstore::{AccountLocator, Error, MailStore, NewRecipient, QueueClient, Shards};
+use estafette_model::Phrase;
 use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
@@ -167,8 +168,8 @@ impl Accepted {
 pub enum Outcome {
     /// The message is durable at all targets of the recipient.
     Done,
-    /// Like `Done`, but the recipient's Sieve script ran. The string describes its actions.
-    Sieve(String),
+    /// Like `Done`, but the recipient's Sieve script ran. The phrase describes its actions.
+    Sieve(Phrase),
     /// Delivery failed.
     Failed(Problem),
 }
@@ -443,7 +444,7 @@ impl Acceptor {
             self.enqueue_auto_replies(&job, auto_replies).await;
         }
         let outcome =
-            |(problem, descriptions): (Option<Problem>, Option<String>)| match (problem, descriptions) {
+            |(problem, descriptions): (Option<Problem>, Option<Phrase>)| match (problem, descriptions) {
                 (Some(problem), _) => Outcome::Failed(problem),
                 (None, Some(descriptions)) => Outcome::Sieve(descriptions),
                 (None, None) => Outcome::Done,

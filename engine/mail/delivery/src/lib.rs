@@ -50,9 +50,6 @@ use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, EnhancedStatus};
 use std::pin::Pin;
 
-/// The reason on a queue entry that is held because its submitter is. It is stored in rows.
-pub const ACCOUNT_HOLD: &str = "account hold";
-
 /// Observes the mail that users send to other servers.
 pub trait SentObserver: Send + Sync {
     /// A remote server accepted a message that `account` submitted for `to`. Must not block.

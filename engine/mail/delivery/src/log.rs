@@ -14,6 +14,7 @@ use estafette_mailstore::NewRecipient;
 use estafette_message_log::{
     Body, Destination, Event, Message, Party, QueueId, Recipient, Record, Status, Submitter,
 };
+use estafette_model::{Phrase, phrase};
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
@@ -48,7 +49,7 @@ pub struct RecipientDetails {
     /// Whether the filter classified the message as spam or as a virus.
     pub is_spam: bool,
     /// The filter's words for the delivery to a mailbox.
-    pub disposition: Option<&'static str>,
+    pub disposition: Option<Phrase>,
 }
 
 /// Returns the decoded subject and the Message-ID of a header.
@@ -189,7 +190,8 @@ impl Acceptor {
         {
             let details =
                 details.next().unwrap_or(RecipientDetails { position, ..RecipientDetails::default() });
-            let (disposition, event) = (details.disposition, Event::new(time_ms, Status::Discarded, ""));
+            let (disposition, event) =
+                (details.disposition.clone(), Event::new(time_ms, Status::Discarded, ""));
             let first = direct(&directory, &message, Some(&recipient.path), details, event);
             builder.expand(owner, first, disposition, copies, &mut entries);
         }
@@ -238,7 +240,7 @@ impl Builder<'_> {
         &self,
         owner: usize,
         mut first: Recipient,
-        disposition: Option<&str>,
+        disposition: Option<Phrase>,
         copies: &Copies<'_>,
         entries: &mut Vec<(usize, Recipient)>,
     ) {
@@ -251,7 +253,12 @@ impl Builder<'_> {
         }
         let account = first.owner.account.filter(|_| first.owner.account == copies.addressee);
         let sieve = |of: Option<AccountId>| {
-            self.plan.descriptions.get(owner)?.as_deref().filter(|_| of.is_some() && of == copies.addressee)
+            self.plan
+                .descriptions
+                .get(owner)?
+                .as_ref()
+                .filter(|_| of.is_some() && of == copies.addressee)
+                .cloned()
         };
         let mut add_copy = |party, destination, event| {
             let copy = Recipient {
@@ -269,7 +276,7 @@ impl Builder<'_> {
             add_copy(party_of(self.directory, to), Destination::Mailbox(to), event);
         }
         for other in copies.discarded.iter().filter(|other| Some(**other) != account) {
-            let event = self.event(Status::Discarded, "discarded by the account's Sieve script");
+            let event = self.event(Status::Discarded, phrase!("sieve", part = phrase!("discarded")));
             add_copy(party_of(self.directory, *other), Destination::None, event);
         }
         let mut is_remote = false;
@@ -282,7 +289,7 @@ impl Builder<'_> {
                 add_copy(
                     party,
                     Destination::Remote(text),
-                    self.event(Status::Queued, "queued for forwarding"),
+                    self.event(Status::Queued, phrase!("queued-forwarding")),
                 );
             }
         }
@@ -293,39 +300,40 @@ impl Builder<'_> {
             || (copies.mailboxes.is_empty() && copies.remote.is_empty());
         (first.destination, first.event) = match own.or_else(member) {
             _ if is_remote => {
-                (Destination::Remote(first.address.clone()), self.event(Status::Queued, "queued"))
+                (Destination::Remote(first.address.clone()), self.event(Status::Queued, phrase!("queued")))
             }
-            _ if is_discarded => {
-                (Destination::None, self.event(Status::Discarded, sieve(account).unwrap_or("discarded")))
-            }
+            _ if is_discarded => (
+                Destination::None,
+                self.event(Status::Discarded, sieve(account).unwrap_or(phrase!("discarded"))),
+            ),
             Some(mailbox) => {
                 (Destination::Mailbox(mailbox.account), self.stored(None, sieve(account).or(disposition)))
             }
             None => (
                 Destination::None,
-                self.event(Status::Forwarded, sieve(account).unwrap_or("accepted for forwarding")),
+                self.event(Status::Forwarded, sieve(account).unwrap_or(phrase!("forwarding"))),
             ),
         };
         entries.push((owner, first));
     }
 
-    fn event(&self, status: Status, description: &str) -> Event {
+    fn event(&self, status: Status, description: Phrase) -> Event {
         Event::new(self.time_ms, status, description)
     }
 
     /// The event of a delivery to a mailbox. `description` replaces the usual words.
-    fn stored(&self, mailbox: Option<&Mailbox>, description: Option<&str>) -> Event {
+    fn stored(&self, mailbox: Option<&Mailbox>, description: Option<Phrase>) -> Event {
         let (status, usual) = match self.place {
-            Place::Inbox => (Status::Delivered, "delivered to the inbox"),
-            Place::Spam(Target::Inbox) => (Status::Delivered, "delivered to the inbox, tagged as spam"),
-            Place::Spam(Target::Use(_)) => (Status::Junk, "delivered to the Junk folder"),
-            Place::Spam(Target::Name { .. }) => (Status::Quarantined, "quarantined"),
+            Place::Inbox => (Status::Delivered, phrase!("inbox")),
+            Place::Spam(Target::Inbox) => (Status::Delivered, phrase!("tagged")),
+            Place::Spam(Target::Use(_)) => (Status::Junk, phrase!("junk")),
+            Place::Spam(Target::Name { .. }) => (Status::Quarantined, phrase!("quarantined")),
         };
         match (description, mailbox.and_then(|mailbox| mailbox.filing.target.as_ref())) {
             (None, Some(Target::Name { name, .. })) => {
-                self.event(status, &format!("filed into {name} by the account's Sieve script"))
+                self.event(status, phrase!("sieve", part = phrase!("filed", name = name.to_string())))
             }
-            _ => self.event(status, description.unwrap_or(usual)),
+            (description, _) => self.event(status, description.unwrap_or(usual)),
         }
     }
 }
@@ -374,11 +382,7 @@ impl Description {
             self.entries.iter().filter(|(owner, _)| plan.problems.get(*owner).is_some_and(Option::is_none));
         let rest = accepted.filter_map(|(_, recipient)| match waiting.get(&recipient.destination) {
             Some(true) => {
-                let event = Event::new(
-                    recipient.event.time_ms,
-                    Status::Queued,
-                    "queued until the mailbox is available",
-                );
+                let event = Event::new(recipient.event.time_ms, Status::Queued, phrase!("queued-mailbox"));
                 Some(Recipient { event, ..recipient.clone() })
             }
             Some(false) => Some(recipient.clone()),

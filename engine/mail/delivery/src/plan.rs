@@ -10,6 +10,7 @@ use estafette_directory::{Directory, Targets};
 use estafette_mailbox::SeenId;
 use estafette_mailstore::NewRecipient;
 use estafette_message_log::Party;
+use estafette_model::Phrase;
 use estafette_queue::{FileTarget, LocalAction};
 use estafette_types::{
     AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId,
@@ -36,7 +37,7 @@ pub(crate) struct Plan {
     /// The failure of each envelope recipient, if any.
     pub(crate) problems: Vec<Option<Problem>>,
     /// A description of the Sieve actions for each envelope recipient.
-    pub(crate) descriptions: Vec<Option<String>>,
+    pub(crate) descriptions: Vec<Option<Phrase>>,
     /// Recipients with the accounts that own their addresses. These accounts may auto-reply.
     pub(crate) addressees: Vec<(usize, AccountId)>,
     /// Target accounts whose Sieve scripts have not run yet.
@@ -70,11 +71,11 @@ impl Plan {
     }
 
     /// Appends `what` to the description of the Sieve actions for these recipients.
-    pub(crate) fn describe(&mut self, owners: &[usize], what: &str) {
+    pub(crate) fn describe(&mut self, owners: &[usize], what: &Phrase) {
         for owner in owners {
             if let Some(descriptions) = self.descriptions.get_mut(*owner) {
-                let before = descriptions.take().map(|before| format!("{before}; ")).unwrap_or_default();
-                *descriptions = Some(before + what);
+                let before = descriptions.iter().flat_map(Phrase::parts);
+                *descriptions = Some(Phrase::clauses(before.chain(what.parts()).cloned().collect()));
             }
         }
     }

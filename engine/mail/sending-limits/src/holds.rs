@@ -10,10 +10,9 @@
 
 use crate::Limiter;
 use crate::machine::Command as UsageCommand;
-use estafette_delivery::ACCOUNT_HOLD;
 use estafette_mailstore::{Error, PAGE_MAX, QueueClient};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
-use estafette_queue::{Command, EntryId, EntryInfo, EntryKey, Filter, read};
+use estafette_queue::{ACCOUNT_HOLD, Command, EntryId, EntryInfo, EntryKey, Filter, read};
 use estafette_types::{AccountId, ShardId};
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -6,6 +6,7 @@
 
 use crate::explain::printable;
 use estafette_message::{HtmlStats, Link, LinkKind, Message, registrable_domain};
+use estafette_model::{Phrase, phrase};
 
 /// Newsletters hide a preview line of up to this length. They also hide the parts of their layout
 /// for other screens, but those are small beside the visible text.
@@ -16,8 +17,6 @@ const PREVIEW_MAX_LETTERS: usize = 250;
 pub struct BuiltinRule {
     /// The name in rules files and explanations.
     pub name: &'static str,
-    /// The condition that the rule detects, as a clause in lower case.
-    pub description: &'static str,
     /// The score of a match. Rules with a score of 0 exist only for use in other rules.
     pub score: f64,
     test: fn(&View<'_>) -> bool,
@@ -32,102 +31,83 @@ struct View<'a> {
     text_bytes: usize,
 }
 
-const fn rule(
-    name: &'static str,
-    score: f64,
-    description: &'static str,
-    test: fn(&View<'_>) -> bool,
-) -> BuiltinRule {
-    BuiltinRule { name, description, score, test }
+const fn rule(name: &'static str, score: f64, test: fn(&View<'_>) -> bool) -> BuiltinRule {
+    BuiltinRule { name, score, test }
 }
 
-/// All built-in rules.
+/// All built-in rules. The phrase `rule-NAME` describes each rule that has a score.
 pub static BUILTIN_RULES: [BuiltinRule; 40] = [
-    rule("NO_DATE", 0.8, "the Date header is missing", |v| v.lacks("date")),
-    rule("NO_MESSAGE_ID", 0.5, "the Message-ID header is missing", |v| v.lacks("message-id")),
-    rule("NO_TO", 0.6, "the To and Cc headers are missing", |v| v.lacks("to") && v.lacks("cc")),
-    rule("NO_FROM", 1.5, "the From header is missing or empty", |v| v.from.is_empty()),
-    rule("NO_SUBJECT", 0.5, "the subject is missing or empty", |v| v.subject.trim().is_empty()),
-    rule("MULTIPLE_FROM", 1.5, "the message has more than one From header", |v| {
-        v.message.raw_fields("from").count() > 1
-    }),
-    rule("SUBJECT_CAPS", 0.8, "the subject is mostly in capitals", |v| is_loud(v.subject)),
-    rule("SUBJECT_PUNCTUATION", 0.4, "the subject has several exclamation or question marks", |v| {
-        v.subject.matches(['!', '?']).count() > 1
-    }),
-    rule("SUBJECT_GAP", 1.2, "the subject contains a long run of spaces", |v| v.subject.contains("     ")),
-    rule("SUBJECT_CODE", 0.8, "the subject ends with a random-looking token", |v| ends_with_code(v.subject)),
-    rule("SUBJECT_MONEY", 0.3, "the subject contains a currency or percent sign", |v| {
-        v.subject.contains(['$', '€', '£', '%'])
-    }),
-    rule("SUBJECT_8BIT", 0.3, "the subject contains unencoded non-ASCII characters", |v| {
-        v.message.raw_fields("subject").any(|field| !field.value().is_ascii())
-    }),
-    rule("FROM_DIGITS", 0.4, "the From header has at least four digits before the domain", |v| {
+    rule("NO_DATE", 0.8, |v| v.lacks("date")),
+    rule("NO_MESSAGE_ID", 0.5, |v| v.lacks("message-id")),
+    rule("NO_TO", 0.6, |v| v.lacks("to") && v.lacks("cc")),
+    rule("NO_FROM", 1.5, |v| v.from.is_empty()),
+    rule("NO_SUBJECT", 0.5, |v| v.subject.trim().is_empty()),
+    rule("MULTIPLE_FROM", 1.5, |v| v.message.raw_fields("from").count() > 1),
+    rule("SUBJECT_CAPS", 0.8, |v| is_loud(v.subject)),
+    rule("SUBJECT_PUNCTUATION", 0.4, |v| v.subject.matches(['!', '?']).count() > 1),
+    rule("SUBJECT_GAP", 1.2, |v| v.subject.contains("     ")),
+    rule("SUBJECT_CODE", 0.8, |v| ends_with_code(v.subject)),
+    rule("SUBJECT_MONEY", 0.3, |v| v.subject.contains(['$', '€', '£', '%'])),
+    rule("SUBJECT_8BIT", 0.3, |v| v.message.raw_fields("subject").any(|field| !field.value().is_ascii())),
+    rule("FROM_DIGITS", 0.4, |v| {
         v.from.split('@').next().unwrap_or_default().bytes().filter(u8::is_ascii_digit).count() > 3
     }),
-    rule("REPLY_TO_MISMATCH", 0.3, "the Reply-To domain differs from the From domain", |v| {
+    rule("REPLY_TO_MISMATCH", 0.3, |v| {
         v.message.field("reply-to").is_some_and(|to| !v.from_site.is_empty() && site_of(&to) != v.from_site)
     }),
-    rule("MESSAGE_ID_MISMATCH", 0.0, "the Message-ID domain differs from the From domain", |v| {
+    // The Message-ID domain differs from the From domain.
+    rule("MESSAGE_ID_MISMATCH", 0.0, |v| {
         v.message.field("message-id").is_some_and(|id| site_of(&id) != v.from_site)
     }),
-    rule("REPLY", -0.5, "the message has an In-Reply-To or References header", |v| {
-        !v.lacks("in-reply-to") || !v.lacks("references")
-    }),
-    rule("FAKE_REPLY", 0.6, "the subject starts with Re:, but In-Reply-To and References are missing", |v| {
+    rule("REPLY", -0.5, |v| !v.lacks("in-reply-to") || !v.lacks("references")),
+    rule("FAKE_REPLY", 0.6, |v| {
         v.subject.get(..3).is_some_and(|re| re.eq_ignore_ascii_case("re:"))
             && v.lacks("in-reply-to")
             && v.lacks("references")
     }),
-    rule("LIST", 0.0, "the message has mailing list headers", |v| {
-        !v.lacks("list-id") || !v.lacks("list-post") || !v.lacks("x-mailman-version")
-    }),
-    rule("UNSUBSCRIBE", 0.0, "the message has a List-Unsubscribe header", |v| !v.lacks("list-unsubscribe")),
-    rule("PRECEDENCE", 0.0, "the message has a Precedence header", |v| !v.lacks("precedence")),
-    rule("MAILER", 0.0, "the message has an X-Mailer or User-Agent header", |v| {
-        !v.lacks("x-mailer") || !v.lacks("user-agent")
-    }),
-    rule("HTML", 0.0, "the message has an HTML part", |v| {
-        v.message.texts().iter().any(|text| text.is_page())
-    }),
-    rule("HTML_ONLY", 0.4, "the message has HTML but no plain text part", |v| {
+    // The message has mailing list headers.
+    rule("LIST", 0.0, |v| !v.lacks("list-id") || !v.lacks("list-post") || !v.lacks("x-mailman-version")),
+    // The message has a List-Unsubscribe header.
+    rule("UNSUBSCRIBE", 0.0, |v| !v.lacks("list-unsubscribe")),
+    // The message has a Precedence header.
+    rule("PRECEDENCE", 0.0, |v| !v.lacks("precedence")),
+    // The message has an X-Mailer or User-Agent header.
+    rule("MAILER", 0.0, |v| !v.lacks("x-mailer") || !v.lacks("user-agent")),
+    // The message has an HTML part.
+    rule("HTML", 0.0, |v| v.message.texts().iter().any(|text| text.is_page())),
+    rule("HTML_ONLY", 0.4, |v| {
         !v.message.texts().is_empty() && v.message.texts().iter().all(|text| text.is_page())
     }),
-    rule("HIDDEN_TEXT", 1.5, "the HTML contains hidden text", |v| {
+    rule("HIDDEN_TEXT", 1.5, |v| {
         v.html(|stats| stats.hidden_letters) > PREVIEW_MAX_LETTERS.max(v.text_bytes / 2)
     }),
-    rule("SPLIT_WORDS", 1.8, "HTML comments directly follow letters, which can split words", |v| {
-        v.html(|stats| stats.broken_words) > 5
-    }),
-    rule("HTML_SCRIPT", 1.0, "the HTML contains a script", |v| v.html(|stats| stats.scripts) > 0),
-    rule("HTML_FORM", 0.4, "the HTML contains a form", |v| v.html(|stats| stats.forms) > 0),
-    rule("IMAGES_ONLY", 0.8, "the HTML has images and very little text", |v| {
-        v.html(|stats| stats.images) > 0 && v.text_bytes < 200
-    }),
-    rule("MASKED_LINK", 1.5, "a link displays one domain but leads to another", |v| {
-        v.message.links().iter().any(|link| link.is_masked())
-    }),
-    rule("NUMERIC_LINK", 1.5, "a link leads to a numeric IP address", |v| {
-        v.message.links().iter().any(is_numeric)
-    }),
-    rule("FROM_DOMAIN_LINK", -0.2, "a link leads to the From domain", |v| {
-        v.anchors().any(|link| link.site() == v.from_site)
-    }),
-    rule("OFFSITE_LINKS", 0.2, "all links lead outside the From domain", |v| {
+    rule("SPLIT_WORDS", 1.8, |v| v.html(|stats| stats.broken_words) > 5),
+    rule("HTML_SCRIPT", 1.0, |v| v.html(|stats| stats.scripts) > 0),
+    rule("HTML_FORM", 0.4, |v| v.html(|stats| stats.forms) > 0),
+    rule("IMAGES_ONLY", 0.8, |v| v.html(|stats| stats.images) > 0 && v.text_bytes < 200),
+    rule("MASKED_LINK", 1.5, |v| v.message.links().iter().any(|link| link.is_masked())),
+    rule("NUMERIC_LINK", 1.5, |v| v.message.links().iter().any(is_numeric)),
+    rule("FROM_DOMAIN_LINK", -0.2, |v| v.anchors().any(|link| link.site() == v.from_site)),
+    rule("OFFSITE_LINKS", 0.2, |v| {
         let mut sites = v.anchors().map(Link::site).filter(|site| !site.is_empty()).peekable();
         sites.peek().is_some() && sites.all(|site| site != v.from_site)
     }),
-    rule("MANY_LINKS", 0.0, "the message has more than ten links", |v| v.anchors().count() > 10),
-    rule("NO_LINKS", 0.0, "the message has no links", |v| v.message.links().is_empty()),
-    rule("ATTACHMENTS", 0.0, "the message has attachments", |v| !v.message.files().is_empty()),
-    rule("SHORT", 0.0, "the text is shorter than 300 bytes", |v| v.text_bytes < 300),
-    rule("LONG", 0.0, "the text is longer than 5,000 bytes", |v| v.text_bytes > 5000),
-    rule("TEXT_CAPS", 0.8, "the text is mostly in capitals", |v| v.message.shown().any(is_loud)),
-    rule("PRIORITY", 0.3, "the X-Priority header claims high priority", |v| {
+    // The message has more than ten links.
+    rule("MANY_LINKS", 0.0, |v| v.anchors().count() > 10),
+    // The message has no links.
+    rule("NO_LINKS", 0.0, |v| v.message.links().is_empty()),
+    // The message has attachments.
+    rule("ATTACHMENTS", 0.0, |v| !v.message.files().is_empty()),
+    // The text is shorter than 300 bytes.
+    rule("SHORT", 0.0, |v| v.text_bytes < 300),
+    // The text is longer than 5,000 bytes.
+    rule("LONG", 0.0, |v| v.text_bytes > 5000),
+    rule("TEXT_CAPS", 0.8, |v| v.message.shown().any(is_loud)),
+    rule("PRIORITY", 0.3, |v| {
         v.message.field("x-priority").is_some_and(|priority| priority.trim_start().starts_with(['1', '2']))
     }),
-    rule("NO_NAME", 0.0, "the From header has no display name", |v| {
+    // The From header has no display name.
+    rule("NO_NAME", 0.0, |v| {
         v.from.trim_start().trim_start_matches('<').starts_with(|c: char| c.is_alphanumeric())
             && !v.from.contains(' ')
     }),
@@ -135,17 +115,25 @@ pub static BUILTIN_RULES: [BuiltinRule; 40] = [
 
 impl BuiltinRule {
     /// Returns the description for a matching message. It names the link that matched, if any.
-    pub(crate) fn describe(&self, message: &Message<'_>) -> String {
+    pub(crate) fn describe(&self, message: &Message<'_>) -> Phrase {
+        // A rule without a score is never shown.
+        if self.score == 0.0 {
+            return Phrase::default();
+        }
         let mut links = message.links().iter();
         let link = match self.name {
             "MASKED_LINK" => links.find(|link| link.is_masked()).map(|link| {
                 let shown = printable(link.shown.as_deref().unwrap_or_default());
-                format!("{shown} leads to {}", printable(link_name(link)))
+                phrase!("leads-to", shown = shown, target = printable(link_name(link)))
             }),
-            "NUMERIC_LINK" => links.find(|link| is_numeric(link)).map(|link| printable(link.host())),
+            "NUMERIC_LINK" => links.find(|link| is_numeric(link)).map(|link| printable(link.host()).into()),
             _ => None,
         };
-        link.map_or_else(|| self.description.to_owned(), |link| format!("{}: {link}", self.description))
+        let description = Phrase::coded(format!("rule-{}", self.name));
+        match link {
+            Some(link) => phrase!("named", part = description, name = link),
+            None => description,
+        }
     }
 
     /// Returns whether the match in this message is a usual feature of newsletters and receipts.

@@ -6,6 +6,7 @@
 
 use crate::verdict::{BAYES, Class, DENYLIST, Effect, Rounded, StageResult, Verdict};
 pub use estafette_model::Advice;
+use estafette_model::{Phrase, phrase};
 
 /// The most characters of a name from a message that are shown.
 const NAME_MAX_CHARS: usize = 80;
@@ -23,7 +24,8 @@ pub fn advice<'a>(
         return None;
     }
     let results = results.into_iter();
-    let leading = results.clone().find(|result| verdict.reason.contains(headline(&result.description)));
+    let leading =
+        results.clone().find(|result| verdict.reason.value("part") == Some(headline(&result.description)));
     let stage = verdict.decided_by.as_deref().or(leading.map(|result| result.stage.as_str()));
     let owner = owner_advice(verdict, results, "move it to the inbox");
     Some(Advice { owner, administrator: administrator_advice(verdict, stage) })
@@ -31,7 +33,7 @@ pub fn advice<'a>(
 
 /// Returns the reason and the advice that follow the warning before tagged spam, as CRLF lines.
 pub fn tag_notice(verdict: &Verdict, results: &[StageResult]) -> String {
-    let reason: String = verdict.reason.chars().take(REASON_MAX_CHARS).collect();
+    let reason: String = verdict.reason.to_string().chars().take(REASON_MAX_CHARS).collect();
     let advice = owner_advice(verdict, results.iter(), "mark it as not junk");
     format!("Reason: {}.\r\n{advice}", reason.replace(char::is_control, " "))
 }
@@ -44,7 +46,7 @@ fn owner_advice<'a>(
 ) -> String {
     let is_unauthenticated = results.any(|result| match result.stage.as_str() {
         "dmarc" => result.effect != Effect::Failed,
-        _ => result.description.starts_with(SPF_FAILED),
+        _ => result.description.is("spf-fail"),
     });
     match verdict.decided_by.as_deref() {
         _ if verdict.class == Class::Virus => {
@@ -89,9 +91,6 @@ fn administrator_advice(verdict: &Verdict, stage: Option<&str>) -> String {
     format!("For a false positive, {action}.")
 }
 
-/// The start of the description of an SPF `fail` result.
-pub(crate) const SPF_FAILED: &str = "SPF failed";
-
 /// Builds the reason of a verdict that the total score decided. `scored` yields each enabled result
 /// with its contribution to the total.
 pub(crate) fn score_reason<'a>(
@@ -99,28 +98,36 @@ pub(crate) fn score_reason<'a>(
     score: f64,
     threshold: f64,
     scored: impl Iterator<Item = (&'a StageResult, f64)> + Clone,
-) -> String {
+) -> Phrase {
     let (score, threshold) = (Rounded(score), Rounded(threshold));
     if class == Class::Ham {
-        return format!("the score of {score} is below the spam threshold of {threshold}");
+        return phrase!("below", score = score.to_string(), threshold = threshold.to_string());
     }
     let against = scored.filter(|(_, score)| *score > 0.0);
     let Some((strongest, _)) = against.clone().max_by(|(_, a), (_, b)| a.total_cmp(b)) else {
-        return format!("the score of {score} reaches the spam threshold of {threshold}");
+        return phrase!("reaches", score = score.to_string(), threshold = threshold.to_string());
     };
-    let lead = headline(&strongest.description);
-    let others = against.flat_map(|(result, _)| result.description.split("; ")).count().saturating_sub(1);
+    let lead = headline(&strongest.description).clone();
+    let others = against.flat_map(|(result, _)| result.description.parts()).count().saturating_sub(1);
     match others {
-        0 => format!("{lead} (score {score}, threshold {threshold})"),
-        1 => format!("{lead} (score {score} with 1 other indicator, threshold {threshold})"),
-        _ => format!("{lead} (score {score} with {others} other indicators, threshold {threshold})"),
+        0 => phrase!("reason", part = lead, score = score.to_string(), threshold = threshold.to_string()),
+        1 => {
+            phrase!("reason-other", part = lead, score = score.to_string(), threshold = threshold.to_string())
+        }
+        _ => phrase!(
+            "reason-others",
+            part = lead,
+            score = score.to_string(),
+            count = others.to_string(),
+            threshold = threshold.to_string()
+        ),
     }
 }
 
 /// Returns the first observation of a description, without the name and the score of its rule.
-fn headline(description: &str) -> &str {
-    let first = description.split("; ").next().unwrap_or(description);
-    first.split(" [").next().unwrap_or(first)
+fn headline(description: &Phrase) -> &Phrase {
+    let first = description.parts().first().unwrap_or(description);
+    first.value("part").filter(|_| first.is("rule")).unwrap_or(first)
 }
 
 /// Shortens a name from a message, keeping its end, where the extension or the domain is. Replaces
@@ -140,15 +147,15 @@ pub(crate) fn printable(name: &str) -> String {
 }
 
 /// Names attachments in a description, as in `the attachments a.exe, b.exe`.
-pub(crate) fn attachments(names: &[String]) -> String {
+pub(crate) fn attachments(names: &[String]) -> Phrase {
     let shown: Vec<_> = names.iter().take(ATTACHMENTS_MAX).map(|name| printable(name)).collect();
     let shown = shown.join(", ");
     match names.len() {
-        1 => format!("the attachment {shown}"),
+        1 => phrase!("attachment", name = shown),
         count if count > ATTACHMENTS_MAX => {
-            format!("the attachments {shown} and {} more", count - ATTACHMENTS_MAX)
+            phrase!("attachments-more", names = shown, count = (count - ATTACHMENTS_MAX).to_string())
         }
-        _ => format!("the attachments {shown}"),
+        _ => phrase!("attachments", names = shown),
     }
 }
 
@@ -182,17 +189,21 @@ mod tests {
         (decide(&results, &EffectivePolicy::default()), results)
     }
 
-    fn result(stage: &str, effect: Effect, description: &str) -> StageResult {
-        StageResult { stage: stage.to_owned(), effect, description: description.to_owned() }
+    fn result(stage: &str, effect: Effect, description: impl Into<Phrase>) -> StageResult {
+        StageResult { stage: stage.to_owned(), effect, description: description.into() }
     }
 
     #[test]
     fn the_reason_leads_with_the_decisive_observation() {
         let (verdict, _) = scan(EXECUTABLE);
-        assert!(verdict.reason.starts_with("an attachment has a file type that can run code"), "{verdict:?}");
+        assert!(
+            verdict.reason.to_string().starts_with("an attachment has a file type that can run code"),
+            "{verdict:?}"
+        );
         let mut results =
             vec![result("a", Effect::Score(2.0), "weak"), result("b", Effect::Score(6.0), "strong")];
-        let reason = |results: &[StageResult]| decide(results, &EffectivePolicy::default()).reason;
+        let reason =
+            |results: &[StageResult]| decide(results, &EffectivePolicy::default()).reason.to_string();
         assert_eq!(reason(&results), "strong (score 8 with 1 other indicator, threshold 7)");
         assert_eq!(reason(&results[..1]), "the score of 2 is below the spam threshold of 7");
         results.push(result("c", Effect::Deny, "decisive"));
@@ -202,12 +213,15 @@ mod tests {
     #[test]
     fn the_link_or_attachment_is_named() {
         let (verdict, _) = scan(EXECUTABLE);
-        assert!(verdict.reason.contains("invoice.pdf.exe") && !verdict.reason.contains("notes.txt"));
+        assert!(
+            verdict.reason.to_string().contains("invoice.pdf.exe")
+                && !verdict.reason.to_string().contains("notes.txt")
+        );
         let (_, results) = scan(
             "Content-Type: text/html\r\n\r\n<a href=http://fine.example/>a</a>\
              <a href=http://odd.example:4444/>www.bank.example</a> <a href=http://192.0.2.9/>b</a>",
         );
-        let rules = &results.iter().find(|result| result.stage == "rules").unwrap().description;
+        let rules = results.iter().find(|result| result.stage == "rules").unwrap().description.to_string();
         for named in ["port: odd.example [", "www.bank.example leads to odd.example [", ": 192.0.2.9 ["] {
             assert!(rules.contains(named), "{named} in {rules}");
         }
@@ -221,8 +235,9 @@ mod tests {
         for once in ["invoice.pdf.exe", "can run code", "score", "allowlist"] {
             assert_eq!(notice.matches(once).count(), 1, "{once} in {notice}");
         }
-        let all: Vec<_> = results.iter().flat_map(|result| result.description.split("; ")).collect();
-        let distinct: std::collections::HashSet<_> = all.iter().map(|one| headline(one)).collect();
+        let all: Vec<_> = results.iter().flat_map(|result| result.description.parts()).collect();
+        let distinct: std::collections::HashSet<_> =
+            all.iter().map(|one| headline(one).to_string()).collect();
         assert_eq!(distinct.len(), all.len());
     }
 
@@ -243,7 +258,7 @@ mod tests {
     fn the_allowlist_is_not_recommended_where_it_has_no_effect() {
         for result in [
             result("dmarc", Effect::Score(8.0), "DMARC failed"),
-            result("spf_dkim", Effect::Score(8.0), SPF_FAILED),
+            result("spf_dkim", Effect::Score(8.0), phrase!("spf-fail", domain = "a.example")),
             result("antivirus", Effect::Virus, "virus"),
         ] {
             let advice = advice(&decide([&result], &EffectivePolicy::default()), [&result]).unwrap();

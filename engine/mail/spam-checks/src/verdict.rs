@@ -8,6 +8,7 @@ use crate::bayes::LEVELS;
 use crate::explain::score_reason;
 use crate::stages::{BULK, BULK_STRICT};
 pub use estafette_model::Class;
+use estafette_model::{Phrase, phrase};
 use estafette_record::{Decode, Encode};
 use std::fmt::{self, Display, Write as _};
 
@@ -42,7 +43,7 @@ pub struct StageResult {
     /// The influence on the verdict.
     #[n(1)] pub effect: Effect,
     /// What the stage observed, as a clause in lower case.
-    #[n(2)] pub description: String,
+    #[n(2)] pub description: Phrase,
 }
 
 /// The policy that applies to one recipient and one message, after inheritance.
@@ -78,17 +79,17 @@ impl ListMatch {
         }
     }
 
-    fn description(&self) -> String {
+    fn description(&self) -> Phrase {
         match self {
-            ListMatch::Allowed(entry) => format!("the allowlist entry {entry} matches"),
-            ListMatch::Denied(entry) => format!("the denylist entry {entry} matches"),
-            ListMatch::AutoAllowlisted => "the recipient has written to the sender before".to_owned(),
+            ListMatch::Allowed(entry) => phrase!("allowed", entry = entry),
+            ListMatch::Denied(entry) => phrase!("denied", entry = entry),
+            ListMatch::AutoAllowlisted => phrase!("written"),
         }
     }
 }
 
-/// The initial capacity of descriptions and headers.
-pub(crate) const USUAL_BYTES: usize = 256;
+/// The initial capacity of a header.
+const USUAL_BYTES: usize = 256;
 
 /// The default spam threshold.
 pub const THRESHOLD: f64 = 7.0;
@@ -123,7 +124,7 @@ pub struct Verdict {
     /// The stage that decided alone, or `None` if the score decided.
     #[n(3)] pub decided_by: Option<String>,
     /// The reason, as a clause in lower case. For spam, it starts with the decisive observation.
-    #[n(4)] pub reason: String,
+    #[n(4)] pub reason: Phrase,
 }
 
 /// The name of the stage whose score is scaled by [`LEVELS`].
@@ -274,7 +275,7 @@ mod tests {
     use super::*;
 
     fn result(stage: &str, effect: Effect) -> StageResult {
-        StageResult { stage: stage.to_owned(), effect, description: format!("{stage} matched") }
+        StageResult { stage: stage.to_owned(), effect, description: format!("{stage} matched").into() }
     }
 
     #[test]

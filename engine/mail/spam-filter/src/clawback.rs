@@ -9,6 +9,7 @@ use estafette_delivery::{Place, delivery_id};
 use estafette_mailbox::{Action, Response};
 use estafette_mailstore::Error;
 use estafette_message_log::{Event as LogEvent, QueueId, Record, Status};
+use estafette_model::phrase;
 use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_spam_checks::state::{Clawback, Event};
 use estafette_storage::now_ms;
@@ -85,7 +86,7 @@ impl Antispam {
 
     /// Records moved copies in the message log of their accounts' shards.
     async fn log_moved(&self, moved: Vec<(u64, [u8; 16])>) {
-        let event = LogEvent::new(now_ms(), Status::Junk, "moved to Junk or quarantine");
+        let event = LogEvent::new(now_ms(), Status::Junk, phrase!("moved"));
         let mut by_shard = BTreeMap::<_, Vec<Record>>::new();
         for (account, message) in moved {
             let Some(at) = self.mail.account_ref(AccountId(account)) else { continue };

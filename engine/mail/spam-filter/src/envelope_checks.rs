@@ -8,6 +8,7 @@
 //! denylist does not reject: the message is treated as spam, so that a wrong entry can be noticed
 //! and corrected. The reasons for a rejection are handed to the caller, for the message log.
 
+use estafette_model::{Phrase, phrase};
 use super::{MailTransaction, PolicyOwner, ResolvedRecipient, greylist, spamtrap};
 use crate::{Antispam, encode_results, encode_verdict};
 use estafette_directory::{FilterScope, matches_entry};
@@ -48,7 +49,7 @@ pub struct Refusal {
 pub(crate) struct Rejection {
     pub(crate) stage: &'static str,
     /// The reason, for the trace.
-    pub(crate) description: String,
+    pub(crate) description: Phrase,
     /// The reply to the client.
     pub(crate) reply: Reply,
     /// The classification that the trace shows.
@@ -56,7 +57,7 @@ pub(crate) struct Rejection {
 }
 
 impl Rejection {
-    fn by_denylist(description: String, whom: impl Display) -> Rejection {
+    fn by_denylist(description: Phrase, whom: impl Display) -> Rejection {
         let reply = Reply::new(550, (5, 7, 1), format!("{whom} rejected: Access denied"));
         Rejection { stage: DENYLIST, description, reply, class: Class::Spam }
     }
@@ -107,7 +108,7 @@ impl Antispam {
             return Ok(());
         }
         let Some(refused) = self.denylisted_client(client) else { return Ok(()) };
-        let description = format!("{}, which is rejected at connect", refused.description);
+        let description = phrase!("at-connect", part = refused.description);
         Err(Rejection { description, ..refused }.counted())
     }
 
@@ -148,8 +149,8 @@ impl Antispam {
     /// Returns a rejection if the cluster's denylist matches the client's IP address.
     fn denylisted_client(&self, client: IpAddr) -> Option<Rejection> {
         let directory = self.directory.read();
-        let entry = entry_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
-        let description = format!("the denylist entry {entry} matches the client");
+        let entry = entry.to_string()_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
+        let description = phrase!("denied-client", entry = entry.to_string());
         Some(Rejection::by_denylist(description, format!("[{}]: Client host", client.to_canonical())))
     }
 
@@ -177,7 +178,7 @@ impl Antispam {
         if statuses.iter().all(|sender_status| matches!(sender_status, SenderStatus::Denylisted(_)))
             && let Some(SenderStatus::Denylisted(entry)) = statuses.first()
         {
-            let description = format!("the denylist entry {entry} matches the sender");
+            let description = phrase!("denied-sender", entry = entry.to_string());
             return Err(Rejection::by_denylist(description, format!("<{sender}>: Sender address")));
         }
         let is_off = |stage: &str| policy.iter().any(|policy| !policy.counts(stage));

@@ -8,6 +8,7 @@
 use super::envelope_checks::{Caller, Rejection, refuse};
 use super::stats::{Run, waited};
 use crate::Antispam;
+use estafette_model::phrase;
 use estafette_smtp::Reply;
 use estafette_spam_checks::evidence::AuthResult;
 use estafette_spam_checks::network::is_domain;
@@ -182,11 +183,14 @@ fn count(state: &'static str) {
 }
 
 fn defer(seconds: u64) -> Rejection {
-    let wait =
-        if seconds > 90 { format!("{} minutes", seconds.div_ceil(60)) } else { format!("{seconds} seconds") };
+    let wait = if seconds > 90 {
+        phrase!("minutes", count = seconds.div_ceil(60).to_string())
+    } else {
+        phrase!("seconds", count = seconds.to_string())
+    };
     Rejection {
         stage: STAGE,
-        description: format!("the unknown sender was greylisted and may retry in {wait}"),
+        description: phrase!("greylisted", wait = wait.clone()),
         reply: Reply::new(451, (4, 7, 1), format!("Greylisted, please try again in {wait}")),
         class: Class::Ham,
     }

@@ -38,22 +38,22 @@ mod tests {
     /// These bytes exist in stores: never change them.
     #[test]
     fn results_and_verdicts_keep_their_format() {
-        let results =
-            [StageResult { stage: "s".to_owned(), effect: Effect::Deny, description: "d".to_owned() }];
-        assert_eq!(encode_results(&results), b"\x81\x83\x61s\x81\x03\x61d");
+        let results = [StageResult { stage: "s".to_owned(), effect: Effect::Deny, description: "d".into() }];
+        assert_eq!(encode_results(&results), b"\x81\x83\x61s\x81\x03\x82\x00\x61d");
         assert_eq!(decode_results(&encode_results(&results)), results);
-        let verdict = Verdict {
-            class: Class::Spam,
-            score: 0.0,
-            threshold: 0.0,
-            decided_by: None,
-            reason: "r".to_owned(),
-        };
+        let verdict =
+            Verdict { class: Class::Spam, score: 0.0, threshold: 0.0, decided_by: None, reason: "r".into() };
         let bytes = encode_verdict(&verdict, results.first());
         assert_eq!(
             bytes,
-            [&b"\x82\x85\x01\xfb"[..], &[0; 8], b"\xfb", &[0; 8], b"\xf6\x61r\x83\x61s\x81\x03\x61d"]
-                .concat()
+            [
+                &b"\x82\x85\x01\xfb"[..],
+                &[0; 8],
+                b"\xfb",
+                &[0; 8],
+                b"\xf6\x82\x00\x61r\x83\x61s\x81\x03\x82\x00\x61d"
+            ]
+            .concat()
         );
         assert_eq!(decode_verdict(&bytes), Some((verdict, results.first().cloned())));
         assert!(decode_verdict(&[]).is_none() && decode_results(&[2, 0]).is_empty());

@@ -13,6 +13,7 @@ use estafette_directory::{
     Directory, FilterPolicy, FilterScope, Resolution, Services, SpamMode, Targets, Via, matches_entry,
 };
 use estafette_mailbox::{MailboxName, SpecialUse, Target};
+use estafette_model::{Phrase, phrase};
 use estafette_spam_checks::stages;
 use estafette_spam_checks::state::ContactHash;
 use estafette_spam_checks::verdict::{
@@ -158,24 +159,24 @@ impl Disposition {
     }
 
     /// Describes the disposition for a trace, for example `delivered to the inbox`.
-    pub fn done(self, resolved: &ResolvedRecipient) -> &'static str {
+    pub fn done(self, resolved: &ResolvedRecipient) -> Phrase {
         let has_no_mailbox = resolved.accounts.is_empty();
         match self {
-            Disposition::Deliver if has_no_mailbox => "accepted for forwarding",
+            Disposition::Deliver if has_no_mailbox => phrase!("forwarding"),
             Disposition::Tag if has_no_mailbox => {
-                "not forwarded, but tagged as spam and delivered to the domain administrator"
+                phrase!("administrator-tagged")
             }
             Disposition::Junk if has_no_mailbox => {
-                "not forwarded, but delivered to the domain administrator's Junk folder"
+                phrase!("administrator-junk")
             }
             Disposition::Quarantine if has_no_mailbox => {
-                "not forwarded, but quarantined for the domain administrator"
+                phrase!("administrator-quarantined")
             }
-            Disposition::Deliver => "delivered to the inbox",
-            Disposition::Tag => "delivered to the inbox, tagged as spam",
-            Disposition::Junk => "delivered to the Junk folder",
-            Disposition::Quarantine => "quarantined",
-            Disposition::Delete => "discarded by the account's policy",
+            Disposition::Deliver => phrase!("inbox"),
+            Disposition::Tag => phrase!("tagged"),
+            Disposition::Junk => phrase!("junk"),
+            Disposition::Quarantine => phrase!("quarantined"),
+            Disposition::Delete => phrase!("discarded-policy"),
         }
     }
 
@@ -361,8 +362,8 @@ impl Antispam {
             return;
         };
         if let Some(result) = results.iter_mut().find(|result| result.stage == "bayes") {
-            (result.effect, result.description) = stages::bayes_result(&own);
-            result.description.push_str(" (including this account's own training)");
+            let (effect, description) = stages::bayes_result(&own);
+            (result.effect, result.description) = (effect, phrase!("bayes-own", part = description));
         }
     }
 

@@ -6,6 +6,7 @@
 
 use super::envelope_checks::Rejection;
 use crate::Antispam;
+use estafette_model::phrase;
 use estafette_smtp::Reply;
 use estafette_spam_checks::state::{DAY_MS, Event};
 use estafette_spam_checks::verdict::Class;
@@ -50,7 +51,7 @@ pub(crate) fn defer(client: IpAddr) -> Rejection {
     let text = "Client host temporarily blocked after a spamtrap hit, try again later";
     Rejection {
         stage: STAGE,
-        description: format!("the client {client} hit a spamtrap within the last 24 hours"),
+        description: phrase!("spamtrap", client = client.to_string()),
         reply: Reply::new(451, (4, 7, 1), text),
         class: Class::Spam,
     }

@@ -5,6 +5,7 @@ use crate::pipeline::{Pipeline, Recipients};
 use crate::retries::Attempt;
 use estafette_delivery::{Accepted, Incoming, LogDetails, Outcome, Place, Refusing, SieveFacts, Source};
 use estafette_message_log::{Message, Status};
+use estafette_model::phrase;
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_smtp::server::Kind;
@@ -58,7 +59,7 @@ impl Pipeline<'_> {
         let mut delivered = Delivered { outcomes, indirect: Vec::new(), discarded: Vec::new(), first };
         if !taken.is_empty() {
             let (details, what) =
-                (recipient_details(taken, None, &[]), (Status::Delivered, crate::reports::STORED));
+                (recipient_details(taken, None, &[]), (Status::Delivered, phrase!("report")));
             Box::pin(self.log_unstored(message.clone(), taken, details, what)).await;
         }
         for (part, Variant { group, blob }) in (0..).zip(variants) {
@@ -72,7 +73,7 @@ impl Pipeline<'_> {
             indexes.retain(|index| !taken.contains(index) && !has_it(*index));
             let details = recipient_details(&indexes, scan.zip(group), &recipients.resolved);
             if group.is_some_and(|group| group.disposition == Disposition::Delete) {
-                let what = (Status::Discarded, "discarded");
+                let what = (Status::Discarded, phrase!("discarded"));
                 Box::pin(self.log_unstored(message.clone(), &indexes, details, what)).await;
                 delivered.discarded.extend(indexes);
                 continue;

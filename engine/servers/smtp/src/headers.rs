@@ -143,10 +143,10 @@ impl Pipeline<'_> {
             add(AUTHENTICATED_DOMAIN_HEADER, domain);
         }
         if is_private && group.verdict.class == Class::Ham && group.verdict.decided_by.is_some() {
-            add("X-Allowlist-Reason", &group.verdict.reason);
+            add("X-Allowlist-Reason", &group.verdict.reason.to_string());
         }
         if is_private && group.verdict.decided_by.as_deref() == Some(DENYLIST) {
-            add("X-Denylist-Reason", &group.verdict.reason);
+            add("X-Denylist-Reason", &group.verdict.reason.to_string());
         }
         add("X-Envelope-From", &format!("<{}>", self.envelope.reverse_path));
         // With several recipients, the header would disclose them to each other.

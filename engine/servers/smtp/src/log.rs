@@ -5,6 +5,7 @@ use crate::{Inbound, replies};
 use estafette_delivery::{RecipientDetails, summary, summary_of_blob};
 use estafette_mailstore::Error;
 use estafette_message_log::{Event, Message, Origin, QueueId, Status};
+use estafette_model::{Phrase, phrase};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
 use estafette_spam_checks::verdict::Class;
@@ -67,9 +68,11 @@ impl Inbound {
         let Refused { id, remote, reply, refusal, recipients } = refused;
         self.mail.shards().recorder().record_rejection(remote, recipients.len(), || {
             let (status, description) = match reply.code {
-                500.. => (Status::Rejected, "rejected"),
-                _ if refusal.is_some_and(|refusal| refusal.is_greylisted) => (Status::Greylisted, "deferred"),
-                _ => (Status::Deferred, "deferred"),
+                500.. => (Status::Rejected, phrase!("rejected")),
+                _ if refusal.is_some_and(|refusal| refusal.is_greylisted) => {
+                    (Status::Greylisted, phrase!("deferred"))
+                }
+                _ => (Status::Deferred, phrase!("deferred")),
             };
             let (code, text) = (reply.code, reply.text.to_string());
             let reply =
@@ -122,10 +125,11 @@ impl Pipeline<'_> {
         message: Message,
         indexes: &[usize],
         details: Vec<RecipientDetails>,
-        (status, description): (Status, &str),
+        (status, description): (Status, Phrase),
     ) {
         let recipients = indexes.iter().zip(details).map(|(index, details)| {
-            let event = Event::new(now_ms(), status, details.disposition.unwrap_or(description));
+            let event =
+                Event::new(now_ms(), status, details.disposition.as_ref().unwrap_or(&description).clone());
             (self.envelope.recipients.get(*index).map(|recipient| &recipient.path), details, event)
         });
         let record = self.inbound.acceptor.undelivered(self.id, message, recipients);

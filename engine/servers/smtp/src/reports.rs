@@ -4,20 +4,18 @@ use crate::deliver::Variant;
 use crate::pipeline::Pipeline;
 use crate::{Inbound, replies};
 use estafette_delivery::{Outcome, ReportAddress};
+use estafette_model::phrase;
 use estafette_smtp::Reply;
 use estafette_spam_filter::ScanResult;
 use estafette_types::{ForwardPath, Recipient};
 
-/// What the message log says about a recipient whose message was taken.
-pub(crate) const STORED: &str = "stored as a DMARC or TLS report";
-
 /// Returns the outcome that a recipient has unless its delivery gives another.
 pub(crate) fn outcome(taken: &[usize], index: usize) -> Outcome {
-    if taken.contains(&index) { Outcome::Sieve(STORED.to_owned()) } else { Outcome::Done }
+    if taken.contains(&index) { Outcome::Sieve(phrase!("report")) } else { Outcome::Done }
 }
 
 pub(crate) fn is_taken(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Sieve(done) if done == STORED)
+    matches!(outcome, Outcome::Sieve(done) if done.is("report"))
 }
 
 impl Inbound {

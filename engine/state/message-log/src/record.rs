@@ -1,6 +1,7 @@
 //! The records of the log. The order of all fields and variants is the storage format.
 
 use crate::{Error, QueueId};
+use estafette_model::Phrase;
 pub use estafette_model::{DeliveryStatus as Status, MessageOrigin as Origin};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId, EnhancedStatus};
@@ -127,7 +128,7 @@ pub struct Event {
     /// The resulting status.
     #[n(1)] pub status: Status,
     /// The event in words, such as `delivered to the inbox`.
-    #[n(2)] pub description: String,
+    #[n(2)] pub description: Phrase,
     /// The SMTP reply that this server gave or got.
     #[n(3)] pub reply: Option<Reply>,
     /// The number of the delivery attempt from 1, or 0 for other events.
@@ -154,7 +155,7 @@ pub struct Reply {
 
 impl Event {
     /// Creates an event without a reply.
-    pub fn new(time_ms: u64, status: Status, description: impl Into<String>) -> Event {
+    pub fn new(time_ms: u64, status: Status, description: impl Into<Phrase>) -> Event {
         let description = description.into();
         Event { time_ms, status, description, reply: None, attempt: 0, next_ms: None, dsn: None }
     }

@@ -1,6 +1,7 @@
 //! Joins the records of a message into a trace, reduced to what one viewer may see.
 
 use crate::{Body, Destination, Event, Message, Party, QueueId, Recipient, Record, Status, key};
+use estafette_model::phrase;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeMap;
@@ -64,7 +65,7 @@ impl Delivery {
         (recipient.verdict, recipient.is_spam, recipient.counter) = (Vec::new(), false, None);
         self.updates.retain(|event| !is_move(event));
         if recipient.is_accepted() && !is_queued(recipient) {
-            recipient.event = Event::new(recipient.event.time_ms, Status::Delivered, "delivered");
+            recipient.event = Event::new(recipient.event.time_ms, Status::Delivered, phrase!("delivered"));
         }
     }
 }

@@ -58,3 +58,6 @@ pub use local_action::{AutoReply, FileTarget, LocalAction, Notification, TextKin
 pub use read::{Counters, LeaseRow};
 pub use select::{Filter, Selection, select};
 pub use wakeup::{News, Notice, Subscription, Wakeup};
+
+/// The reason on a queue entry that is held because its submitter is. It is stored in rows.
+pub const ACCOUNT_HOLD: &str = "account hold";

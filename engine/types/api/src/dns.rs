@@ -1,6 +1,7 @@
 //! The DNS records that a hosted domain should publish, and the results of checking them.
 
 use crate::DnsStatus;
+use estafette_model::Phrase;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -117,6 +118,8 @@ pub struct DnsProblem {
     pub code: String,
     /// The names and values that `message` and `fix` mention.
     pub values: std::collections::BTreeMap<String, String>,
+    /// The value `detail` as codes and values, if the problem has that value.
+    pub detail: Option<Phrase>,
     /// What is wrong.
     pub message: String,
     /// What to do about it.

@@ -1,6 +1,7 @@
 //! The spam filter: policies, explanations, and the results in message traces.
 
 use crate::{Advice, Class, PolicySource, SpamMode};
+use estafette_model::Phrase;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::{IntoParams, ToSchema};
@@ -205,6 +206,8 @@ pub struct Explanation {
     pub threshold: f64,
     /// The reason for the verdict, in one sentence.
     pub reason: String,
+    /// The reason as codes and values, for translations.
+    pub phrase: Phrase,
     /// What can be done about the verdict. It is omitted for ham.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -228,6 +231,8 @@ pub struct StageScore {
     pub effect: Effect,
     /// The result in words.
     pub description: String,
+    /// The description as codes and values, for translations.
+    pub phrase: Phrase,
 }
 
 /// The result of one stage in a [`Trace`](crate::Trace).
@@ -240,6 +245,8 @@ pub struct StageResult {
     pub effect: Effect,
     /// The result in words.
     pub description: String,
+    /// The description as codes and values, for translations.
+    pub phrase: Phrase,
 }
 
 /// The classification of a message for one recipient.

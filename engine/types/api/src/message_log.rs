@@ -1,6 +1,7 @@
 //! The message log, at `/traces`, and the daily counters, at `/statistics`.
 
 use crate::{DeliveryStatus, Grouping, MailDirection, MessageOrigin, StageResult, Verdict, WhatIf};
+use estafette_model::Phrase;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -120,6 +121,8 @@ pub struct TraceEvent {
     pub status: DeliveryStatus,
     /// The event in words.
     pub description: String,
+    /// The description as codes and values, for translations.
+    pub phrase: Phrase,
     /// The address to which an alias, a forward, Bcc or a Sieve script sent the copy that this
     /// event concerns. It is null for the envelope recipient itself.
     pub copy_to: Option<String>,

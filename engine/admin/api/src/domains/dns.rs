@@ -10,6 +10,8 @@ use estafette_api_types as wire;
 use estafette_delivery::{DMARC_REPORTS, TLS_REPORTS};
 use estafette_directory::{DkimKey, DkimState, Refusal};
 use estafette_domain_setup::{Key, Policy, Sender, Setup};
+use estafette_model::{Phrase, phrase};
+use estafette_outbound::signing::RecordProblem;
 use estafette_outbound::signing::{check_record, is_removable, record_name, record_value};
 use estafette_storage::now_ms;
 use estafette_types::Domain;
@@ -119,6 +121,18 @@ fn key(key: DkimKey, domain: &Domain) -> Key {
         name: record_name(&key, domain),
         value: record_value(&key),
         state: key.state,
-        check: Box::new(move |texts| check_record(&key, texts).map_err(|problem| problem.to_string())),
+        check: Box::new(move |texts| check_record(&key, texts).map_err(describe)),
+    }
+}
+
+fn describe(problem: RecordProblem) -> Phrase {
+    match problem {
+        RecordProblem::Missing => phrase!("dkim-absent"),
+        RecordProblem::Several => phrase!("dkim-several"),
+        RecordProblem::Malformed => phrase!("dkim-invalid"),
+        RecordProblem::Revoked => phrase!("dkim-revoked"),
+        RecordProblem::Truncated => phrase!("dkim-cut"),
+        RecordProblem::OtherKey => phrase!("dkim-differs"),
+        RecordProblem::Excluded(tag) => phrase!("dkim-tag", tag = tag),
     }
 }

@@ -20,6 +20,7 @@ use estafette_directory::{Change, FilterChange, FilterScope, Permission, Right};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
 use estafette_mailstore::QuarantinePosition;
 use estafette_message_log::{Event, QueueId, Record, Status};
+use estafette_model::phrase;
 use estafette_spam_checks::{Message, READ_MAX_BYTES};
 use estafette_spam_filter::Report;
 use estafette_storage::now_ms;
@@ -225,7 +226,7 @@ pub(crate) async fn release_one(
         (_, Response::Copied { to, .. }) if !to.is_empty() => {
             let id = Message::read(&header_bytes, false).field("x-queue-id");
             if let Some(id) = id.and_then(|id| QueueId::parse(id.trim())) {
-                let event = Event::new(now_ms(), Status::Released, "released to the inbox");
+                let event = Event::new(now_ms(), Status::Released, phrase!("released"));
                 api.mail
                     .shards()
                     .record_now(Some(at.shard), vec![Record::moved(id, at.account, event)])

@@ -2,7 +2,8 @@
 //! while it applies the queue's command, so these records cost no proposal and are never lost.
 
 use estafette_message_log::{Body, Destination, Event, QueueId, Record, Reply, Status};
-use estafette_queue::{Cause, Change, DsnKind, LocalAction, Recipient, State};
+use estafette_model::{Phrase, phrase};
+use estafette_queue::{ACCOUNT_HOLD, Cause, Change, DsnKind, LocalAction, Recipient, State};
 
 /// Returns the record of a change at the log's time `time_ms`, if it concerns any recipient.
 pub(crate) fn record_of(change: &Change, time_ms: u64) -> Option<Record> {
@@ -34,40 +35,50 @@ pub(crate) fn record_of(change: &Change, time_ms: u64) -> Option<Record> {
 }
 
 fn event_of(change: &Change, index: u32, recipient: &Recipient, time_ms: u64) -> Option<Event> {
-    let (entry, event) = (&change.after, |status, text: String| Event::new(time_ms, status, text));
+    let (entry, event) = (&change.after, |status, text: Phrase| Event::new(time_ms, status, text));
     let reply = || {
         let last = recipient.last.clone()?;
         Some(Reply { host: last.server, code: last.code, status: last.status, text: last.text })
     };
     let hold = entry.control.hold.as_ref();
     Some(match change.cause {
-        Cause::Enqueued | Cause::Held => event(Status::Held, format!("held: {}", hold?.reason)),
-        Cause::Unheld => event(Status::Queued, "released from the hold".to_owned()),
+        Cause::Enqueued | Cause::Held if hold?.reason == ACCOUNT_HOLD => {
+            event(Status::Held, phrase!("held-account"))
+        }
+        Cause::Enqueued | Cause::Held => event(Status::Held, phrase!("held", detail = &hold?.reason)),
+        Cause::Unheld => event(Status::Queued, phrase!("unheld")),
         Cause::Rerouted => {
             let status = if hold.is_some() { Status::Held } else { Status::Queued };
-            event(status, format!("rerouted to {}", entry.route(index).unwrap_or("its normal route")))
+            event(
+                status,
+                entry
+                    .route(index)
+                    .map_or(phrase!("rerouted-normal"), |route| phrase!("rerouted", route = route)),
+            )
         }
-        Cause::DsnSent(kind) => event(Status::Notified, format!("{} DSN sent", kind.word())),
+        Cause::DsnSent(kind) => {
+            event(Status::Notified, phrase!("dsn", part = Phrase::coded(format!("dsn-{}", kind.word()))))
+        }
         Cause::Cancelled { bounce: true } if recipient.state == State::Failed => {
-            Event { reply: reply(), ..event(Status::Bounced, "bounced by an administrator".to_owned()) }
+            Event { reply: reply(), ..event(Status::Bounced, phrase!("bounced-administrator")) }
         }
         Cause::Cancelled { .. } if change.before.as_ref()?.pending().any(|(pending, _)| pending == index) => {
-            event(Status::Cancelled, "removed from the queue by an administrator".to_owned())
+            event(Status::Cancelled, phrase!("cancelled"))
         }
         Cause::Attempted => {
             let (status, text) = match recipient.state {
-                State::Pending if hold.is_some() => (Status::Held, "deferred, and held"),
-                State::Pending => (Status::Deferred, "deferred"),
-                State::Delivered => (Status::Delivered, "delivered"),
-                State::Relayed | State::Passed => (Status::Sent, "sent"),
-                State::Failed => (Status::Bounced, "bounced"),
-                State::Expired => (Status::Bounced, "bounced at the end of the queue lifetime"),
+                State::Pending if hold.is_some() => (Status::Held, phrase!("deferred-held")),
+                State::Pending => (Status::Deferred, phrase!("deferred")),
+                State::Delivered => (Status::Delivered, phrase!("delivered")),
+                State::Relayed | State::Passed => (Status::Sent, phrase!("sent")),
+                State::Failed => (Status::Bounced, phrase!("bounced")),
+                State::Expired => (Status::Bounced, phrase!("expired")),
             };
             let (retry, earlier) = (entry.retry(index), change.before.as_ref()?.retry(index));
             let attempt =
                 if recipient.is_pending() { retry.attempts } else { earlier.attempts.saturating_add(1) };
             let next_ms = (status == Status::Deferred).then_some(retry.next_ms.max(time_ms));
-            Event { reply: reply(), attempt, next_ms, ..event(status, text.to_owned()) }
+            Event { reply: reply(), attempt, next_ms, ..event(status, text) }
         }
         Cause::Cancelled { .. } | Cause::Retried | Cause::Other => return None,
     })

@@ -7,6 +7,7 @@ mod spf;
 use crate::Setup;
 use estafette_api_types::{DnsCheck, DnsProblem, DnsPurpose, DnsRecord, DnsStatus, DomainDns};
 use estafette_egress::{Answer, DnsError, Net};
+use estafette_model::{Phrase, phrase};
 use futures_util::future::{join, join_all};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -32,24 +33,44 @@ struct Checker<'a> {
 struct Report(DnsCheck);
 
 /// The code and the values of a problem, from which a client can translate its message and fix.
-struct Kind(&'static str, BTreeMap<String, String>);
+struct Kind(&'static str, BTreeMap<String, String>, Option<Phrase>);
 
 fn kind(code: &'static str) -> Kind {
-    Kind(code, BTreeMap::new())
+    Kind(code, BTreeMap::new(), None)
 }
 
 impl Kind {
+    fn with_detail(self, detail: &Phrase) -> Kind {
+        Kind(self.0, self.1, Some(detail.clone())).with("detail", detail)
+    }
+
     fn with(mut self, name: &str, value: impl std::fmt::Display) -> Kind {
         self.1.insert(name.to_owned(), value.to_string());
         self
     }
 }
 
+fn describe(error: &DnsError) -> Phrase {
+    match error {
+        DnsError::InvalidName(name) => phrase!("dns-name", name = name),
+        DnsError::Failed { name, kind, reason } => {
+            phrase!("dns-failed", name = name, kind = *kind, detail = reason)
+        }
+    }
+}
+
 impl Report {
     fn add(&mut self, status: DnsStatus, kind: Kind, message: impl Into<String>, fix: impl Into<String>) {
-        let (code, values) = (kind.0.to_owned(), kind.1);
+        let (code, values, detail) = (kind.0.to_owned(), kind.1, kind.2);
         self.0.status = self.0.status.max(status);
-        self.0.problems.push(DnsProblem { status, code, values, message: message.into(), fix: fix.into() });
+        self.0.problems.push(DnsProblem {
+            status,
+            code,
+            values,
+            detail,
+            message: message.into(),
+            fix: fix.into(),
+        });
     }
 
     fn wrong(&mut self, kind: Kind, message: impl Into<String>, fix: impl Into<String>) {
@@ -73,13 +94,13 @@ impl Report {
         match outcome {
             Ok(Ok(())) => {}
             Ok(Err(error @ DnsError::InvalidName(_))) => self.wrong(
-                kind("invalid-name").with("detail", &error),
+                kind("invalid-name").with_detail(&describe(&error)),
                 format!("{error}."),
                 "Correct the name.",
             ),
             Ok(Err(error)) => self.add(
                 DnsStatus::Unknown,
-                kind("lookup-failed").with("detail", &error),
+                kind("lookup-failed").with_detail(&describe(&error)),
                 format!("{error}."),
                 RETRY,
             ),

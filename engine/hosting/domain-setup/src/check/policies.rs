@@ -5,6 +5,7 @@ use crate::DkimState;
 use crate::syntax::{has_version, policy_fields, tag};
 use estafette_api_types::DnsRecord;
 use estafette_egress::{DnsError, HttpError, HttpLimits};
+use estafette_model::{Phrase, phrase};
 use std::time::Duration;
 
 /// The size limit is the one that RFC 8461 §3.3 suggests.
@@ -20,9 +21,9 @@ impl Checker<'_> {
         } else if let Err(problem) = (key.check)(&report.0.found) {
             let message = format!("Signatures cannot be verified: {problem}.");
             if key.state == DkimState::Retired {
-                report.warn(kind("dkim-invalid").with("detail", &problem), message, REPLACE)
+                report.warn(kind("dkim-invalid").with_detail(&problem), message, REPLACE)
             } else {
-                report.wrong(kind("dkim-invalid").with("detail", &problem), message, REPLACE)
+                report.wrong(kind("dkim-invalid").with_detail(&problem), message, REPLACE)
             }
         }
         Ok(())
@@ -161,9 +162,7 @@ impl Checker<'_> {
                         format!("The name does not lead to this server. {REPLACE}")
                     };
                     report.wrong(
-                        kind(if is_ours { code } else { "foreign" })
-                            .with("url", &url)
-                            .with("detail", &problem),
+                        kind(if is_ours { code } else { "foreign" }).with("url", &url).with_detail(&problem),
                         format!("The policy at {url} {problem}."),
                         fix,
                     );
@@ -174,7 +173,7 @@ impl Checker<'_> {
     }
 
     /// Returns the code of the served policy's fault, what is wrong, and the fix if this server serves it.
-    async fn fetch_policy(&self, url: &str) -> Result<Option<(&'static str, String, String)>, DnsError> {
+    async fn fetch_policy(&self, url: &str) -> Result<Option<(&'static str, Phrase, String)>, DnsError> {
         let listener = "Check that port 443 is open and reaches the https listener.".to_owned();
         let response = match self.net.http().get(url, POLICY_LIMITS).await {
             Ok(response) => response,
@@ -184,10 +183,18 @@ impl Checker<'_> {
                     "Run `estafette certificate request {}`, or install a certificate.",
                     self.setup.domain
                 );
-                return Ok(Some(("mta-sts-certificate", format!("has no valid certificate: {error}"), fix)));
+                return Ok(Some((
+                    "mta-sts-certificate",
+                    phrase!("policy-certificate", detail = error.to_string()),
+                    fix,
+                )));
             }
             Err(error) => {
-                return Ok(Some(("mta-sts-unreachable", format!("is unreachable: {error}"), listener)));
+                return Ok(Some((
+                    "mta-sts-unreachable",
+                    phrase!("policy-unreachable", detail = error.to_string()),
+                    listener,
+                )));
             }
         };
         let media_type = response.headers().get("content-type").and_then(|value| value.to_str().ok());
@@ -195,14 +202,14 @@ impl Checker<'_> {
         Ok(if response.status() != 200 {
             Some((
                 "mta-sts-unreachable",
-                format!("is not served: HTTP status {}", response.status()),
+                phrase!("policy-status", status = response.status().to_string()),
                 listener,
             ))
         } else if !media_type.is_some_and(|value| value.to_ascii_lowercase().starts_with("text/plain")) {
-            Some(("mta-sts-unreachable", "is not served as text/plain".to_owned(), listener))
+            Some(("mta-sts-unreachable", phrase!("policy-type"), listener))
         } else if Some(policy_fields(&String::from_utf8_lossy(response.body()))) != expected {
             let fix = "Give all nodes the same [public] settings.".to_owned();
-            Some(("mta-sts-differs", "differs from this server's policy".to_owned(), fix))
+            Some(("mta-sts-differs", phrase!("policy-differs"), fix))
         } else {
             None
         })

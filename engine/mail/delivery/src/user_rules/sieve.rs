@@ -3,6 +3,7 @@
 use super::auto_reply::visible;
 use super::name_of;
 use estafette_mailbox::{AutoReplyLimits, Flags, MailboxName, Target};
+use estafette_model::{Phrase, phrase};
 use estafette_queue::{AutoReply, FileTarget, TextKind};
 use estafette_sieve::{
     Action, AutoReply as Vacation, Context, Mail, Notification, Outcome, Problem, Rejection, Script,
@@ -110,26 +111,25 @@ impl Actions {
     }
 
     /// Describes the actions for the log and the message trace.
-    pub(super) fn description(&self) -> String {
+    pub(super) fn description(&self) -> Phrase {
         if let Some(problem) = &self.problem {
-            return format!("delivered to the inbox because {problem}");
+            return phrase!("inbox-because", detail = problem.to_string());
         }
         let place = |filing: &FileTarget| match &filing.target {
-            Some(Target::Name { name, .. }) => format!("filed into {name}"),
-            _ => "delivered to the inbox".to_owned(),
+            Some(Target::Name { name, .. }) => phrase!("filed", name = name.to_string()),
+            _ => phrase!("inbox"),
         };
-        let mut words: Vec<String> = self.filings.iter().map(place).collect();
-        words.extend(self.redirects.iter().map(|address| format!("redirected to {address}")));
+        let mut words: Vec<Phrase> = self.filings.iter().map(place).collect();
+        words.extend(
+            self.redirects.iter().map(|address| phrase!("redirected", address = address.to_string())),
+        );
         if words.is_empty() {
-            words.push(if self.rejection.is_some() { "rejected" } else { "discarded" }.to_owned());
+            words.push(if self.rejection.is_some() { phrase!("rejected") } else { phrase!("discarded") });
         }
         if self.is_lost {
-            return format!(
-                "{}; a redirect in the account's Sieve script is undeliverable",
-                words.join(" and ")
-            );
+            return Phrase::clauses(vec![Phrase::and(words), phrase!("redirect-lost")]);
         }
-        format!("{} by the account's Sieve script", words.join(" and "))
+        phrase!("sieve", part = Phrase::and(words))
     }
 }
 
@@ -198,7 +198,7 @@ mod tests {
         assert_eq!((&second.target, second.copy, second.flags.keywords.len()), (&None, 1, 1));
         assert!(
             second.flags.system.has(SystemFlags::SEEN)
-                && of.description().starts_with("filed into Shops/Cheap and")
+                && of.description().to_string().starts_with("filed into Shops/Cheap and")
         );
         assert_eq!(wanted("fileinto \"#quarantine\";", true).filings, [FileTarget::default()]);
     }
@@ -214,7 +214,7 @@ mod tests {
     fn discard_is_described() {
         let of = wanted("discard;", true);
         assert_eq!(
-            (of.filings.len(), of.description().as_str()),
+            (of.filings.len(), of.description().to_string().as_str()),
             (0, "discarded by the account's Sieve script")
         );
     }

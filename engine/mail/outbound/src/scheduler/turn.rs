@@ -6,8 +6,9 @@ use crate::job::{Order, forwarder};
 use crate::leases::{AHEAD, Hold, Step};
 use crate::shaping::SiteKey;
 use crate::{Error, Route};
-use estafette_delivery::ACCOUNT_HOLD;
-use estafette_queue::{Command, Destination, Entry, EntryId, EntryKey, Lane, LastReply, State, read};
+use estafette_queue::{
+    ACCOUNT_HOLD, Command, Destination, Entry, EntryId, EntryKey, Lane, LastReply, State, read,
+};
 use estafette_storage::now_ms;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -26,6 +26,7 @@ pub use names::person_key;
 use crate::explain::printable;
 use checks::Check;
 use estafette_message::Message;
+use estafette_model::{Phrase, phrase};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -56,7 +57,7 @@ pub struct Finding {
     /// The name of the check.
     pub name: &'static str,
     /// The check's description, followed by the name, link or attachment that matched.
-    pub description: String,
+    pub description: Phrase,
     /// The score of the check.
     pub score: f64,
     /// Whether the finding is dropped if SPF or DKIM authenticates the From domain.
@@ -132,8 +133,8 @@ impl Report<'_> {
         }
         self.findings.retain(|old| !is_same(old));
         let description = match object {
-            "" => check.description().to_owned(),
-            _ => format!("{}: {}", check.description(), printable(object)),
+            "" => check.description(),
+            _ => phrase!("named", part = check.description(), name = printable(object)),
         };
         self.findings.push(Finding { name, description, score, unless_authenticated, organization, warning });
     }

@@ -12,6 +12,7 @@ use crate::builtin_rules::{BUILTIN_RULES, link_name};
 use crate::explain::printable;
 use crate::fold::push_folded;
 use estafette_message::{Link, Message, TEXT_MAX_BYTES};
+use estafette_model::{Phrase, phrase};
 use patterns::{Found, Patterns};
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
@@ -97,7 +98,7 @@ struct RuleText {
 #[derive(Debug)]
 struct Rule {
     name: String,
-    description: String,
+    description: Phrase,
     score: f64,
     /// The target and the indexes of the patterns, at least one of which must match.
     patterns: Option<(Place, std::ops::Range<usize>)>,
@@ -113,7 +114,7 @@ pub struct Hit {
     /// The name of the rule.
     pub name: String,
     /// The rule's description, followed by the link or attachment that matched, if any.
-    pub description: String,
+    pub description: Phrase,
     /// The score of the rule.
     pub score: f64,
     /// Whether the score is waived for a message that its From domain signed.
@@ -160,8 +161,8 @@ impl Rules {
             of_place.extend(text.any);
             let range = start..of_place.len();
             rules.push(Rule {
+                description: describe(&text.name, text.description),
                 name: text.name,
-                description: text.description,
                 score: text.score,
                 patterns: (!range.is_empty()).then_some((text.r#in, range)),
                 all: text.all,
@@ -228,7 +229,8 @@ impl Rules {
             };
             for (index, ..) in unnamed.extract_if(.., is_match) {
                 if let Some(hit) = hits.get_mut(index) {
-                    hit.description.extend([": ", &printable(name)]);
+                    hit.description =
+                        phrase!("named", part = std::mem::take(&mut hit.description), name = printable(name));
                 }
             }
         }
@@ -244,6 +246,12 @@ impl Rules {
         };
         self.rules.iter().filter(holds).map(Rule::hit).collect()
     }
+}
+
+/// Returns the phrase of a shipped rule, unless the operator has given the rule another description.
+fn describe(name: &str, description: String) -> Phrase {
+    let shipped = Phrase::coded(format!("rule-{name}"));
+    if shipped.to_string() == description { shipped } else { description.into() }
 }
 
 impl Rule {
@@ -355,6 +363,17 @@ mod tests {
             .into_iter()
             .map(|hit| hit.name)
             .collect()
+    }
+
+    #[test]
+    fn each_shipped_rule_has_a_phrase() {
+        for rule in Rules::shipped().unwrap().rules {
+            assert!(matches!(rule.description, Phrase::Coded { .. }), "{}", rule.name);
+        }
+        for rule in BUILTIN_RULES.iter().filter(|rule| rule.score != 0.0) {
+            assert!(rule.describe(&Message::read(b"", true)).to_string().contains(' '), "{}", rule.name);
+        }
+        assert_eq!(describe("DRUGS", "my words".to_owned()), "my words".into());
     }
 
     #[test]

@@ -4,6 +4,7 @@ use super::{Needs, Stage, failed};
 use crate::evidence::Answer;
 use crate::explain::attachments;
 use crate::verdict::Effect;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "antivirus",
@@ -11,8 +12,8 @@ pub(super) static STAGE: Stage = Stage {
     needs: Needs::Program,
     is_default_on: true,
     run: |evidence| match &evidence.lookups.virus {
-        Answer::Got(Some(name)) => Some((Effect::Virus, format!("the virus scanner detected {name}"))),
-        Answer::Failed(why) => failed("the virus scan", why),
+        Answer::Got(Some(name)) => Some((Effect::Virus, phrase!("virus", name = name))),
+        Answer::Failed(why) => failed(phrase!("scan"), why),
         _ => None,
     },
 };
@@ -24,9 +25,9 @@ pub(super) static ATTACHMENT_HASH: Stage = Stage {
     is_default_on: true,
     run: |evidence| match &evidence.history.denied_files {
         Answer::Got(denied) if !denied.is_empty() => {
-            Some((Effect::Virus, format!("the SHA-256 hash of {} is on the denylist", attachments(denied))))
+            Some((Effect::Virus, phrase!("hash", part = attachments(denied))))
         }
-        Answer::Failed(why) => failed("the attachment hash lookup", why),
+        Answer::Failed(why) => failed(phrase!("hash-lookup"), why),
         _ => None,
     },
 };

@@ -4,8 +4,9 @@
 
 use super::{Needs, Stage, failed, score};
 use crate::evidence::{Answer, AuthResult, Authentication, DmarcPolicy};
-use crate::explain::{SPF_FAILED, printable};
+use crate::explain::printable;
 use crate::verdict::Effect;
+use estafette_model::{Phrase, phrase};
 
 const DNS_ERROR: &str = "temporary DNS error";
 
@@ -16,27 +17,25 @@ pub(super) static STAGE: Stage = Stage {
     is_default_on: true,
     run: |evidence| match &evidence.lookups.authentication {
         Answer::NotAsked => None,
-        Answer::Failed(why) => failed("SPF or DKIM verification", why),
+        Answer::Failed(why) => failed(phrase!("verification"), why),
         Answer::Got(found) => of_sender(found),
     },
 };
 
-fn of_sender(found: &Authentication) -> Option<(Effect, String)> {
+fn of_sender(found: &Authentication) -> Option<(Effect, Phrase)> {
     let domain = &found.spf_domain;
     let is_foreign_signature =
         found.spf == AuthResult::Fail && found.dmarc != AuthResult::Pass && !found.is_of_sender();
     if let Some(authenticated) = found.domain().filter(|_| !is_foreign_signature) {
         let method = if found.dkim == AuthResult::Pass { "DKIM" } else { "SPF" };
-        return score(-0.5, format!("{method} passed for {authenticated}"));
+        return score(-0.5, phrase!("passed", method = method, domain = authenticated));
     }
     match (found.spf, found.dkim) {
-        (AuthResult::Fail, _) => score(3.0, format!("{SPF_FAILED}: {domain} does not authorize this client")),
-        (AuthResult::SoftFail, _) => {
-            score(1.0, format!("SPF softfail: {domain} probably does not authorize this client"))
-        }
-        (_, AuthResult::Fail) => score(0.8, "DKIM failed: no signature could be verified"),
-        (AuthResult::Unknown, _) | (_, AuthResult::Unknown) => failed("SPF or DKIM verification", DNS_ERROR),
-        _ => score(0.3, "the message has neither an SPF pass nor a DKIM signature"),
+        (AuthResult::Fail, _) => score(3.0, phrase!("spf-fail", domain = domain)),
+        (AuthResult::SoftFail, _) => score(1.0, phrase!("spf-softfail", domain = domain)),
+        (_, AuthResult::Fail) => score(0.8, phrase!("dkim-fail")),
+        (AuthResult::Unknown, _) | (_, AuthResult::Unknown) => failed(phrase!("verification"), DNS_ERROR),
+        _ => score(0.3, phrase!("unauthenticated")),
     }
 }
 
@@ -48,7 +47,7 @@ pub(super) static DMARC: Stage = Stage {
     run: |evidence| {
         let found = evidence.lookups.authentication.got()?;
         if found.dmarc == AuthResult::Unknown {
-            return failed("DMARC evaluation", DNS_ERROR);
+            return failed(phrase!("dmarc-evaluation"), DNS_ERROR);
         }
         if found.dmarc != AuthResult::Fail {
             return None;
@@ -56,17 +55,16 @@ pub(super) static DMARC: Stage = Stage {
         let author = evidence.message.authors().first().and_then(|author| author.rsplit('@').next());
         let domain = printable(author.unwrap_or("the From domain"));
         if let Some(sealer) = found.trusted_sealer(evidence.sealers) {
-            return score(
-                0.0,
-                format!("DMARC failed for {domain}, but the trusted ARC sealer {sealer} saw it pass"),
-            );
+            return score(0.0, phrase!("dmarc-sealed", domain = domain, sealer = sealer));
         }
         match found.dmarc_policy {
-            DmarcPolicy::None => score(0.5, format!("DMARC failed for {domain} (p=none)")),
+            DmarcPolicy::None => score(0.5, phrase!("dmarc-fail", domain = domain, policy = "none")),
             DmarcPolicy::Quarantine => {
-                Some((Effect::Deny, format!("DMARC failed for {domain} (p=quarantine)")))
+                Some((Effect::Deny, phrase!("dmarc-fail", domain = domain, policy = "quarantine")))
             }
-            DmarcPolicy::Reject => Some((Effect::Deny, format!("DMARC failed for {domain} (p=reject)"))),
+            DmarcPolicy::Reject => {
+                Some((Effect::Deny, phrase!("dmarc-fail", domain = domain, policy = "reject")))
+            }
         }
     },
 };

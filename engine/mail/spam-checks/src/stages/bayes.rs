@@ -4,6 +4,7 @@
 use super::{Needs, Stage};
 use crate::bayes::Prediction;
 use crate::verdict::{BAYES, Effect, Rounded};
+use estafette_model::{Phrase, phrase};
 
 /// The largest score of a provisional prediction, in either direction.
 const PROVISIONAL_MAX: f64 = 3.0;
@@ -17,17 +18,16 @@ pub(super) static STAGE: Stage = Stage {
 };
 
 /// Converts a prediction to a raw score and a description.
-pub(super) fn describe(prediction: &Prediction) -> (Effect, String) {
+pub(super) fn describe(prediction: &Prediction) -> (Effect, Phrase) {
     let percent = prediction.probability * 100.0;
-    let part = if prediction.is_by_text { "text" } else { "headers" };
+    let part = if prediction.is_by_text { phrase!("bayes-text") } else { phrase!("bayes-headers") };
     let percent = Rounded((percent * 10.0).round() / 10.0);
-    let description =
-        format!("the Bayes classifier estimates a spam probability of {percent}%, mainly from the {part}");
+    let description = phrase!("bayes", percent = percent.to_string(), part = part);
     if let Some(weight) = prediction.provisional {
         let score = (prediction.probability * 2.0 - 1.0) * PROVISIONAL_MAX * weight;
         // Adding zero turns a negative zero into a positive one.
         let effect = Effect::Provisional((score * 10.0).round() / 10.0 + 0.0);
-        return (effect, description + ", but has too little training data to decide alone");
+        return (effect, phrase!("bayes-provisional", part = description));
     }
     (Effect::Score((prediction.score() * 10.0).round() / 10.0), description)
 }

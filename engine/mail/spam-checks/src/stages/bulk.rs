@@ -9,6 +9,7 @@ use crate::evidence::{Answer, AuthResult, Bulk, Evidence};
 use crate::explain::printable;
 use crate::state::{DomainHash, Reputation, Trigger};
 use crate::verdict::{Effect, StageResult};
+use estafette_model::{Phrase, phrase};
 
 /// The scores of the count alone, for an authenticated sender and for an unauthenticated one.
 const AUTHENTICATED_SCORE: f64 = 0.5;
@@ -31,17 +32,17 @@ pub(super) static STAGE: Stage = Stage {
     run: |evidence| {
         let (part, bulk, assessment) = strongest(evidence)?;
         let what = match part {
-            Part::Text => "this or a near-identical message".to_owned(),
-            Part::File(name) => format!("the attachment {}", printable(name)),
-            Part::Image(name) => format!("the image {}", printable(name)),
-        };
-        let reports = match bulk.marks {
-            0 => String::new(),
-            1 => ", 1 user reported it as spam".to_owned(),
-            marks => format!(", {marks} users reported it as spam"),
+            Part::Text => phrase!("bulk-text"),
+            Part::File(name) => phrase!("attachment", name = printable(name)),
+            Part::Image(name) => phrase!("image", name = printable(name)),
         };
         let Assessment { effect, reason, .. } = assessment;
-        Some((effect, format!("{} recipients received {what}{reports}, {reason}", bulk.recipients)))
+        let reason = match bulk.marks {
+            0 => reason,
+            1 => phrase!("bulk-report", part = reason),
+            marks => phrase!("bulk-reports", count = marks.to_string(), part = reason),
+        };
+        Some((effect, phrase!("bulk", count = bulk.recipients.to_string(), part = what, part2 = reason)))
     },
 };
 
@@ -52,10 +53,7 @@ pub(super) static STRICT: Stage = Stage {
     is_default_on: false,
     run: |evidence| {
         strongest(evidence).filter(|(.., assessment)| assessment.is_strict)?;
-        score(
-            SPAM_SCORE - UNAUTHENTICATED_SCORE,
-            "the message is unauthenticated bulk mail, which is spam if the policy enables bulk_strict",
-        )
+        score(SPAM_SCORE - UNAUTHENTICATED_SCORE, phrase!("bulk-strict"))
     },
 };
 
@@ -71,17 +69,17 @@ enum Part<'a> {
 struct Assessment {
     effect: Effect,
     /// The clause that follows the count in the description.
-    reason: &'static str,
+    reason: Phrase,
     /// Whether `bulk_strict` applies.
     is_strict: bool,
 }
 
 impl Assessment {
-    fn new(score: f64, reason: &'static str) -> Assessment {
+    fn new(score: f64, reason: Phrase) -> Assessment {
         Assessment { effect: Effect::Score(score), reason, is_strict: false }
     }
 
-    fn failed(reason: &'static str) -> Assessment {
+    fn failed(reason: Phrase) -> Assessment {
         Assessment { effect: Effect::Failed, reason, is_strict: false }
     }
 }
@@ -143,7 +141,7 @@ fn reputable_domain(evidence: &Evidence<'_>) -> Option<DomainHash> {
 /// Scores a campaign that has reached the bulk threshold.
 fn assess(evidence: &Evidence<'_>, bulk: &Bulk, is_image: bool) -> Assessment {
     if bulk.is_reported_ham {
-        return Assessment::new(0.0, "but users reported it as ham");
+        return Assessment::new(0.0, phrase!("bulk-ham"));
     }
     let (sender, is_allowed) = (sender_of(evidence), evidence.history.is_allowed_client);
     // A company has one logo in its promotions and in its sign-in codes.
@@ -151,10 +149,10 @@ fn assess(evidence: &Evidence<'_>, bulk: &Bulk, is_image: bool) -> Assessment {
     // Phishing copies the text of genuine mail, which must not suffer from the reports.
     let is_imitated = || reputable_domain(evidence).is_some_and(|domain| bulk.blamed != Some(domain));
     if bulk.is_complained_of && !is_logo && !is_imitated() {
-        return Assessment::new(COMPLAINTS_SCORE, "and that complaint rate is abnormal");
+        return Assessment::new(COMPLAINTS_SCORE, phrase!("bulk-complaints"));
     }
     if is_allowed {
-        return Assessment::new(0.0, "but the client is exempt by filter.allow_clients");
+        return Assessment::new(0.0, phrase!("bulk-exempt"));
     }
     let assessment = by_origin(evidence, bulk, sender);
     match assessment.effect {
@@ -168,28 +166,22 @@ fn by_origin(evidence: &Evidence<'_>, bulk: &Bulk, sender: Sender) -> Assessment
     let (history, spam) = (evidence.history, |reason| Assessment::new(SPAM_SCORE, reason));
     match sender {
         Sender::Authenticated if history.reputation.is_some_and(Reputation::is_bad_across_campaigns) => {
-            spam("and users reported several campaigns of the sender's domain as spam")
+            spam(phrase!("bulk-campaigns"))
         }
-        Sender::Authenticated => Assessment::new(AUTHENTICATED_SCORE, "and the sender is authenticated"),
-        Sender::Failed => spam("and the sender failed SPF or DMARC"),
-        Sender::Unauthenticated if bulk.is_distributed => {
-            spam("and unauthenticated copies came from many unrelated networks")
-        }
-        Sender::Unauthenticated if bulk.has_spamtrap_hit => {
-            spam("and a client that sent unauthenticated copies hit a spamtrap")
-        }
+        Sender::Authenticated => Assessment::new(AUTHENTICATED_SCORE, phrase!("bulk-authenticated")),
+        Sender::Failed => spam(phrase!("bulk-failed")),
+        Sender::Unauthenticated if bulk.is_distributed => spam(phrase!("bulk-networks")),
+        Sender::Unauthenticated if bulk.has_spamtrap_hit => spam(phrase!("bulk-spamtrap")),
         Sender::Unauthenticated => Assessment {
             is_strict: true,
-            ..Assessment::new(UNAUTHENTICATED_SCORE, "and the sender is not authenticated")
+            ..Assessment::new(UNAUTHENTICATED_SCORE, phrase!("bulk-unauthenticated"))
         },
-        Sender::Unknown if history.was_authenticated && is_spf_unknown(evidence) => Assessment::failed(
-            "and a DNS error prevented authentication of a previously authenticated domain",
-        ),
-        // A spammer can deliberately use a domain whose name servers time out.
-        Sender::Unknown if bulk.is_spam_campaign => {
-            spam("and other copies were spam while a DNS error prevented authentication of this one")
+        Sender::Unknown if history.was_authenticated && is_spf_unknown(evidence) => {
+            Assessment::failed(phrase!("bulk-dns-known"))
         }
-        Sender::Unknown => Assessment::failed("and a DNS error prevented authentication of the sender"),
+        // A spammer can deliberately use a domain whose name servers time out.
+        Sender::Unknown if bulk.is_spam_campaign => spam(phrase!("bulk-dns-spam")),
+        Sender::Unknown => Assessment::failed(phrase!("bulk-dns")),
     }
 }
 
@@ -207,17 +199,17 @@ pub(super) fn composites(bulk: &Effect, results: &[StageResult]) -> Vec<StageRes
     }
     let composite = |result: &StageResult| {
         let description = match result.stage.as_str() {
-            "dnsbl" => "the blocklisted client sends bulk mail",
-            "uribl" => "the blocklisted domain is linked in bulk mail",
+            "dnsbl" => phrase!("bulk-dnsbl"),
+            "uribl" => phrase!("bulk-uribl"),
             _ if value(bulk) <= AUTHENTICATED_SCORE => return None,
-            "rules" => "the scoring rules match in bulk mail",
-            "ocr" => "the text of the image matches scoring rules in bulk mail",
+            "rules" => phrase!("bulk-rules"),
+            "ocr" => phrase!("bulk-ocr"),
             _ => return None,
         };
         Some(StageResult {
             stage: format!("{BULK}+{}", result.stage),
             effect: Effect::Score(COMPOSITE_SCORE),
-            description: description.to_owned(),
+            description,
         })
     };
     let strong = results.iter().filter(|result| value(&result.effect) >= CORROBORATING_SCORE_MIN);
@@ -247,7 +239,7 @@ pub fn prospects(evidence: &Evidence<'_>, results: &[StageResult], is_image: boo
         ),
     ];
     let result =
-        |stage: &str, effect| StageResult { stage: stage.to_owned(), effect, description: String::new() };
+        |stage: &str, effect| StageResult { stage: stage.to_owned(), effect, description: Phrase::default() };
     let prospect = |(trigger, bulk): (Trigger, Bulk)| {
         let Assessment { effect, is_strict, .. } = assess(evidence, &bulk, is_image);
         let mut results = composites(&effect, results);

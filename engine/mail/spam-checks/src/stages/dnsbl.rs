@@ -2,6 +2,7 @@
 
 use super::{Needs, Stage, failed, score};
 use crate::evidence::Answer;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "dnsbl",
@@ -11,14 +12,15 @@ pub(super) static STAGE: Stage = Stage {
     run: |evidence| match &evidence.lookups.dnsbl {
         Answer::Got((asked, listing)) if !listing.is_empty() && listing.len() * 2 >= *asked => score(
             4.0,
-            format!(
-                "the client {} is listed in {} of {asked} DNSBLs: {}",
-                evidence.client,
-                listing.len(),
-                listing.join(", ")
+            phrase!(
+                "dnsbl",
+                client = evidence.client.to_string(),
+                count = listing.len().to_string(),
+                total = asked.to_string(),
+                lists = listing.join(", ")
             ),
         ),
-        Answer::Failed(why) => failed("the DNSBL lookup", why),
+        Answer::Failed(why) => failed(phrase!("dnsbl-lookup"), why),
         _ => None,
     },
 };

@@ -4,6 +4,7 @@
 use super::{Needs, Stage, score};
 use crate::evidence::AuthResult;
 use crate::verdict::Effect;
+use estafette_model::{Phrase, phrase};
 
 /// The score if spoofing is uncertain. Devices such as printers send in their owner's name.
 const UNCERTAIN_SCORE: f64 = 2.5;
@@ -24,8 +25,8 @@ pub(super) static STAGE: Stage = Stage {
         // Other recipients only get a score. `self_spoof_result` decides for the spoofed one.
         let is_alone = evidence.recipients.iter().all(|recipient| recipient.eq_ignore_ascii_case(sender));
         let description = match is_alone {
-            true => "the envelope sender is the recipient's own address and is not authenticated",
-            false => "the envelope sender is one of the recipients and is not authenticated",
+            true => phrase!("own-sender"),
+            false => phrase!("recipient-sender"),
         };
         let is_signed = evidence.message.has("dkim-signature");
         match evidence.lookups.authentication.got() {
@@ -35,7 +36,7 @@ pub(super) static STAGE: Stage = Stage {
                     && found.spf != AuthResult::Unknown
                     && (found.dkim != AuthResult::Unknown || !is_signed) =>
             {
-                Some((Effect::Deny, description.to_owned()))
+                Some((Effect::Deny, description))
             }
             _ => score(UNCERTAIN_SCORE, description),
         }
@@ -44,7 +45,7 @@ pub(super) static STAGE: Stage = Stage {
 
 /// Scores an unauthenticated From address that is a recipient's own. It never decides alone,
 /// because mailing lists and web forms send such mail too.
-fn spoofed_author(evidence: &crate::Evidence<'_>) -> Option<(Effect, String)> {
+fn spoofed_author(evidence: &crate::Evidence<'_>) -> Option<(Effect, Phrase)> {
     let is_recipient =
         |author: &&String| evidence.recipients.iter().any(|to| to.eq_ignore_ascii_case(author));
     let author = evidence.message.authors().first().filter(is_recipient)?;
@@ -54,5 +55,5 @@ fn spoofed_author(evidence: &crate::Evidence<'_>) -> Option<(Effect, String)> {
     {
         return None;
     }
-    score(UNCERTAIN_SCORE, "the From address is a recipient's own address and is not authenticated")
+    score(UNCERTAIN_SCORE, phrase!("own-author"))
 }

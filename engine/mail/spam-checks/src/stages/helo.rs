@@ -3,6 +3,7 @@
 
 use super::{Needs, Stage, score};
 use estafette_message::registrable_domain;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "helo",
@@ -12,26 +13,23 @@ pub(super) static STAGE: Stage = Stage {
     run: |evidence| {
         let hello = evidence.hello.trim_end_matches('.').to_ascii_lowercase();
         if hello.is_empty() {
-            return score(0.8, "the client sent no HELO name".to_owned());
+            return score(0.8, phrase!("helo-none"));
         }
         if !hello.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:[]".contains(c)) {
-            return score(0.8, format!("the HELO name {hello:?} is not a valid host name"));
+            return score(0.8, phrase!("helo-invalid", name = format!("{hello:?}")));
         }
         if hello.starts_with('[') {
             return None;
         }
         if !hello.contains('.') {
-            return score(0.8, format!("the HELO name {hello:?} is not a fully qualified domain name"));
+            return score(0.8, phrase!("helo-short", name = format!("{hello:?}")));
         }
         let names = evidence.lookups.names.got().filter(|names| !names.is_empty())?;
         let agrees = names.iter().any(|name| registrable_domain(name) == registrable_domain(&hello));
         if agrees {
             None
         } else {
-            score(
-                0.5,
-                format!("the HELO name {hello} does not match the reverse DNS name {}", names.join(", ")),
-            )
+            score(0.5, phrase!("helo-differs", name = hello, names = names.join(", ")))
         }
     },
 };

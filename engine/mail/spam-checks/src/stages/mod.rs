@@ -4,8 +4,8 @@
 //! lookup is part of the evidence, and the stage reports it. To add a stage, write its module and
 //! list it in [`STAGES`].
 //!
-//! A description is a clause in lower case that states only what was observed. It names the link,
-//! attachment or domain concerned. `"; "` separates independent observations, the strongest first.
+//! A description is a [`Phrase`] in lower case that states only what was observed. It names the link,
+//! attachment or domain concerned. Independent observations are separate clauses, the strongest first.
 
 mod antivirus;
 mod authentication;
@@ -34,6 +34,7 @@ pub use phishing::{PHISHING, phishing_findings, phishing_result};
 use crate::bayes::Prediction;
 use crate::evidence::Evidence;
 use crate::verdict::{DENYLIST, Effect, StageResult};
+use estafette_model::{Phrase, phrase};
 use serde::Serialize;
 use std::sync::LazyLock;
 
@@ -64,7 +65,7 @@ pub struct Stage {
     pub needs: Needs,
     /// Whether the stage is enabled unless a policy says otherwise.
     pub is_default_on: bool,
-    run: fn(&Evidence<'_>) -> Option<(Effect, String)>,
+    run: fn(&Evidence<'_>) -> Option<(Effect, Phrase)>,
 }
 
 impl Stage {
@@ -192,16 +193,16 @@ pub fn self_spoof_result(evidence: &Evidence<'_>) -> Option<StageResult> {
 }
 
 /// Returns the raw score and the description of the `bayes` stage for a prediction.
-pub fn bayes_result(prediction: &Prediction) -> (Effect, String) {
+pub fn bayes_result(prediction: &Prediction) -> (Effect, Phrase) {
     bayes::describe(prediction)
 }
 
-fn score(score: f64, description: impl Into<String>) -> Option<(Effect, String)> {
-    Some((Effect::Score(score), description.into()))
+fn score(score: f64, description: Phrase) -> Option<(Effect, Phrase)> {
+    Some((Effect::Score(score), description))
 }
 
-fn failed(what: &str, why: &str) -> Option<(Effect, String)> {
-    Some((Effect::Failed, format!("{what} could not be completed: {why}")))
+fn failed(what: Phrase, why: &str) -> Option<(Effect, Phrase)> {
+    Some((Effect::Failed, phrase!("failed", part = what, detail = why)))
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 use super::score;
 use crate::Message;
 use crate::verdict::Effect;
+use estafette_model::{Phrase, phrase};
 
 const UNMARKED_SCORE: f64 = 2.0;
 /// Headers whose presence marks a reply or a bounce.
@@ -28,15 +29,12 @@ const MARKS: [(&str, &str); 6] = [
 ];
 
 /// Scores a message that has a null sender.
-pub(super) fn result(message: &Message<'_>) -> Option<(Effect, String)> {
+pub(super) fn result(message: &Message<'_>) -> Option<(Effect, Phrase)> {
     let has_mark = |(name, mark): &(&str, &str)| {
         message.field(name).is_some_and(|value| value.to_ascii_lowercase().contains(mark))
     };
     if REPLY_FIELDS.iter().any(|name| message.has(name)) || MARKS.iter().any(has_mark) {
         return None;
     }
-    score(
-        UNMARKED_SCORE,
-        "the envelope sender is null, but the message is not marked as a bounce or auto-reply",
-    )
+    score(UNMARKED_SCORE, phrase!("null-sender"))
 }

@@ -2,6 +2,7 @@
 
 use super::{Needs, Stage, failed, rules};
 use crate::evidence::Answer;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "ocr",
@@ -9,8 +10,8 @@ pub(super) static STAGE: Stage = Stage {
     needs: Needs::Program,
     is_default_on: true,
     run: |evidence| match &evidence.lookups.ocr {
-        Answer::Got(hits) => rules::run(hits, "in an image, "),
-        Answer::Failed(why) => failed("text recognition", why),
+        Answer::Got(hits) => rules::run(hits, |part| phrase!("in-image", part = part)),
+        Answer::Failed(why) => failed(phrase!("ocr"), why),
         Answer::NotAsked => None,
     },
 };

@@ -5,6 +5,7 @@ use crate::evidence::Evidence;
 use crate::phishing::{Finding, WORDING};
 use crate::state::Reputation;
 use crate::verdict::{Effect, Rounded, StageResult};
+use estafette_model::{Phrase, phrase};
 
 /// The name of the stage.
 pub const PHISHING: &str = "phishing";
@@ -36,7 +37,7 @@ pub fn phishing_result<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> O
     run(findings).map(|(effect, description)| StageResult { stage: PHISHING.to_owned(), effect, description })
 }
 
-fn run<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<(Effect, String)> {
+fn run<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<(Effect, Phrase)> {
     let mut findings: Vec<&Finding> = findings.into_iter().collect();
     if findings.is_empty() {
         return None;
@@ -48,6 +49,13 @@ fn run<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<(Effect, S
         chosen.map(|finding| finding.score).sum()
     };
     let total = (sum(false) + sum(true).min(WORDING_SCORE_MAX)).min(SCORE_MAX);
-    let clause = |one: &&Finding| format!("{} [{}: {}]", one.description, one.name, Rounded(one.score));
-    score((total * 10.0).round() / 10.0, findings.iter().map(clause).collect::<Vec<_>>().join("; "))
+    let clause = |one: &&Finding| {
+        phrase!(
+            "rule",
+            part = one.description.clone(),
+            rule = one.name,
+            score = Rounded(one.score).to_string()
+        )
+    };
+    score((total * 10.0).round() / 10.0, Phrase::clauses(findings.iter().map(clause).collect()))
 }

@@ -2,6 +2,7 @@
 
 use super::{Needs, Stage, failed, score};
 use crate::evidence::Answer;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "rdns",
@@ -10,9 +11,9 @@ pub(super) static STAGE: Stage = Stage {
     is_default_on: true,
     run: |evidence| match &evidence.lookups.names {
         Answer::Got(names) if names.is_empty() => {
-            score(1.5, format!("the client {} has no forward-confirmed reverse DNS name", evidence.client))
+            score(1.5, phrase!("rdns", client = evidence.client.to_string()))
         }
-        Answer::Failed(why) => failed("the reverse DNS lookup", why),
+        Answer::Failed(why) => failed(phrase!("rdns-lookup"), why),
         _ => None,
     },
 };

@@ -4,6 +4,7 @@
 use super::{Needs, Stage};
 use crate::explain::attachments;
 use crate::verdict::Effect;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "reported_hash",
@@ -12,13 +13,9 @@ pub(super) static STAGE: Stage = Stage {
     is_default_on: true,
     run: |evidence| {
         if evidence.history.is_reported {
-            return Some((
-                Effect::Deny,
-                "users reported the same content from the same From address as spam".to_owned(),
-            ));
+            return Some((Effect::Deny, phrase!("reported")));
         }
         let bad = &evidence.history.reported_files;
-        (!bad.is_empty())
-            .then(|| (Effect::Deny, format!("users reported messages with {} as spam", attachments(bad))))
+        (!bad.is_empty()).then(|| (Effect::Deny, phrase!("reported-files", part = attachments(bad))))
     },
 };

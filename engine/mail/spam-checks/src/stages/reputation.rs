@@ -2,6 +2,7 @@
 
 use super::{Needs, Stage, score};
 use crate::state::Reputation;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "reputation",
@@ -14,9 +15,9 @@ pub(super) static STAGE: Stage = Stage {
         let domain = evidence.lookups.authentication.got().and_then(|found| found.domain());
         let domain = domain.unwrap_or("the sender's domain");
         if reputation.is_good() {
-            score(-1.5, format!("{domain} has a good reputation from {ham} earlier ham messages"))
+            score(-1.5, phrase!("reputation-good", domain = domain, count = ham.to_string()))
         } else if reputation.is_bad() {
-            score(2.0, format!("{complaints} users reported mail from {domain} as spam"))
+            score(2.0, phrase!("reputation-bad", count = complaints.to_string(), domain = domain))
         } else {
             None
         }

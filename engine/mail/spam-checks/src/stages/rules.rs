@@ -7,9 +7,9 @@ use super::{Needs, Stage, score};
 use crate::evidence::Evidence;
 use crate::rules::Hit;
 use crate::state::Reputation;
-use crate::verdict::{Effect, Rounded, USUAL_BYTES};
+use crate::verdict::{Effect, Rounded};
 use estafette_message::registrable_domain;
-use std::fmt::Write as _;
+use estafette_model::{Phrase, phrase};
 
 /// The cap on the sum, because the errors of rules are correlated.
 const SCORE_MAX: f64 = 12.0;
@@ -21,7 +21,7 @@ pub(super) static STAGE: Stage = Stage {
     is_default_on: true,
     run: |evidence| {
         let is_signed = is_signed_by_author(evidence);
-        run(evidence.hits.iter().filter(|hit| !(is_signed && hit.unless_signed)), "")
+        run(evidence.hits.iter().filter(|hit| !(is_signed && hit.unless_signed)), |part| part)
     },
 };
 
@@ -37,19 +37,24 @@ fn is_signed_by_author(evidence: &Evidence<'_>) -> bool {
 }
 
 /// Sums the scores and lists the rules, the highest first. `place` prefixes each description.
-pub(super) fn run<'a>(hits: impl IntoIterator<Item = &'a Hit>, place: &str) -> Option<(Effect, String)> {
+pub(super) fn run<'a>(
+    hits: impl IntoIterator<Item = &'a Hit>,
+    place: fn(Phrase) -> Phrase,
+) -> Option<(Effect, Phrase)> {
     let mut scoring: Vec<_> = hits.into_iter().filter(|hit| hit.score != 0.0).collect();
     if scoring.is_empty() {
         return None;
     }
     let sum: f64 = scoring.iter().map(|hit| hit.score).sum();
     scoring.sort_by(|a, b| b.score.total_cmp(&a.score));
-    let mut description = String::with_capacity(USUAL_BYTES);
-    for hit in scoring {
-        let comma = if description.is_empty() { "" } else { "; " };
-        // Writing to a String cannot fail.
-        let _ =
-            write!(description, "{comma}{place}{} [{}: {}]", hit.description, hit.name, Rounded(hit.score));
-    }
+    let clause = |hit: &Hit| {
+        phrase!(
+            "rule",
+            part = place(hit.description.clone()),
+            rule = &hit.name,
+            score = Rounded(hit.score).to_string()
+        )
+    };
+    let description = Phrase::clauses(scoring.into_iter().map(clause).collect());
     score((sum.min(SCORE_MAX) * 10.0).round() / 10.0, description)
 }

@@ -3,6 +3,7 @@
 
 use super::{Needs, Stage, failed, score};
 use crate::evidence::Answer;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "sender_mx",
@@ -10,11 +11,8 @@ pub(super) static STAGE: Stage = Stage {
     needs: Needs::Dns,
     is_default_on: true,
     run: |evidence| match &evidence.lookups.accepts_mail {
-        Answer::Got(false) => score(
-            3.0,
-            format!("the domain of the sender {} has a null MX, or no MX or address record", evidence.sender),
-        ),
-        Answer::Failed(why) => failed("the MX lookup of the sender's domain", why),
+        Answer::Got(false) => score(3.0, phrase!("sender-mx", sender = evidence.sender)),
+        Answer::Failed(why) => failed(phrase!("mx-lookup"), why),
         _ => None,
     },
 };

@@ -2,6 +2,7 @@
 
 use super::{Needs, Stage};
 use crate::verdict::Effect;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "spamtrap",
@@ -9,8 +10,7 @@ pub(super) static STAGE: Stage = Stage {
     needs: Needs::State,
     is_default_on: true,
     run: |evidence| {
-        let description =
-            || format!("the client {} hit a spamtrap within the last 24 hours", evidence.client);
+        let description = || phrase!("spamtrap", client = evidence.client.to_string());
         evidence.history.has_spamtrap_hit.then(|| (Effect::Deny, description()))
     },
 };

@@ -3,6 +3,7 @@
 use super::{Needs, Stage};
 use crate::sketch::has_unscanned_image;
 use crate::verdict::Effect;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "truncated",
@@ -12,16 +13,16 @@ pub(super) static STAGE: Stage = Stage {
     run: |evidence| {
         let description = match evidence.message {
             message if message.is_cut() => {
-                "only part of the message was scanned: it exceeds a limit on size, headers, parts or links"
+                phrase!("cut")
             }
             message if has_unscanned_image(message) => {
-                "an image was not scanned: it is too large or cannot be decoded"
+                phrase!("image-unscanned")
             }
             message if message.texts().iter().any(|text| text.is_garbled) => {
-                "some text may have been misread: its encoding or charset is invalid or unknown"
+                phrase!("garbled")
             }
             _ => return None,
         };
-        Some((Effect::Nothing, description.to_owned()))
+        Some((Effect::Nothing, description))
     },
 };

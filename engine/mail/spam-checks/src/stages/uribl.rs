@@ -2,6 +2,7 @@
 
 use super::{Needs, Stage, failed, score};
 use crate::evidence::Answer;
+use estafette_model::phrase;
 
 pub(super) static STAGE: Stage = Stage {
     name: "uribl",
@@ -14,14 +15,16 @@ pub(super) static STAGE: Stage = Stage {
                 domains.iter().find(|(_, lists)| !lists.is_empty() && lists.len() * 2 >= *asked)?;
             score(
                 5.0,
-                format!(
-                    "the linked domain {domain} is listed in {} of {asked} URIBLs: {}",
-                    lists.len(),
-                    lists.join(", ")
+                phrase!(
+                    "uribl",
+                    domain = domain,
+                    count = lists.len().to_string(),
+                    total = asked.to_string(),
+                    lists = lists.join(", ")
                 ),
             )
         }
-        Answer::Failed(why) => failed("the URIBL lookup", why),
+        Answer::Failed(why) => failed(phrase!("uribl-lookup"), why),
         Answer::NotAsked => None,
     },
 };

@@ -41,8 +41,10 @@ pub(crate) fn trace(api: &MailApi, trace: Trace, without: &[String]) -> wire::Tr
 fn recipient(api: &Api, all: &[Delivery], results: &[StageResult]) -> Option<wire::TraceRecipient> {
     let first = all.first()?;
     let latest = first.latest();
-    let (mut verdict, own) = decode_verdict(&first.recipient.verdict).unzip();
-    let mut disposition = first.recipient.event.description.clone();
+    let (verdict, own) = decode_verdict(&first.recipient.verdict).unzip();
+    let own = own.flatten();
+    let mut verdict = verdict.map(|verdict| convert::verdict(verdict, own.as_ref(), results));
+    let mut disposition = first.recipient.event.description.to_string();
     for event in &first.updates {
         let why = match event.status {
             Status::Junk => {
@@ -51,7 +53,7 @@ fn recipient(api: &Api, all: &[Delivery], results: &[StageResult]) -> Option<wir
             Status::Released => "its release was requested",
             Status::Notified => continue,
             _ => {
-                disposition.clone_from(&event.description);
+                disposition = event.description.to_string();
                 continue;
             }
         };
@@ -70,12 +72,11 @@ fn recipient(api: &Api, all: &[Delivery], results: &[StageResult]) -> Option<wir
         events.extend([&recipient.event].into_iter().chain(updates).map(|one| event(one, copy_to.clone())));
     }
     events.sort_by_key(|event| event.time_ms.max(first.recipient.event.time_ms));
-    let own = own.flatten();
     Some(wire::TraceRecipient {
         address: first.recipient.address.clone(),
         status: latest.status,
         disposition,
-        verdict: verdict.map(|verdict| convert::verdict(verdict, own.as_ref(), results)),
+        verdict,
         recipient_result: own.map(convert::stage_result),
         events,
     })
@@ -98,7 +99,8 @@ fn event(event: &Event, copy_to: Option<String>) -> wire::TraceEvent {
     wire::TraceEvent {
         time_ms: event.time_ms,
         status: event.status,
-        description: event.description.clone(),
+        description: event.description.to_string(),
+        phrase: event.description.clone(),
         copy_to,
         attempt: Some(event.attempt).filter(|attempt| *attempt > 0),
         remote_host: reply.map(|reply| reply.host.clone()).filter(|host| !host.is_empty()),

@@ -53,18 +53,18 @@ export function Explain() {
           >
             {t('filter-score-of', { score: found.score, threshold: found.threshold })}
             <p className="filter-reason">
-              <Phrase text={found.reason} />
+              <Phrase of={found.phrase} />
             </p>
           </Alert>
           {found.stages.length > 0 && (
             <Card flush>
               <Results
                 label={t('filter-tab-checks')}
-                results={found.stages.map(({ name, effect, score, description }) => ({
+                results={found.stages.map(({ name, effect, score, phrase }) => ({
                   stage: name,
                   effect: effect.effect,
                   score,
-                  description,
+                  phrase,
                 }))}
               />
             </Card>

@@ -1,3 +1,4 @@
+import type { Schemas } from '@/api';
 import { Phrase } from '@/features/phrases/phrase';
 import { useFormat, useT } from '@/i18n';
 import { Muted, Table } from '@/ui';
@@ -7,8 +8,8 @@ export interface Result {
   stage: string;
   effect: string;
   score?: number;
-  /** What the check observed. The server records it in English. */
-  description: string;
+  /** What the check observed. */
+  phrase: Schemas['Phrase'];
 }
 
 /** The checks that reported on a message, with their scores. */
@@ -31,7 +32,7 @@ export function Results({ label, results }: { label: string; results: Result[] }
             <div className="mail-summary">
               <span>{nameOf(row.stage)}</span>
               <Muted>
-                <Phrase text={row.description} />
+                <Phrase of={row.phrase} />
               </Muted>
             </div>
           ),

@@ -86,7 +86,7 @@ function Event({ event }: { event: Schemas['TraceEvent'] }) {
       {event.description !== event.status && (
         <div>
           <Muted>
-            <Phrase text={event.description} />
+            <Phrase of={event.phrase} />
           </Muted>
         </div>
       )}

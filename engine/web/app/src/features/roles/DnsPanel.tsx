@@ -31,9 +31,6 @@ const TONES: Record<Schemas['DnsStatus'], Exclude<Tone, 'neutral'>> = {
   wrong: 'danger',
 };
 
-const withDetail = (values: Record<string, string> = {}) =>
-  values.detail ? { ...values, detail: phrase(values.detail) ?? values.detail } : values;
-
 function Item(props: {
   title: string;
   help: string;
@@ -61,9 +58,9 @@ function Item(props: {
         <Muted>{props.help}</Muted>
         <Details items={[...props.details, ...published]} />
         {!isAbsent &&
-          check?.problems.map(({ status, code, values, message, fix }, index) => (
+          check?.problems.map(({ status, code, values, detail, message, fix }, index) => (
             <Alert key={index} tone={TONES[status]}>
-              {translateOr(`dns-problem-${code}`, `${message} ${fix}`, withDetail(values))}
+              {translateOr(`dns-problem-${code}`, `${message} ${fix}`, { ...values, detail: phrase(detail ?? '') })}
             </Alert>
           ))}
       </Stack>
