@@ -432,6 +432,14 @@ def test_mail_settings(server, tenant, ann):
                   {"labels": [{"keyword": "a b", "name": "A", "color": "red"}]}]:
         assert ann.update("MailSettings", "singleton", {"conversations": False} | wrong) == "invalidProperties"
     assert (ann.get("MailSettings", "singleton"), bob.get("MailSettings", "singleton")) == (before | change, before)
+    # The settings share a row with the other preferences, but administrators do not see them.
+    more = {"shortcuts": False, "closedFolders": ["a"], "calendarView": "month", "hiddenCalendars": ["/b/"]}
+    assert ann.update("MailSettings", "singleton", more) is None
+    assert ann.update("MailSettings", "singleton", {"closedFolders": ["x" * 100] * 1000}) == "forbidden"
+    assert "account.preferences" not in json.dumps(console(server, "GET", f"/audit?domain={tenant.name}"))
+    shown = console(server, "PATCH", f"/accounts/{tenant.ann['username']}/preferences", {"theme": "dark"})
+    assert shown == {"language": None, "time_zone": None, "theme": "dark"}
+    assert ann.get("MailSettings", "singleton") == before | change | more
 
 
 def test_vacation_and_quota(server, tenant, ann):

@@ -1,6 +1,6 @@
 //! The properties of `MailSettings`, the one object in which the webmail keeps a user's choices.
 //!
-//! Each property is checked alone, so that one invalid stored value does not hide the others.
+//! Each property is checked alone, because a change names only some of them.
 
 use crate::{Error, Object, object};
 use estafette_types::Address;
@@ -11,6 +11,8 @@ use serde_json::{Value, json};
 const DELAY_MAX_SECONDS: u64 = 60;
 /// The most senders whose remote content loads.
 const SENDERS_MAX: usize = 1000;
+/// The most collapsed folders, and the most hidden calendars.
+const HIDDEN_MAX: usize = 1000;
 /// The most labels.
 const LABELS_MAX: usize = 100;
 /// The longest keyword, name and colour of a label, in bytes.
@@ -40,7 +42,8 @@ pub fn defaults() -> Object {
     object(json!({
         "layout": "right", "conversations": true, "markReadSeconds": 0, "undoSeconds": 10,
         "remoteContentSenders": [], "labels": [], "notifications": false, "emptyTrashAtSignOut": false,
-        "composeHtml": true,
+        "composeHtml": true, "shortcuts": true, "closedFolders": [], "calendarView": null,
+        "hiddenCalendars": [],
     }))
 }
 
@@ -67,7 +70,11 @@ pub fn check(name: &str, value: &Value) -> Result<(), Error> {
             is_list(LABELS_MAX, |item| Label::deserialize(item).is_ok_and(|label| label.is_valid())),
             format!("at most {LABELS_MAX} objects with a lower-case keyword, a name and a color"),
         ),
-        "conversations" | "notifications" | "emptyTrashAtSignOut" | "composeHtml" => {
+        "closedFolders" | "hiddenCalendars" => {
+            (is_list(HIDDEN_MAX, Value::is_string), format!("at most {HIDDEN_MAX} strings"))
+        }
+        "calendarView" => (value.is_string() || value.is_null(), "the name of a view, or null".to_owned()),
+        "shortcuts" | "conversations" | "notifications" | "emptyTrashAtSignOut" | "composeHtml" => {
             (value.is_boolean(), "true or false".to_owned())
         }
         _ => return Err(Error::property(name, "unknown, or cannot be set")),

@@ -90,6 +90,12 @@ impl MailStore {
         AccountWatch { signal, _watch: watch }
     }
 
+    /// Wakes this node's watches of an account, after a change that is not in its change log.
+    pub fn wake_account(&self, at: AccountRef) {
+        let (topic, modseq) = (Topic::Account(at.account), estafette_types::ModSeq(0));
+        self.watchers.wake(&mut vec![Notification { topic, modseq, shard: at.shard }]);
+    }
+
     /// Reports the changes of all local accounts, as notifications of [`Topic::Account`]. Changes that
     /// arrive in a Raft snapshot are not reported.
     #[must_use = "dropping the guard cancels the watch"]

@@ -8,10 +8,10 @@
 //! denylist does not reject: the message is treated as spam, so that a wrong entry can be noticed
 //! and corrected. The reasons for a rejection are handed to the caller, for the message log.
 
-use estafette_model::{Phrase, phrase};
 use super::{MailTransaction, PolicyOwner, ResolvedRecipient, greylist, spamtrap};
 use crate::{Antispam, encode_results, encode_verdict};
 use estafette_directory::{FilterScope, matches_entry};
+use estafette_model::{Phrase, phrase};
 use estafette_smtp::Reply;
 use estafette_spam_checks::state::ContactHash;
 use estafette_spam_checks::verdict::{
@@ -149,8 +149,8 @@ impl Antispam {
     /// Returns a rejection if the cluster's denylist matches the client's IP address.
     fn denylisted_client(&self, client: IpAddr) -> Option<Rejection> {
         let directory = self.directory.read();
-        let entry = entry.to_string()_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
-        let description = phrase!("denied-client", entry = entry.to_string());
+        let entry = entry_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
+        let description = phrase!("denied-client", entry = entry);
         Some(Rejection::by_denylist(description, format!("[{}]: Client host", client.to_canonical())))
     }
 
@@ -178,7 +178,7 @@ impl Antispam {
         if statuses.iter().all(|sender_status| matches!(sender_status, SenderStatus::Denylisted(_)))
             && let Some(SenderStatus::Denylisted(entry)) = statuses.first()
         {
-            let description = phrase!("denied-sender", entry = entry.to_string());
+            let description = phrase!("denied-sender", entry = entry);
             return Err(Rejection::by_denylist(description, format!("<{sender}>: Sender address")));
         }
         let is_off = |stage: &str| policy.iter().any(|policy| !policy.counts(stage));

@@ -1,60 +1,65 @@
 //! `MailSettings/get` and `MailSettings/set`: the settings of the webmail (decision 064).
 //!
-//! Each property is an annotation of the account (RFC 5464), so two clients that change different
-//! properties do not overwrite each other. IMAP can write these annotations too, so a value is checked
-//! when it is read, and an invalid one counts as absent. The state is a digest of the values.
+//! The properties are the account's webmail preferences in the directory (decision 081). A change names
+//! only its own properties, so two clients that change different ones do not overwrite each other. The
+//! state is a digest of the values.
 
 use crate::context::Context;
-use crate::error::OrFail;
+use crate::error::{OrFail, unavailable};
+use estafette_directory::{Actor, Change, Origin, OwnerChange, WebmailPreferences};
 use estafette_jmap::settings::{check, defaults};
 use estafette_jmap::{Error, Fields, Get, Object, Set, SetResponse, patched};
-use estafette_mailbox::AccountView;
-use estafette_mailstore::AccountSession;
+use estafette_mailstore::MailStore;
+use estafette_types::AccountId;
 use serde_json::Value;
-use std::collections::BTreeMap;
 
 const ID: &str = "singleton";
 
-fn annotation(property: &str) -> String {
-    format!("/private/vendor/estafette/webmail/{}", property.to_ascii_lowercase())
-}
-
-fn current(view: &AccountView) -> Result<Object, Error> {
-    let stored: BTreeMap<String, Vec<u8>> = view.annotations(None).or_fail()?.into_iter().collect();
+fn current(mail: &MailStore, account: AccountId) -> Object {
+    let stored = mail.directory().read().webmail_preferences(account).cloned().unwrap_or_default();
     let mut settings = defaults();
     for (name, value) in &mut settings {
-        let found = stored.get(&annotation(name)).and_then(|json| serde_json::from_slice(json).ok());
-        if let Some(found) = found.filter(|found| check(name, found).is_ok()) {
+        if let Some(found) = stored.get(name).and_then(|json| serde_json::from_str(json).ok()) {
             *value = found;
         }
     }
     settings.insert("id".to_owned(), ID.into());
-    Ok(settings)
+    settings
 }
 
-pub(crate) fn state(view: &AccountView) -> Result<String, Error> {
-    Ok(format!("{:x}", crate::digest(&Value::from(current(view)?).to_string())))
+fn state_of(settings: Object) -> String {
+    format!("{:x}", crate::digest(&Value::from(settings).to_string()))
+}
+
+pub(crate) fn state(mail: &MailStore, account: AccountId) -> String {
+    state_of(current(mail, account))
 }
 
 pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let call = Get::parse(&mut arguments, &context.created)?;
     arguments.finish()?;
-    let view = context.view()?;
-    let settings = current(&view)?;
+    let settings = current(context.mail(), context.at.account);
     let known: Vec<&str> = settings.keys().map(String::as_str).collect();
-    call.among(vec![settings.clone()], &known, &state(&view)?, &context.budget)
+    call.among(vec![settings.clone()], &known, &state_of(settings.clone()), &context.budget)
 }
 
 fn update(context: &Context, patch: Object) -> Result<Object, Error> {
-    let mut entries = Vec::new();
-    for (name, value) in patched(&current(&context.view()?)?, patch)? {
+    let (account, mut changes) = (context.at.account, WebmailPreferences::new());
+    for (name, value) in patched(&current(context.mail(), account), patch)? {
         check(&name, &value)?;
-        entries.push((annotation(&name), Some(value.to_string().into_bytes())));
+        changes.insert(name, value.to_string());
     }
-    if !entries.is_empty() {
-        let at = context.at;
-        let store = |mail| async move { AccountSession::new(mail, at).set_annotations(None, entries).await };
-        context.wait(store)?.or_fail()?;
+    if changes.is_empty() {
+        return Ok(Object::new());
+    }
+    let (actor, origin) = (Actor::Account(context.user.account), Origin::Client(context.user.client));
+    let change = Change::Owner { account, change: OwnerChange::ChangeWebmail(changes) };
+    match context.wait(|mail| async move { mail.peers().change(actor, origin, change).await })? {
+        // The event sources of other nodes find the change when they next poll the directory.
+        Ok(_) => context.mail().wake_account(context.at),
+        Err(estafette_node::Error::Refused(refusal)) => return Err(Error::new("forbidden", refusal)),
+        Err(estafette_node::Error::Raft(error)) => return Err(error).or_fail(),
+        Err(error) => return Err(unavailable(error)),
     }
     Ok(Object::new())
 }
@@ -62,7 +67,7 @@ fn update(context: &Context, patch: Object) -> Result<Object, Error> {
 pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let set = Set::parse(&mut arguments)?;
     arguments.finish()?;
-    let old = state(&context.view()?)?;
+    let old = state(context.mail(), context.at.account);
     set.require_state(&old)?;
     let mut response = SetResponse::default();
     let singleton = || Error::new("singleton", "an account has exactly one object of settings");
@@ -73,5 +78,5 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     for id in set.destroy {
         response.destroy(&id, Err(if id == ID { singleton() } else { Error::not_found() }))?;
     }
-    Ok(response.finish(&old, &state(&context.view()?)?))
+    Ok(response.finish(&old, &state(context.mail(), context.at.account)))
 }

@@ -87,7 +87,7 @@ cluster_formats!(NodeChange { FORMAT_FIRST: [Address, Zone, State] });
 
 cluster_formats!(OwnerChange {
     FORMAT_FIRST: [
-        SetPreferences, CreateDisposable, ChangeDisposable, DeleteDisposable, ExpireDisposable,
+        SetPreferences, ChangeWebmail, CreateDisposable, ChangeDisposable, DeleteDisposable, ExpireDisposable,
         PauseForwarding, ReplaceSieve,
     ],
 } nested {

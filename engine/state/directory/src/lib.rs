@@ -55,7 +55,8 @@ pub use account::imap_import::{
     SealedPassword,
 };
 pub use account::owner::{
-    DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, Preferences, SieveHistory, Theme,
+    DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, Preferences, SieveHistory,
+    Theme, WebmailPreferences,
 };
 pub use account::scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptChange, SieveScripts};
 pub use account::send_as::SenderPattern;

@@ -123,7 +123,7 @@ pub use migration::{
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
     DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, LargestMessages,
-    MessageSummary, NewDisposableAlias, Preferences, PreferencesUpdate,
+    MessageSummary, NewDisposableAlias,
 };
 pub use quarantine::{
     ListedSender, QuarantineCount, QuarantineCountQuery, QuarantinePreview, QuarantineQuery,

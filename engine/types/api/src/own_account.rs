@@ -1,34 +1,9 @@
-//! What an owner manages in an account: preferences, delivery, disposable aliases, storage and the
+//! What an owner manages in an account: delivery, disposable aliases, storage and the
 //! settings for mail clients.
 
-use crate::{EmptyTarget, Language, Theme};
+use crate::EmptyTarget;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// The response of `/accounts/{account}/preferences`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Preferences {
-    /// The language; `null` leaves the choice to the browser, and for mail to the domain.
-    pub language: Option<Language>,
-    /// An IANA time zone such as `Europe/Paris`; `null` leaves the choice to the browser.
-    pub time_zone: Option<String>,
-    /// The colour scheme.
-    pub theme: Theme,
-}
-
-/// The body of `PATCH /accounts/{account}/preferences`. Omitted fields are unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct PreferencesUpdate {
-    /// The language; `null` removes the choice.
-    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
-    pub language: Option<Option<Language>>,
-    /// An IANA time zone; `null` removes the choice.
-    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
-    pub time_zone: Option<Option<String>>,
-    /// The colour scheme.
-    pub theme: Option<Theme>,
-}
 
 /// The response of `/accounts/{account}/delivery`: where the account's mail goes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]

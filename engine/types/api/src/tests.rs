@@ -47,10 +47,14 @@ fn names_of_variants_match_their_json() {
 #[test]
 fn a_stage_result_has_a_score_only_if_it_contributes() {
     for (effect, expected) in [
-        (Effect::Score(1.5), json!({ "stage": "s", "effect": "score", "score": 1.5, "description": "d" })),
-        (Effect::Deny, json!({ "stage": "s", "effect": "deny", "description": "d" })),
+        (
+            Effect::Score(1.5),
+            json!({ "stage": "s", "effect": "score", "score": 1.5, "description": "d", "phrase": "d" }),
+        ),
+        (Effect::Deny, json!({ "stage": "s", "effect": "deny", "description": "d", "phrase": "d" })),
     ] {
-        let result = StageResult { stage: "s".to_owned(), effect, description: "d".to_owned() };
+        let result =
+            StageResult { stage: "s".to_owned(), effect, description: "d".to_owned(), phrase: "d".into() };
         assert_eq!(to_value(&result).unwrap(), expected);
         assert_eq!(from_value::<StageResult>(expected).unwrap(), result);
     }

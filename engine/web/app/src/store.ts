@@ -16,7 +16,7 @@ export function createStore<T>(initial: T) {
   return { get, set, use: () => useSyncExternalStore(subscribe, get) };
 }
 
-/** Reads a setting of this browser. Storage may be switched off. */
+/** Reads what `remember` has kept. Storage may be switched off. */
 export function recall(key: string): string | null {
   try {
     return localStorage.getItem(key);
@@ -25,11 +25,14 @@ export function recall(key: string): string | null {
   }
 }
 
-/** Keeps a setting in this browser, if it allows that. */
+/**
+ * Keeps a value in this browser, if it allows that: an unsaved draft, or the language and the theme
+ * for the sign-in page. Preferences belong on the server.
+ */
 export function remember(key: string, value: string) {
   try {
     localStorage.setItem(key, value);
   } catch {
-    // The setting then lasts until the page is closed.
+    // The value then lasts until the page is closed.
   }
 }

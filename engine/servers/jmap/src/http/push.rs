@@ -61,7 +61,7 @@ impl Events {
             ("Identity", identity::state(&self.mail, &view)),
             ("VacationResponse", vacation::state(&self.mail, self.at.account)),
             ("Quota", quota::state(&self.mail, &view)),
-            ("MailSettings", crate::settings::state(&view)?),
+            ("MailSettings", crate::settings::state(&self.mail, self.at.account)),
         ];
         let all =
             logged.into_iter().map(|(name, of)| (name, view.states().of(of).to_string())).chain(derived);

@@ -9,30 +9,26 @@
 use crate::account::acl::AclChange;
 use crate::account::scripts::ScriptChange;
 use crate::model::{Alias, AliasId, Destination, Forwarding};
-use crate::policy::sending::Language;
 use crate::store::tables::Directory;
-pub use estafette_model::Theme;
+pub use estafette_model::{Preferences, Theme};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, LocalPart};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
 
 /// The most disposable aliases of one account, whatever its permissions.
 pub const DISPOSABLE_MAX: u32 = 1_000;
 
-/// How pages and the server's own mail are presented to a user.
-#[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Preferences {
-    /// `None` leaves the choice to the browser, and for mail to the domain.
-    #[n(0)] pub language: Option<Language>,
-    /// An IANA time zone name such as `Europe/Paris`; `None` leaves the choice to the browser.
-    #[n(1)] pub time_zone: Option<String>,
-    /// The colour scheme.
-    #[n(2)] pub theme: Theme,
-}
+/// The most bytes of all names and values of an account's webmail preferences. Every node holds them
+/// in memory.
+pub(crate) const WEBMAIL_MAX_BYTES: u64 = 64 * 1024;
 
-static NO_PREFERENCES: Preferences = Preferences { language: None, time_zone: None, theme: Theme::System };
+/// The preferences that only the webmail uses: the JSON of each property of JMAP's `MailSettings`
+/// that the user has set. They name labels and correspondents, so administrators do not see them.
+pub type WebmailPreferences = BTreeMap<String, String>;
+
+static NO_PREFERENCES: LazyLock<Preferences> = LazyLock::new(Preferences::default);
 
 /// The fields of a disposable alias that its owner edits.
 #[rustfmt::skip]
@@ -76,6 +72,7 @@ pub struct SieveHistory {
 pub(crate) struct OwnerSettings {
     #[n(0)] pub(crate) preferences: Preferences,
     #[n(1)] pub(crate) paused_forwarding: Option<Forwarding>,
+    #[n(2)] pub(crate) webmail: Option<WebmailPreferences>,
 }
 
 /// A change to the settings that an owner manages.
@@ -126,17 +123,19 @@ pub enum OwnerChange {
     #[n(7)] Script(#[n(0)] ScriptChange),
     /// Changes the grants on the account's mailboxes.
     #[n(8)] Acl(#[n(0)] AclChange),
+    /// Sets these webmail preferences, and keeps the others. The audit log does not record this.
+    #[n(9)] ChangeWebmail(#[n(0)] WebmailPreferences),
 }
 
 impl OwnerChange {
     pub(crate) fn code(&self) -> &'static str {
         match self {
-            OwnerChange::SetPreferences(_) => "account.preferences",
+            OwnerChange::SetPreferences(_) | OwnerChange::ChangeWebmail(_) => "account.preferences",
             OwnerChange::CreateDisposable { .. } => "account.disposable.create",
             OwnerChange::ChangeDisposable { .. } => "account.disposable.change",
             OwnerChange::DeleteDisposable { .. } => "account.disposable.delete",
             OwnerChange::ExpireDisposable { .. } => "account.disposable.expire",
-            OwnerChange::PauseForwarding(_) => "account.redirection",
+            OwnerChange::PauseForwarding(_) => "account.forward",
             OwnerChange::ReplaceSieve { .. } | OwnerChange::Script(_) => "account.rules",
             OwnerChange::Acl(AclChange::Edit { .. }) => "account.acl",
             OwnerChange::Acl(_) => "account.acl.follow",
@@ -228,7 +227,12 @@ impl OwnerRefusal {
 impl Directory {
     /// The preferences of an account; the defaults if it has set none.
     pub fn preferences(&self, account: AccountId) -> &Preferences {
-        self.owner_settings.get(&account).map_or(&NO_PREFERENCES, |settings| &settings.preferences)
+        self.owner_settings.get(&account).map_or(&*NO_PREFERENCES, |settings| &settings.preferences)
+    }
+
+    /// The webmail preferences of an account; `None` if it has set none.
+    pub fn webmail_preferences(&self, account: AccountId) -> Option<&WebmailPreferences> {
+        self.owner_settings.get(&account)?.webmail.as_ref()
     }
 
     /// The forward that an account has switched off, without accounts that were deleted since.

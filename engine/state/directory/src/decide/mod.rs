@@ -4,6 +4,7 @@
 //! Deciding only reads the directory and writes to a [`Draft`], so a refused command has no effect.
 //! The result may depend only on the directory, the log time and the command.
 
+use crate::account::owner::OwnerChange;
 use crate::audit::{AuditDraft, AuditEntry, AuditScope, audit_row, expired_index, index_key};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
 use crate::error::Error;
@@ -168,6 +169,9 @@ impl Directory {
             return Ok(Ok(reply));
         }
         if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
+        if matches!(command.change, Change::Owner { change: OwnerChange::ChangeWebmail(_), .. }) {
             return Ok(Ok(reply));
         }
         let entry = AuditEntry {

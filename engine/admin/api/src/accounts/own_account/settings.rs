@@ -9,7 +9,7 @@ use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Destination, Language, OwnerChange, Preferences, Refusal, SendingLimit, Theme};
+use estafette_directory::{Destination, OwnerChange, Refusal, SendingLimit};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -35,21 +35,6 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(show_preferences, change_preferences))
         .routes(routes!(show_delivery))
         .routes(routes!(show_client_settings))
-}
-
-fn to_wire(preferences: &Preferences) -> Json<wire::Preferences> {
-    Json(wire::Preferences {
-        language: preferences.language.map(|language| match language {
-            Language::En => wire::Language::En,
-            Language::Fr => wire::Language::Fr,
-        }),
-        time_zone: preferences.time_zone.clone(),
-        theme: match preferences.theme {
-            Theme::System => wire::Theme::System,
-            Theme::Light => wire::Theme::Light,
-            Theme::Dark => wire::Theme::Dark,
-        },
-    })
 }
 
 /// Checks only the form of the name. Browsers apply the zone, and their databases may be newer than
@@ -80,7 +65,7 @@ async fn show_preferences(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Preferences>, ApiError> {
     let directory = api.directory();
-    Ok(to_wire(directory.preferences(caller.account(&directory, &name)?.id)))
+    Ok(Json(directory.preferences(caller.account(&directory, &name)?.id).clone()))
 }
 
 /// Changes the language, the time zone or the theme of an account.
@@ -99,24 +84,11 @@ async fn change_preferences(
     let account = caller.account(&api.directory(), &name)?.id;
     let before = api.directory().preferences(account).clone();
     input.time_zone.iter().flatten().try_for_each(|zone| check_time_zone(zone))?;
-    let language = |language| match language {
-        wire::Language::En => Language::En,
-        wire::Language::Fr => Language::Fr,
-    };
-    let after = Preferences {
-        language: input.language.map_or(before.language, |chosen| chosen.map(language)),
-        time_zone: input.time_zone.unwrap_or_else(|| before.time_zone.clone()),
-        theme: input.theme.map_or(before.theme, |theme| match theme {
-            wire::Theme::System => Theme::System,
-            wire::Theme::Light => Theme::Light,
-            wire::Theme::Dark => Theme::Dark,
-        }),
-    };
-    let response = to_wire(&after);
+    let after = before.clone().updated(input);
     if after != before {
-        commit(&api, caller, account, OwnerChange::SetPreferences(after)).await?;
+        commit(&api, caller, account, OwnerChange::SetPreferences(after.clone())).await?;
     }
-    Ok(response)
+    Ok(Json(after))
 }
 
 /// Returns the forward and the group of an account, even if they are switched off, and the groups

@@ -2,11 +2,11 @@
 
 use crate::account::owner::{
     DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, OwnerSettings, Preferences,
+    WEBMAIL_MAX_BYTES, WebmailPreferences,
 };
 use crate::command::{Actor, Change, Command, Reply};
-use crate::decide::{Draft, Write, at, check_text};
+use crate::decide::{Draft, Write, at, check_range, check_text};
 use crate::model::{Alias, AliasId, AliasOptions, Destination, Forwarding, is_default_name};
-use crate::policy::sending::Language;
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{LocalPartEntry, Usage};
@@ -51,6 +51,7 @@ impl Draft<'_> {
         self.audit.object = self.directory.need_account(id)?.username.to_string();
         match change {
             OwnerChange::SetPreferences(preferences) => self.set_preferences(id, preferences),
+            OwnerChange::ChangeWebmail(changes) => self.change_webmail(id, changes),
             OwnerChange::CreateDisposable { local, fields } => self.create_disposable(id, local, fields),
             OwnerChange::ChangeDisposable { alias, fields } => {
                 let (alias, before) = self.need_disposable(id, *alias)?;
@@ -126,15 +127,20 @@ impl Draft<'_> {
 
     fn set_preferences(&mut self, id: AccountId, new: &Preferences) -> Result<Reply, Refusal> {
         new.time_zone.iter().try_for_each(|name| check_text("time_zone", name, false))?;
-        let old = self.directory.preferences(id);
-        self.audit.changed(
-            "language",
-            old.language.map(Language::as_str),
-            new.language.map(Language::as_str),
-        );
-        self.audit.changed("time-zone", old.time_zone.as_ref(), new.time_zone.as_ref());
-        self.audit.changed("theme", Some(format!("{:?}", old.theme)), Some(format!("{:?}", new.theme)));
+        let old = self.directory.preferences(id).audit_fields();
+        for ((name, old), (_, new)) in old.into_iter().zip(new.audit_fields()) {
+            self.audit.changed(name, old, new);
+        }
         self.edit_owner_settings(id, |settings| settings.preferences = new.clone());
+        Ok(Reply::Done)
+    }
+
+    fn change_webmail(&mut self, id: AccountId, changes: &WebmailPreferences) -> Result<Reply, Refusal> {
+        let mut all = self.directory.webmail_preferences(id).cloned().unwrap_or_default();
+        all.extend(changes.clone());
+        let bytes: usize = all.iter().map(|(name, value)| name.len() + value.len()).sum();
+        check_range("webmail-preferences-bytes", bytes as u64, 0, WEBMAIL_MAX_BYTES)?;
+        self.edit_owner_settings(id, |settings| settings.webmail = Some(all));
         Ok(Reply::Done)
     }
 

@@ -3,8 +3,8 @@
 import { useSearchParams } from '@/app';
 import type { Collection } from '@/dav/client';
 import { Frame } from '@/dav/Frame';
+import { saveMailSettings, useMailSettings } from '@/features/compose/settings';
 import { useT } from '@/i18n';
-import { recall, remember } from '@/store';
 import {
   Alert,
   attempt,
@@ -34,7 +34,6 @@ import * as T from './time';
 import { useWords } from './words';
 import { Zones } from './zones';
 
-const [VIEW_KEY, HIDDEN_KEY] = ['calendar-view', 'calendar-hidden'];
 
 type Shown =
   | { kind: 'event'; opened: Opened }
@@ -44,7 +43,8 @@ type Shown =
 function usePlace(zone: string) {
   const [params, change] = useSearchParams();
   const now = new Zones(zone).at(Date.now()).wall;
-  const named = params.view ?? recall(VIEW_KEY);
+  const { calendarView } = useMailSettings();
+const named = params.view ?? calendarView;
   const view = VIEWS.find((each) => each === named) ?? (innerWidth < 600 ? 'day' : 'week');
   const today = T.midnight(now);
   const day = T.wallOf(params.date ?? '') || today;
@@ -95,7 +95,7 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
             key={each}
             type="button"
             aria-pressed={!text && each === view}
-            onClick={() => (remember(VIEW_KEY, each), change({ view: each, q: '' }))}
+            onClick={() => { change({ view: each, q: '' }); void attempt(() => saveMailSettings({ calendarView: each })); }}
           >
             {t(`calendar-view-${each}`)}
           </button>
@@ -109,11 +109,10 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
 }
 
 function useHidden() {
-  const [hidden, setHidden] = useState(() => recall(HIDDEN_KEY)?.split(' ') ?? []);
+  const hidden = useMailSettings().hiddenCalendars;
   const toggle = (href: string) => {
     const next = hidden.includes(href) ? hidden.filter((each) => each !== href) : [...hidden, href];
-    remember(HIDDEN_KEY, next.join(' '));
-    setHidden(next);
+    void attempt(() => saveMailSettings({ hiddenCalendars: next }));
   };
   return [hidden, toggle] as const;
 }

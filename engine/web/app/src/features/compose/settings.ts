@@ -36,6 +36,14 @@ export interface MailSettings {
   notifications: boolean;
   emptyTrashAtSignOut: boolean;
   composeHtml: boolean;
+  /** Whether single letters act as shortcuts. */
+  shortcuts: boolean;
+  /** The IDs of the collapsed folders. */
+  closedFolders: string[];
+  /** Null until the user has chosen a view. */
+  calendarView: string | null;
+  /** The paths of the calendars whose events are not shown. */
+  hiddenCalendars: string[];
 }
 
 const DEFAULTS: MailSettings = {
@@ -48,6 +56,10 @@ const DEFAULTS: MailSettings = {
   notifications: false,
   emptyTrashAtSignOut: false,
   composeHtml: true,
+  shortcuts: true,
+  closedFolders: [],
+  calendarView: null,
+  hiddenCalendars: [],
 };
 
 const shown = createStore<{ data?: MailSettings; error?: unknown }>({});

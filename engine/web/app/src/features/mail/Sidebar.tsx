@@ -1,10 +1,9 @@
 // The folders, the labels and the quota.
 
 import { path, useAccess } from '@/app';
-import { compose } from '@/features/compose';
+import { compose, saveMailSettings, useMailSettings } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
 import { jmap, onChange, type GetResponse, type Mailbox } from '@/jmap';
-import { recall, remember } from '@/store';
 import { ActionMenu, Button, IconButton, Link, Meter, type MenuAction } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { ChevronDown, ChevronRight, Eraser, Eye, EyeOff, Flag, FolderPlus } from 'lucide-react';
@@ -129,7 +128,7 @@ function FolderItem(props: Branch & { isOpen?: boolean; onToggle: () => void }) 
 
 function Folders() {
   const [t, view] = [useT(), useView()];
-  const [closed, setClosed] = useState(() => recall('closed-folders')?.split(' ') ?? []);
+  const closed = useMailSettings().closedFolders;
   const [showsAll, setShowsAll] = useState(false);
   const tree = treeOf(view.folders);
   const wanted = tree.filter(
@@ -140,8 +139,9 @@ function Folders() {
   const parents = new Set(listed.map(({ folder }) => folder.parentId));
   const toggle = (id: string) => {
     const next = closed.includes(id) ? closed.filter((other) => other !== id) : [...closed, id];
-    setClosed(next);
-    remember('closed-folders', next.join(' '));
+    // Deleted folders leave the list, so that it does not grow for ever.
+const closedFolders = next.filter((each) => tree.some(({ folder }) => folder.id === each));
+start(() => saveMailSettings({ closedFolders }));
   };
   return (
     <>

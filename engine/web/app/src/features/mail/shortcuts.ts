@@ -2,7 +2,6 @@
 
 import { compose } from '@/features/compose';
 import { reloadMailboxes } from '@/jmap';
-import { createStore, recall } from '@/store';
 import { useEffect, useRef } from 'react';
 import { markRead, start, undoLast } from './actions';
 import { emailOf, invalidate } from './cache';
@@ -13,7 +12,6 @@ import { cursor, dialog, NOTHING, selection, type View } from './view';
 
 const PAGE_ROWS = 10;
 
-export const areShortcutsOn = createStore(recall('shortcuts') !== 'off');
 
 export function refresh() {
   invalidate();
@@ -115,7 +113,7 @@ export function useShortcuts(view: View) {
       if (dialog.get() || document.querySelector(OVERLAYS)) return;
       // Some keyboards need AltGr or Option for `#`.
       const isPlain = !metaKey && (!ctrlKey || altKey) && (!altKey || key === '#');
-      const isOn = isPlain && (key.length > 1 || areShortcutsOn.get());
+      const isOn = isPlain && (key.length > 1 || latest.current.settings.shortcuts);
       const shortcut = isOn ? SHORTCUTS.find(([keys]) => keys.includes(key))?.[2] : undefined;
       const ofList = target.closest?.('.wm-rows') && inList(latest.current, event);
       const run = ofList || (shortcut && (() => shortcut(latest.current)));

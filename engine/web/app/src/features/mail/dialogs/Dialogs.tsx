@@ -1,9 +1,9 @@
 // The dialogs of the mail screen, which are loaded when the first one opens.
 
+import { saveMailSettings, useMailSettings } from '@/features/compose';
 import { loadAllMessages, useT } from '@/i18n';
 import { downloadUrl, fetchOrFail } from '@/jmap';
-import { remember } from '@/store';
-import { Alert, Button, Checkbox, Dialog, Loaded, Pre, Switch } from '@/ui';
+import { Alert, attempt, Button, Checkbox, Dialog, Loaded, Pre, Switch } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
 import { lazy, useState } from 'react';
@@ -11,7 +11,7 @@ import { mark } from '../actions';
 import { emailOf } from '../cache';
 import { Dot } from '../Labels';
 import { sourceLink } from '../message/Message';
-import { areShortcutsOn, SHORTCUTS } from '../shortcuts';
+import { SHORTCUTS } from '../shortcuts';
 import { closeDialog, useView, type DialogRequest, type Target } from '../view';
 import { FolderForm, FolderPicker } from './folders';
 import { SearchForm } from './SearchForm';
@@ -97,11 +97,8 @@ function Source({ emailId }: { emailId: string }) {
 }
 
 function Shortcuts() {
-  const [t, isOn] = [useT(), areShortcutsOn.use()];
-  const choose = (on: boolean) => {
-    areShortcutsOn.set(on);
-    remember('shortcuts', on ? 'on' : 'off');
-  };
+  const [t, isOn] = [useT(), useMailSettings().shortcuts];
+  const choose = (shortcuts: boolean) => void attempt(() => saveMailSettings({ shortcuts }));
   return (
     <Dialog title={t('wm-shortcuts')} onClose={closeDialog} wide>
       <p>{t('wm-keys-list')}</p>
