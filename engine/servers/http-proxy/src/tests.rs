@@ -15,7 +15,7 @@ use tokio::time::timeout;
 const PROMPTLY: Duration = Duration::from_secs(10);
 
 async fn backend<F: Future<Output = Response> + Send + 'static>(
-    handler: fn(Request) -> F,
+    handler: impl Fn(Request) -> F + Send + 'static,
 ) -> (TcpStream, JoinHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let near = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
@@ -30,8 +30,10 @@ fn endless() -> Body {
 
 #[tokio::test]
 async fn a_request_keeps_its_target_and_loses_its_credentials() {
-    let (stream, task) =
-        backend(async |request| format!("{} {:?}", request.uri(), request.headers()).into_response()).await;
+    let (stream, task) = backend(async |request: Request| {
+        format!("{} {:?}", request.uri(), request.headers()).into_response()
+    })
+    .await;
     let request = Request::get("/b")
         .extension(OriginalUri("https://example.org/a/b?c".parse().unwrap()))
         .header("authorization", "Bearer secret")
@@ -45,7 +47,7 @@ async fn a_request_keeps_its_target_and_loses_its_credentials() {
 
 #[tokio::test]
 async fn both_bodies_are_streamed() {
-    let (stream, _task) = backend(async |request| Response::new(request.into_body())).await;
+    let (stream, _task) = backend(async |request: Request| Response::new(request.into_body())).await;
     let response = send(stream, Request::post("/").body(endless()).unwrap()).await.unwrap();
     assert_eq!(response.into_body().into_data_stream().next().await.unwrap().unwrap(), "event");
 }
