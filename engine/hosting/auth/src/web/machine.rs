@@ -204,7 +204,7 @@ impl Tables {
             Command::RecordSignIns(account, entries) => {
                 let history = self.histories.entry(account).or_default();
                 history.merge(&entries);
-                tx.put(Family::SharedState, history_key(account), history.encode());
+                tx.put(Family::SharedState, history_key(account), SignInHistory::encode(history));
             }
             Command::ForgetSignIns(account) => {
                 self.histories.remove(&account);
