@@ -34,7 +34,6 @@ import * as T from './time';
 import { useWords } from './words';
 import { Zones } from './zones';
 
-
 type Shown =
   | { kind: 'event'; opened: Opened }
   | { kind: 'edit'; subject: Opened | T.Span }
@@ -44,7 +43,7 @@ function usePlace(zone: string) {
   const [params, change] = useSearchParams();
   const now = new Zones(zone).at(Date.now()).wall;
   const { calendarView } = useMailSettings();
-const named = params.view ?? calendarView;
+  const named = params.view ?? calendarView;
   const view = VIEWS.find((each) => each === named) ?? (innerWidth < 600 ? 'day' : 'week');
   const today = T.midnight(now);
   const day = T.wallOf(params.date ?? '') || today;
@@ -95,7 +94,10 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
             key={each}
             type="button"
             aria-pressed={!text && each === view}
-            onClick={() => { change({ view: each, q: '' }); void attempt(() => saveMailSettings({ calendarView: each })); }}
+            onClick={() => {
+              change({ view: each, q: '' });
+              void attempt(() => saveMailSettings({ calendarView: each }));
+            }}
           >
             {t(`calendar-view-${each}`)}
           </button>

@@ -140,8 +140,8 @@ function Folders() {
   const toggle = (id: string) => {
     const next = closed.includes(id) ? closed.filter((other) => other !== id) : [...closed, id];
     // Deleted folders leave the list, so that it does not grow for ever.
-const closedFolders = next.filter((each) => tree.some(({ folder }) => folder.id === each));
-start(() => saveMailSettings({ closedFolders }));
+    const closedFolders = next.filter((each) => tree.some(({ folder }) => folder.id === each));
+    start(() => saveMailSettings({ closedFolders }));
   };
   return (
     <>

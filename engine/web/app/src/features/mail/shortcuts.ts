@@ -12,7 +12,6 @@ import { cursor, dialog, NOTHING, selection, type View } from './view';
 
 const PAGE_ROWS = 10;
 
-
 export function refresh() {
   invalidate();
   return reloadMailboxes();

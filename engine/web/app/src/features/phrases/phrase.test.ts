@@ -17,20 +17,42 @@ const t: Translate = (id, values) => bundle.formatPattern(bundle.getMessage(id)!
 const coded = (code: string, values: Record<string, Schemas['Phrase']> = {}) => ({ code, values });
 
 test.each<[string, Schemas['Phrase']]>([
-  ['échec de DMARC pour a.example (p=reject)', coded('dmarc-fail', { domain: 'a.example', policy: 'reject' })],
+  [
+    'échec de DMARC pour a.example (p=reject)',
+    coded('dmarc-fail', { domain: 'a.example', policy: 'reject' }),
+  ],
   [
     'échec de SPF : a.example n’autorise pas ce serveur (score de 7,5, seuil de 7)',
-    coded('reason', { part: coded('spf-fail', { domain: 'a.example' }), score: '7.5', threshold: '7' }),
+    coded('reason', {
+      part: coded('spf-fail', { domain: 'a.example' }),
+      score: '7.5',
+      threshold: '7',
+    }),
   ],
   [
     'dans une image, le texte mentionne la perte de poids [WEIGHT_LOSS : 1,5]',
-    coded('rule', { part: coded('in-image', { part: coded('rule-WEIGHT_LOSS') }), rule: 'WEIGHT_LOSS', score: '1.5' }),
+    coded('rule', {
+      part: coded('in-image', { part: coded('rule-WEIGHT_LOSS') }),
+      rule: 'WEIGHT_LOSS',
+      score: '1.5',
+    }),
   ],
   [
     'rangé dans Bills and rejected et transféré à a@b.example par les règles du compte',
-    coded('sieve', { part: { code: 'and', parts: [coded('filed', { name: 'Bills and rejected' }), coded('redirected', { address: 'a@b.example' })] } }),
+    coded('sieve', {
+      part: {
+        code: 'and',
+        parts: [
+          coded('filed', { name: 'Bills and rejected' }),
+          coded('redirected', { address: 'a@b.example' }),
+        ],
+      },
+    }),
   ],
-  ['a rule of the operator [OWN : 1]', coded('rule', { part: 'a rule of the operator', rule: 'OWN', score: '1' })],
+  [
+    'a rule of the operator [OWN : 1]',
+    coded('rule', { part: 'a rule of the operator', rule: 'OWN', score: '1' }),
+  ],
 ])('%s', (expected, of) => expect(phrase(of, t).replaceAll('\u00a0', ' ')).toBe(expected));
 
 /** Returns the names of the values of a call of `phrase!`, from the text that follows its code. */
@@ -56,6 +78,8 @@ test('each phrase of the server has a message with the same variables', () => {
   for (const { 0: start, 1: code, index } of calls) {
     const message = new RegExp(`^phrase-${code} = .*`, 'm').exec(english)?.[0];
     const variables = message && [...message.matchAll(/\{ \$(\w+) \}/g)].map(([, name]) => name);
-    expect(namesIn(source.slice(index + start.length)), code).toEqual(variables && variables.sort());
+    expect(namesIn(source.slice(index + start.length)), code).toEqual(
+      variables && variables.sort(),
+    );
   }
 }, 60_000);

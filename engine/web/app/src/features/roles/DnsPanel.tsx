@@ -60,7 +60,10 @@ function Item(props: {
         {!isAbsent &&
           check?.problems.map(({ status, code, values, detail, message, fix }, index) => (
             <Alert key={index} tone={TONES[status]}>
-              {translateOr(`dns-problem-${code}`, `${message} ${fix}`, { ...values, detail: phrase(detail ?? '') })}
+              {translateOr(`dns-problem-${code}`, `${message} ${fix}`, {
+                ...values,
+                detail: phrase(detail ?? ''),
+              })}
             </Alert>
           ))}
       </Stack>
