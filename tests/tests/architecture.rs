@@ -21,102 +21,108 @@ const EDGES: &[(&str, &str)] = &[
     ("dkim", "mime"),
     ("message", "mime"),
     ("proxy", ""),
+    ("record", ""),
     ("sasl", ""),
     ("managesieve", "machine sasl"),
     ("sieve", "mime"),
     ("srs", ""),
-    ("types", ""),
-    ("imap", "machine mime sasl types"),
+    ("types", "record"),
+    ("imap", "machine mime record sasl types"),
     ("mailfile", "imap mime types"),
     ("pop3", "machine mime sasl types"),
     ("smtp", "machine sasl types"),
     ("jmap", "message mime smtp types"),
     // storage
-    ("storage", ""),
+    ("storage", "record"),
     // raft
-    ("raft", "storage"),
+    ("raft", "record storage"),
     // engine/web
     ("web", ""),
     // engine/types
-    ("api-types", ""),
+    ("model", ""),
+    ("api-types", "model record"),
     // engine/io
     ("egress", "types"),
     ("mesh", ""),
     ("reactor", "machine proxy types"),
     // engine/state
-    ("directory", "raft sieve storage types"),
-    ("directory-index", "directory types"),
-    ("mailbox", "mime storage types"),
-    ("message-log", "storage types"),
-    ("queue", "mailbox raft smtp storage types"),
-    ("search-index", "mailbox mime storage types"),
-    ("tickets", "storage types"),
+    ("directory", "model raft record sieve storage types"),
+    ("directory-index", "directory model types"),
+    ("mailbox", "mime model record storage types"),
+    ("message-log", "model record storage types"),
+    ("queue", "mailbox model raft record smtp storage types"),
+    ("search-index", "mailbox mime record storage types"),
+    ("tickets", "model record storage types"),
     // engine/cluster
-    ("node", "directory mesh raft storage types"),
+    ("node", "directory mesh model raft record storage types"),
     (
         "mailstore",
-        "directory mailbox mesh message-log mime node queue raft search-index storage tickets types",
+        "directory mailbox mesh message-log mime model node queue raft record search-index storage \
+        tickets types",
     ),
-    ("controller", "api-types directory mailbox mailstore mesh node raft reactor storage types"),
+    ("controller", "api-types directory mailbox mailstore mesh node raft reactor record storage types"),
     // engine/hosting
-    ("acme", "api-types directory egress node raft reactor types"),
-    ("auth", "directory mailbox mailstore node raft reactor sasl storage types"),
-    ("backup", "api-types directory egress mailbox mailstore mesh message node raft storage types"),
-    ("domain-setup", "api-types directory egress types"),
-    ("import-export", "directory egress imap mailbox mailfile mailstore mesh node raft storage types"),
+    ("acme", "api-types directory egress node reactor types"),
+    ("auth", "directory mailbox mailstore node raft reactor record sasl storage types"),
+    ("backup", "api-types directory egress mailbox mailstore message node raft record storage types"),
+    ("domain-setup", "api-types directory egress model types"),
+    ("import-export", "directory egress imap mailbox mailfile mailstore model node raft storage types"),
     // engine/mail
-    ("spam-checks", "message mime"),
+    ("spam-checks", "message mime model record"),
     (
         "delivery",
-        "directory machine mailbox mailstore message message-log mime queue raft sieve spam-checks srs \
-        storage types",
+        "directory machine mailbox mailstore message message-log mime model node queue raft sieve \
+        spam-checks srs storage types",
     ),
     (
         "outbound",
-        "delivery directory dkim egress mailbox mailstore message mime node queue raft smtp srs storage \
-        types",
+        "delivery directory dkim egress mailbox mailstore message mime node queue raft record smtp srs \
+        storage types",
     ),
     (
         "spam-filter",
-        "delivery directory mailbox mailstore message-log mime queue raft sieve smtp spam-checks storage \
-        types",
+        "delivery directory mailbox mailstore message-log mime model node queue raft record sieve smtp \
+        spam-checks storage types",
     ),
     (
         "dmarc-tlsrpt",
-        "api-types delivery directory egress mailstore message mime node outbound queue raft spam-checks \
-        spam-filter storage types",
+        "api-types delivery directory egress mailstore message mime node outbound queue raft record \
+        spam-checks spam-filter storage types",
     ),
     (
         "sending-limits",
-        "delivery directory mailstore message-log queue raft smtp spam-checks spam-filter storage types",
+        "delivery directory mailstore message-log model node queue raft record smtp spam-checks \
+        spam-filter storage types",
     ),
     // engine/servers
+    ("http-proxy", "mailbox mailstore node record types"),
     (
         "imap-pop3",
         "auth directory imap machine mailbox mailstore managesieve mesh message mime node pop3 raft \
-        reactor sieve storage types",
+        reactor record sieve storage types",
     ),
     (
         "smtp-server",
-        "auth delivery directory dmarc-tlsrpt machine mailbox mailstore mesh message message-log node \
-        queue raft reactor sending-limits smtp spam-checks spam-filter storage types",
+        "auth delivery directory dmarc-tlsrpt machine mailbox mailstore message message-log model node \
+        queue raft reactor record sending-limits smtp spam-checks spam-filter storage types",
     ),
     (
         "dav-server",
-        "dav directory mailbox mailstore mesh message mime node raft reactor smtp-server storage types",
+        "dav delivery directory http-proxy mailbox mailstore message mime node reactor record smtp-server \
+        storage types",
     ),
     (
         "jmap-server",
-        "directory egress jmap mailbox mailstore mesh message-log mime node raft reactor smtp-server \
-        storage types",
+        "delivery directory egress http-proxy jmap mailbox mailstore message-log mime node raft reactor \
+        record smtp-server storage types",
     ),
     // engine/admin
     (
         "api",
         "acme api-types auth backup controller dav-server delivery directory directory-index dmarc-tlsrpt \
-        domain-setup egress import-export jmap-server mailbox mailstore mesh message-log node outbound \
-        proxy queue raft reactor sending-limits sieve smtp spam-checks spam-filter storage tickets types \
-        web",
+        domain-setup egress http-proxy import-export jmap-server mailbox mailstore message-log model \
+        node outbound proxy queue raft reactor record sending-limits sieve smtp spam-checks spam-filter \
+        storage tickets types web",
     ),
     ("cli", "api-types mailfile types"),
     // engine/main

@@ -5,10 +5,10 @@
 //! for 2N both times. The difference is the cost of N iterations without startup. Callgrind weighs
 //! all instructions equally and does not support AVX-512.
 
-mod access;
 mod arrival;
 mod callgrind;
 mod driver;
+mod imap_pop3;
 mod mail;
 
 use crate::error::BenchError;
@@ -73,7 +73,7 @@ struct Count {
 }
 
 fn cases() -> impl Iterator<Item = Case> {
-    mail::CASES.into_iter().chain(access::CASES)
+    mail::CASES.into_iter().chain(imap_pop3::CASES)
 }
 
 impl Micro {

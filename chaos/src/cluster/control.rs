@@ -215,7 +215,7 @@ pub(crate) async fn usernames(program: &Path, data: &Path) -> Result<Vec<String>
     Ok(list.iter().filter_map(name).collect())
 }
 
-/// Starts migrating an account to the emptiest other shard, unless it is already migrating.
+/// Starts moving an account to the emptiest other shard, unless it is already moving.
 pub(crate) async fn move_account(program: &Path, data: &Path, name: &str) -> Result<(), Stop> {
     cluster(program, data, &["migrate", name, "--no-wait"], ANSWER_WAIT)
         .await
@@ -223,7 +223,7 @@ pub(crate) async fn move_account(program: &Path, data: &Path, name: &str) -> Res
         .map_err(finding("move"))
 }
 
-/// Fails while any migration is in progress.
+/// Fails while any shard move is in progress.
 pub(crate) async fn moves_ended(program: &Path, data: &Path) -> Result<(), Stop> {
     let text = cluster(program, data, &["status", "--json"], ANSWER_WAIT).await.map_err(finding("status"))?;
     let status: Value = serde_json::from_str(&text).unwrap_or_default();

@@ -1,6 +1,6 @@
 //! Observes the controllers, so that a report shows what its seeds have exercised.
 //!
-//! Migrations and repairs are counted from the server's own metrics, and membership changes by
+//! Shard moves and repairs are counted from the server's own metrics, and membership changes by
 //! sampling the groups. The controllers' log lines become part of the trace.
 
 use super::cluster::Cluster;
@@ -24,8 +24,8 @@ const TRACED: [&str; 3] = ["estafette_controller", "estafette_mailstore", "estaf
 /// The work that the controllers completed after the cluster was built.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Activity {
-    /// Account migrations that reached their cutover.
-    pub(super) migrations: u64,
+    /// Shard moves that reached their cutover.
+    pub(super) shard_moves: u64,
     /// Changes of the set of voters of any group.
     pub(super) membership_changes: u64,
     /// Missing blobs that were fetched from other nodes.
@@ -38,7 +38,7 @@ impl Activity {
     /// The kinds of work that never happened.
     pub(super) fn not_exercised(self) -> Vec<&'static str> {
         let kinds = [
-            ("account migration", self.migrations),
+            ("account migration", self.shard_moves),
             ("membership change", self.membership_changes),
             ("blob repair", self.repaired_blobs),
         ];
@@ -48,7 +48,7 @@ impl Activity {
 
 impl std::ops::AddAssign for Activity {
     fn add_assign(&mut self, other: Activity) {
-        self.migrations += other.migrations;
+        self.shard_moves += other.shard_moves;
         self.membership_changes += other.membership_changes;
         self.repaired_blobs += other.repaired_blobs;
         self.snapshots += other.snapshots;
@@ -103,10 +103,10 @@ impl Observer {
     }
 }
 
-/// The histogram of cutover durations has one sample for each migration.
+/// The histogram of cutover durations has one sample for each shard move.
 impl HistogramFn for Observer {
     fn record(&self, _: f64) {
-        self.activity.lock().migrations += 1;
+        self.activity.lock().shard_moves += 1;
     }
 }
 
@@ -173,9 +173,9 @@ mod tests {
 
     #[test]
     fn work_that_never_happened_is_named() {
-        let mut activity = Activity { migrations: 2, ..Activity::default() };
+        let mut activity = Activity { shard_moves: 2, ..Activity::default() };
         assert_eq!(activity.not_exercised(), ["membership change", "blob repair"]);
-        activity += Activity { migrations: 0, membership_changes: 1, repaired_blobs: 1, snapshots: 0 };
+        activity += Activity { shard_moves: 0, membership_changes: 1, repaired_blobs: 1, snapshots: 0 };
         assert!(activity.not_exercised().is_empty());
     }
 }

@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 /// The maximum number of attempts of an idempotent request.
 const TRIES_MAX: u32 = 8;
-/// A response within this time comes before a migration or repair can have moved the blob.
+/// A response within this time comes before a shard move or repair can have moved the blob.
 const PROMPT: Duration = Duration::from_millis(100);
 /// Message size classes, from most to least frequent.
 const SMALL_BYTES: std::ops::Range<u64> = 60..2_000;
@@ -55,7 +55,7 @@ fn sort<T>(answer: Option<Result<T, Error>>) -> Answer<T> {
         Some(Err(Error::Raft(Raft::NotLeader { .. } | Raft::Unavailable { .. } | Raft::Full))) => {
             Answer::Refused
         }
-        Some(Err(Error::NoShard(_) | Error::NoQueue | Error::Migrating(_))) => Answer::Refused,
+        Some(Err(Error::NoShard(_) | Error::NoQueue | Error::ShardMoveInProgress(_))) => Answer::Refused,
         Some(Err(_)) | None => Answer::Unknown,
     }
 }

@@ -67,8 +67,8 @@ fn check(nodes: &[Arc<Live>]) -> Result<(), String> {
 /// The members of every group, once the directory of `live` has no change in progress.
 fn desired_members(live: &Live) -> Result<BTreeMap<GroupId, BTreeSet<NodeId>>, String> {
     let directory = live.mail.directory().read();
-    if let Some(migration) = directory.migrations().next() {
-        return Err(format!("{migration:?} has not ended"));
+    if let Some(shard_move) = directory.shard_moves().next() {
+        return Err(format!("{shard_move:?} has not ended"));
     }
     if let Some(node) = directory.nodes().find(|node| node.state != NodeState::Active) {
         return Err(format!("node {} is {:?}", node.id, node.state));

@@ -79,7 +79,7 @@ impl Reached {
     }
 }
 
-/// A mailbox regardless of its shard, so that its history carries over a migration.
+/// A mailbox regardless of its shard, so that its history carries over a shard move.
 pub(super) type MailboxKey = (AccountId, MailboxId);
 
 pub(super) fn key(at: MailboxRef) -> MailboxKey {
@@ -308,11 +308,11 @@ mod tests {
     #[tokio::test]
     async fn a_mailbox_keeps_its_history_in_another_shard() {
         let mut history = History::new(Trace::new(false));
-        let migrated = MailboxRef { shard: ShardId(2), ..at() };
+        let moved = MailboxRef { shard: ShardId(2), ..at() };
         history.uid(at(), Uid::MIN, BlobHash([1; 32]));
         history.validity(at(), UidValidity(std::num::NonZeroU32::MIN));
-        history.uid(migrated, Uid::MIN, BlobHash([2; 32]));
-        history.validity(migrated, UidValidity(std::num::NonZeroU32::MAX));
+        history.uid(moved, Uid::MIN, BlobHash([2; 32]));
+        history.validity(moved, UidValidity(std::num::NonZeroU32::MAX));
         assert_eq!(rules(&history), [Rule::UidReused, Rule::UidValidity]);
     }
 }

@@ -1,6 +1,6 @@
 //! A client's copy of an account that is updated only by differences, as with JMAP's `Email/changes`
 //! and IMAP's QRESYNC. Successive updates come from any node, so they span failovers, snapshots and
-//! migrations. After each one, the copy must equal a full listing.
+//! shard moves. After each one, the copy must equal a full listing.
 
 use estafette_mailbox::read::{self, Message, Vanished};
 use estafette_mailbox::{AccountView, DataType, Error, MailboxRef, MailboxRow, SystemFlags};

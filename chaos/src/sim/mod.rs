@@ -6,7 +6,7 @@
 //! and waiting takes no real time. Blocking work runs inline and commits are driven explicitly,
 //! because other threads would make the timing nondeterministic.
 //!
-//! Every node runs the real reconciler, account migration and blob repair (`node`). Clients record
+//! Every node runs the real reconciler, shard moves and blob repair (`node`). Clients record
 //! their responses, and each node is finally verified against that history (`verify`).
 
 mod activity;

@@ -1,4 +1,4 @@
-//! The actions of an operator during the faults: account migrations, and one change of the nodes.
+//! The actions of an operator during the faults: shard moves, and one change of the nodes.
 //!
 //! The operator only changes the directory. The controllers of the nodes do all the resulting work.
 
@@ -16,19 +16,19 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-/// The longest time between the start of a migration and an attempt to abandon it, in ms.
+/// The longest time between the start of a shard move and an attempt to abandon it, in ms.
 const ABANDON_MS_MAX: u64 = 300;
-/// An extra client keeps a migrating account busy for at most this long. The ordinary clients would
+/// An extra client keeps a moving account busy for at most this long. The ordinary clients would
 /// rarely write in the few milliseconds around the cutover.
 const BURST: Duration = Duration::from_millis(400);
 const BURST_THINK_MS_MAX: u64 = 20;
 
-/// Starts and abandons migrations of `accounts` until the load ends.
-pub(super) async fn migrate(cluster: Cluster, mut random: Random, accounts: Vec<AccountId>) {
+/// Starts and abandons shard moves of `accounts` until the load ends.
+pub(super) async fn move_accounts(cluster: Cluster, mut random: Random, accounts: Vec<AccountId>) {
     let end = Instant::now() + cluster.plan().load;
     let mut bursts = JoinSet::new();
     for client_number in cluster.plan().clients + 1.. {
-        let interval = Duration::from_millis(random.within(1..cluster.plan().migrate_ms_max));
+        let interval = Duration::from_millis(random.within(1..cluster.plan().move_ms_max));
         if Instant::now() + interval >= end {
             break;
         }
@@ -38,18 +38,18 @@ pub(super) async fn migrate(cluster: Cluster, mut random: Random, accounts: Vec<
         let mut targets = live.shard_ids();
         targets.retain(|shard| live.mail.account_ref(account).is_some_and(|at| at.shard != *shard));
         let Some(&to) = random.pick(&targets) else { continue };
-        if !propose(&cluster, live, Change::StartMigration { account, to }).await {
+        if !propose(&cluster, live, Change::StartShardMove { account, to }).await {
             continue;
         }
         let (directory, burst_end) = (live.mail.directory().clone(), Instant::now() + BURST);
-        let is_done = move || Instant::now() > burst_end || directory.read().migration_of(account).is_none();
+        let is_done = move || Instant::now() > burst_end || directory.read().shard_move_of(account).is_none();
         let client = Client::new(cluster.clone(), random.fork(), vec![account], client_number);
         bursts.spawn(client.run(BURST_THINK_MS_MAX, is_done));
         if random.one_in(4) {
             sleep(Duration::from_millis(random.within(0..ABANDON_MS_MAX))).await;
-            let migration = live.mail.directory().read().migration_of(account).copied();
-            if let Some(migration) = migration {
-                propose(&cluster, live, Change::AbortMigration(migration)).await;
+            let shard_move = live.mail.directory().read().shard_move_of(account).copied();
+            if let Some(shard_move) = shard_move {
+                propose(&cluster, live, Change::AbortShardMove(shard_move)).await;
             }
         }
     }

@@ -35,8 +35,8 @@ pub(super) struct Plan {
     pub(super) node_event: Option<NodeEvent>,
     /// Shards that the reconciler adds for each node; 0 keeps their number.
     pub(super) shards_per_node: u32,
-    /// The longest interval between the starts of two migrations.
-    pub(super) migrate_ms_max: u64,
+    /// The longest interval between the starts of two shard moves.
+    pub(super) move_ms_max: u64,
     pub(super) shards: u32,
     pub(super) clients: u64,
     /// Accounts that mail goes to.
@@ -75,7 +75,7 @@ impl Plan {
             replace_after_ms: pick(&[1_000, 3_000, 600_000]),
             node_event,
             shards_per_node: u32::from(pick(&[0, 0, 0, 0, 0, 1]) == 1),
-            migrate_ms_max: pick(&[1_000, 3_000, 8_000]),
+            move_ms_max: pick(&[1_000, 3_000, 8_000]),
             shards: u32::try_from(pick(&[1, 2, 2])).unwrap_or(1),
             clients: pick(&[2, 4, 8]),
             accounts: u32::try_from(pick(&[1, 3])).unwrap_or(1),

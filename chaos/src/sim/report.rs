@@ -117,10 +117,10 @@ impl fmt::Display for Report {
             f,
             "power losses: {all}, {percent} % of them between a commit's write and its fsync; unsynced bytes lost: {bytes}"
         )?;
-        let Activity { migrations, membership_changes, repaired_blobs, snapshots } = self.activity;
+        let Activity { shard_moves, membership_changes, repaired_blobs, snapshots } = self.activity;
         writeln!(
             f,
-            "controllers: {migrations} accounts migrated, {membership_changes} changes of voters, \
+            "controllers: {shard_moves} accounts migrated, {membership_changes} changes of voters, \
              {repaired_blobs} missing blobs repaired, {snapshots} snapshots transferred"
         )?;
         if !self.not_exercised.is_empty() {

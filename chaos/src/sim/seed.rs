@@ -133,7 +133,7 @@ async fn load(cluster: &Cluster, accounts: &[AccountId], clock: std::fs::File) -
         let stopped = stopped.clone();
         running.spawn(client.run(plan.think_ms_max, move || *stopped.borrow()));
     }
-    running.spawn(operator::migrate(cluster.clone(), random.fork(), accounts.to_vec()));
+    running.spawn(operator::move_accounts(cluster.clone(), random.fork(), accounts.to_vec()));
     if let Some(event) = plan.node_event {
         let (cluster, random) = (cluster.clone(), random.fork());
         running.spawn(async move {

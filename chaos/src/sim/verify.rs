@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long the oracle waits for the removal of rows that migrations left behind. The server may
+/// How long the oracle waits for the removal of rows that shard moves left behind. The server may
 /// leave them until its hourly orphan cleanup, so remaining rows are not a violation.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(6);
 const CLEANUP_POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -37,7 +37,7 @@ pub(super) enum Rule {
     Inconsistent,
     /// An account is live in the shard that the directory names, and in no other.
     Misplaced,
-    /// The cluster reaches its placement, migrations end, and missing blobs arrive.
+    /// The cluster reaches its placement, shard moves end, and missing blobs arrive.
     NoConvergence,
     /// A snapshot lets a follower catch up, and is not sent again and again.
     Livelock,

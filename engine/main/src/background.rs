@@ -21,7 +21,7 @@ pub(crate) fn start(
     certificates: Arc<Certificates>,
     jobs: &mut Jobs,
 ) -> Result<Sender, StartError> {
-    let Services { peers, mail, auth, antispam, cluster, membership, hostname, .. } = &**services;
+    let Services { peers, mail, auth, spam_filter, cluster, membership, hostname, .. } = &**services;
     let acceptor = Acceptor::of(mail, hostname);
     let router = Router::new(services.net.clone(), config.relay.routing(hostname, &config.delivery)?)?;
     let settings = estafette_outbound::Settings {
@@ -43,7 +43,7 @@ pub(crate) fn start(
     auth.start(jobs);
     services.sign_ins.start(jobs);
     services.limiter.start(jobs);
-    antispam.start(acceptor, jobs);
+    spam_filter.start(acceptor, jobs);
     services.reports.start(jobs);
     services.importer.start(jobs);
     cluster.start(jobs);
@@ -55,7 +55,7 @@ pub(crate) fn start(
     services.backups.start(jobs);
     let backups = Arc::clone(&services.backups);
     mail.start(Arc::new(move || backups.is_reading()), jobs);
-    estafette_api::sample_metrics(api, Arc::clone(antispam), jobs);
+    estafette_api::sample_metrics(api, Arc::clone(spam_filter), jobs);
     estafette_api::refresh_lists(api, config.node.preload_lists, jobs);
     let interval = config.tls.reload_interval.get().max(Duration::from_secs(1));
     jobs.add(Job::every("certificate-reload", interval), &certificates, reload);

@@ -235,7 +235,7 @@ impl Node {
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.limiter.flush()).await;
         // The sender applies its own shutdown timeout.
         self.services.peers.jobs().wait_for_run(Sender::JOB).await;
-        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.antispam.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.spam_filter.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.reports.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.mail.shards().flush_log()).await;
         self.shutdown.wait_for_others(self.drain_timeout + SHUTDOWN_SKEW).await;

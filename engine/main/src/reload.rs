@@ -72,7 +72,7 @@ impl Reloader {
         self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
         self.services.auth.reload(new.login.clone());
         self.services.limiter.reload(new.limits.clone());
-        self.services.antispam.reload(new.filter.clone());
+        self.services.spam_filter.reload(new.filter.clone());
         self.services.reports.reload(new.reports.clone());
         self.services.mail.shards().recorder().reload(new.message_log.clone());
         self.protocols.reload(&self.services, &new);

@@ -15,7 +15,7 @@ use estafette_node::{FIRST_NODE, MeshNetwork, Network, Peers};
 use estafette_outbound::signing::Keyring;
 use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
 use estafette_sending_limits::Limiter;
-use estafette_spam_filter::Antispam;
+use estafette_spam_filter::SpamFilter;
 use estafette_storage::Store;
 use std::path::Path;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub(crate) struct Services {
     pub(crate) sign_ins: Arc<estafette_auth::SignIns>,
     pub(crate) backups: Arc<estafette_backup::Backups>,
     pub(crate) keyring: Arc<Keyring>,
-    pub(crate) antispam: Arc<Antispam>,
+    pub(crate) spam_filter: Arc<SpamFilter>,
     pub(crate) reports: Arc<Reports>,
     pub(crate) notifier: Arc<estafette_delivery::notices::Notifier>,
     pub(crate) importer: Arc<Importer>,
@@ -76,7 +76,7 @@ impl Services {
                 reports: Arc::clone(&self.reports),
             },
             estafette_api::MailServices {
-                antispam: Arc::clone(&self.antispam),
+                spam_filter: Arc::clone(&self.spam_filter),
                 limiter: Arc::clone(&self.limiter),
                 shaper: Arc::clone(&self.shaper),
                 importer: Arc::clone(&self.importer),
@@ -86,7 +86,7 @@ impl Services {
                 membership: Arc::clone(&self.membership),
                 shared_state: self.shared_state.clone(),
                 backups: Arc::clone(&self.backups),
-                antispam: Arc::clone(&self.antispam),
+                spam_filter: Arc::clone(&self.spam_filter),
             },
         )
     }
@@ -106,7 +106,7 @@ pub(crate) async fn open(
     let machine = DirectoryMachine::new().observed_by(Arc::clone(&cache) as _);
     let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
     let machine = SharedStateMachine::default();
-    let (failures, filter_state) = (machine.auth.view(), machine.antispam.view());
+    let (failures, filter_state) = (machine.auth.view(), machine.spam_filter.view());
     let (usage, web) = (machine.limits.view(), machine.web.view());
     let shared_state = open_group(&raft, GroupId::SHARED_STATE, machine, joined).await?;
 
@@ -127,13 +127,13 @@ pub(crate) async fn open(
         spawn_blocking(move || Authenticator::new(&login, cache, peers, group, failures)).await??
     };
     let hostname: Arc<str> = hostname(config).into();
-    let antispam = {
+    let spam_filter = {
         let (filter, hostname, threads) =
             (config.filter.clone(), Arc::clone(&hostname), config.node.threads());
         let (mail, group) = (Arc::clone(&mail), shared_state.clone());
-        let antispam =
-            spawn_blocking(move || Antispam::new(&filter, &hostname, threads, mail, group, filter_state));
-        antispam.await?.map_err(StartError::ScanThreads)?
+        let spam_filter =
+            spawn_blocking(move || SpamFilter::new(&filter, &hostname, threads, mail, group, filter_state));
+        spam_filter.await?.map_err(StartError::ScanThreads)?
     };
     let shaper = estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?;
     let net = estafette_egress::Net::new(&config.dns, &config.egress)?;
@@ -155,7 +155,7 @@ pub(crate) async fn open(
             net.clone(),
             shared_state.clone(),
         ),
-        limiter: Limiter::new(&config.limits, &hostname, &mail, &antispam, (shared_state.clone(), usage)),
+        limiter: Limiter::new(&config.limits, &hostname, &mail, &spam_filter, (shared_state.clone(), usage)),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
         cluster: ClusterController::new(cluster_settings(config), Arc::clone(&mail)),
         peers,
@@ -163,7 +163,7 @@ pub(crate) async fn open(
         auth,
         net,
         shaper,
-        antispam,
+        spam_filter,
         membership,
         shared_state,
         hostname,

@@ -14,7 +14,7 @@ use std::ops::Range;
 #[derive(Default)]
 pub(crate) struct SharedStateMachine {
     pub(crate) auth: FailureMachine,
-    pub(crate) antispam: StateMachine,
+    pub(crate) spam_filter: StateMachine,
     pub(crate) limits: UsageMachine,
     pub(crate) web: WebSessionMachine,
 }
@@ -31,7 +31,7 @@ impl Machine for SharedStateMachine {
             return ReportMachine.apply(context, command, blobs, tx);
         }
         match StateMachine::handles(command) {
-            true => self.antispam.apply(context, command, blobs, tx),
+            true => self.spam_filter.apply(context, command, blobs, tx),
             false if UsageMachine::handles(command) => self.limits.apply(context, command, blobs, tx),
             false if WebSessionMachine::handles(command) => self.web.apply(context, command, blobs, tx),
             false => self.auth.apply(context, command, blobs, tx),
@@ -40,7 +40,7 @@ impl Machine for SharedStateMachine {
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
         [
-            self.antispam.ranges(),
+            self.spam_filter.ranges(),
             self.auth.ranges(),
             self.limits.ranges(),
             ReportMachine.ranges(),
@@ -53,6 +53,6 @@ impl Machine for SharedStateMachine {
         self.auth.load(rows)?;
         self.limits.load(rows)?;
         self.web.load(rows)?;
-        self.antispam.load(rows)
+        self.spam_filter.load(rows)
     }
 }

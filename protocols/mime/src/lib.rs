@@ -7,7 +7,7 @@
 //! caching. It performs no I/O and has no unbounded recursion.
 //!
 //! Where the RFCs are silent, as on broken boundaries, missing types and malformed addresses, the
-//! parser follows Dovecot, so that a mailbox looks the same after a migration.
+//! parser follows Dovecot, so that a mailbox looks the same after an import.
 //!
 //! ```
 //! use estafette_mime::Structure;

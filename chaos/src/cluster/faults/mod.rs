@@ -79,7 +79,7 @@ pub(crate) enum Fault {
     Wipe,
     /// Kill a leader while it sends a snapshot.
     Snapshot,
-    /// Migrate accounts to other shards.
+    /// Move accounts to other shards.
     Moves,
     /// Activate the newest cluster format by a rolling restart, with one node rolled back on the way.
     Upgrade,

@@ -1,13 +1,13 @@
-//! Migrates accounts between shards under load and during other faults.
+//! Moves accounts between shards under load and during other faults.
 //!
-//! Expected: every acknowledged message exists exactly once and keeps its UID. Each migration
+//! Expected: every acknowledged message exists exactly once and keeps its UID. Each shard move
 //! completes, or is deferred until it can.
 
 use super::{Scene, patiently};
 use crate::cluster::control;
 use crate::error::Stop;
 
-/// The number of concurrent migrations.
+/// The number of concurrent shard moves.
 const ACCOUNTS: usize = 3;
 
 pub(super) async fn there_and_on(mut scene: Scene) -> Result<(), Stop> {

@@ -77,7 +77,7 @@ pub struct WebProtocols {
 
 /// The way by which requests reach a router, which determines how they are authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Access {
+pub(crate) enum ListenerKind {
     /// The control socket. Only the owner of the data directory can open it, and may do everything.
     LocalSocket,
     /// The `http` listener, which requires a login.
@@ -90,7 +90,7 @@ pub(crate) enum Access {
 
 /// Builds the router of all endpoints. A request from the network must carry the client's address
 /// as [`axum::extract::ConnectInfo`], which the listeners add.
-pub(crate) fn router(server: &Arc<Server>, access: Access, protocols: Option<&WebProtocols>) -> Router {
+pub(crate) fn router(server: &Arc<Server>, access: ListenerKind, protocols: Option<&WebProtocols>) -> Router {
     let documents =
         estafette_domain_setup::autoconfig::router(&server.public).merge(server.challenge_router());
     let api = Api { server: Arc::clone(server), access };

@@ -4,7 +4,7 @@
 //! by extracting the state of that service's group of routes, such as [`DomainApi`]. The limits and
 //! caches exist once on a node, however many listeners it has.
 
-use crate::{Access, Lists, audit, domains, login, mail};
+use crate::{ListenerKind, Lists, audit, domains, login, mail};
 use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
@@ -12,7 +12,7 @@ use estafette_mailstore::MailStore;
 use estafette_node::{BlockingPool, Peers};
 use estafette_raft::Group;
 use estafette_sending_limits::Limiter;
-use estafette_spam_filter::Antispam;
+use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -64,7 +64,7 @@ pub struct DomainServices {
 /// The services of the routes that filter, send and import mail.
 pub struct MailServices {
     /// The spam filter.
-    pub antispam: Arc<Antispam>,
+    pub spam_filter: Arc<SpamFilter>,
     /// The sending limits and the holds on accounts.
     pub limiter: Arc<Limiter>,
     /// The limits of the destinations of outgoing mail, and its source addresses.
@@ -75,7 +75,7 @@ pub struct MailServices {
 
 /// The services of the routes for the status of the node, the cluster and backups.
 pub struct ClusterServices {
-    /// Reports on the cluster and its migrations.
+    /// Reports on the cluster and its shard moves.
     pub cluster: Arc<ClusterController>,
     /// Initializes the cluster and issues join tokens.
     pub membership: Arc<Membership>,
@@ -84,7 +84,7 @@ pub struct ClusterServices {
     /// Takes, verifies and restores backups.
     pub backups: Arc<estafette_backup::Backups>,
     /// The spam filter.
-    pub antispam: Arc<Antispam>,
+    pub spam_filter: Arc<SpamFilter>,
 }
 
 /// The API of a node, which all its listeners share.
@@ -155,7 +155,7 @@ impl Deref for Server {
 #[derive(Clone)]
 pub(crate) struct Api {
     pub(crate) server: Arc<Server>,
-    pub(crate) access: Access,
+    pub(crate) access: ListenerKind,
 }
 
 impl Deref for Api {

@@ -92,7 +92,7 @@ pub enum AccountCommand {
         #[command(flatten)]
         account: AccountArgument,
         #[command(flatten)]
-        options: crate::access::PermissionOptions,
+        options: crate::permissions::PermissionOptions,
     },
     /// Manage the addresses of an account
     #[command(subcommand)]
@@ -272,7 +272,7 @@ impl AccountCommand {
             AccountCommand::List { domain, state, options } => {
                 context.output.list(&client.list(&accounts_path(state), options.query(domain))?, &COLUMNS)
             }
-            AccountCommand::Show(one) => crate::access::show_account(context, client, &one),
+            AccountCommand::Show(one) => crate::permissions::show_account(context, client, &one),
             AccountCommand::Permissions { account, options } => options.run(context, client, &account.path()),
             AccountCommand::Change(change) => change.run(context, client),
             AccountCommand::Import(import) => import.run(context, client),

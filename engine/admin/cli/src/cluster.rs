@@ -2,7 +2,7 @@
 
 use crate::client::Client;
 use crate::output::{Column, joined, optional, print_json, yes_no};
-use crate::{CliError, Context, migration, units};
+use crate::{CliError, Context, shard_move, units};
 use clap::Subcommand;
 use estafette_api_types as wire;
 use hyper::Method;
@@ -135,13 +135,13 @@ impl ClusterCommand {
             ClusterCommand::Compare => compare(context, client),
             ClusterCommand::Leave { node, no_wait } => leave(context, client, node, no_wait, was_removed),
             ClusterCommand::Migrate { account, abort: true, .. } => {
-                migration::abort(context, client, &account)
+                shard_move::abort(context, client, &account)
             }
             ClusterCommand::Migrate { account, to, no_wait, .. } => {
-                migration::start(context, client, wire::NewMigration { account, to }, no_wait)
+                shard_move::start(context, client, wire::NewMigration { account, to }, no_wait)
             }
             ClusterCommand::Rebalance { dry_run, without } => {
-                migration::rebalance(context, client, wire::RebalanceRequest { dry_run, without })
+                shard_move::rebalance(context, client, wire::RebalanceRequest { dry_run, without })
             }
             ClusterCommand::Set { replicas, replace_after, migration_rate, auto_rebalance } => {
                 let update = wire::ClusterUpdate {
@@ -190,7 +190,7 @@ fn status(context: &Context, client: &mut Client) -> Result<(), CliError> {
     }
     if !status.migrations.is_empty() {
         context.output.line("")?;
-        context.output.list(&status.migrations, &migration::IN_PROGRESS)?;
+        context.output.list(&status.migrations, &shard_move::IN_PROGRESS)?;
     }
     Ok(())
 }

@@ -79,16 +79,16 @@ pub enum DomainCommand {
     Sending(Box<crate::sending::DomainSending>),
     /// Manage the accounts that have all rights in a domain
     #[command(subcommand)]
-    Administrator(crate::access::AdministratorCommand),
+    Administrator(crate::permissions::AdministratorCommand),
     /// Manage the accounts that have some rights in a domain
     #[command(subcommand)]
-    Delegate(crate::access::DelegateCommand),
+    Delegate(crate::permissions::DelegateCommand),
     /// Show or change what owners may do by default; omitted options are unchanged
     Permissions {
         /// The name of the domain
         name: String,
         #[command(flatten)]
-        options: crate::access::PermissionOptions,
+        options: crate::permissions::PermissionOptions,
     },
     /// Manage domain aliases
     #[command(subcommand)]

@@ -15,7 +15,6 @@
 
 #![forbid(unsafe_code)]
 
-mod access;
 mod account;
 mod account_import;
 mod account_settings;
@@ -42,11 +41,11 @@ mod lists;
 mod login_block;
 mod mailbox;
 pub mod man;
-mod migration;
 mod operator;
 pub mod output;
 mod own_account;
 pub mod paths;
+mod permissions;
 mod plan;
 mod queue;
 mod report;
@@ -56,6 +55,7 @@ mod send_as;
 mod sending;
 mod session;
 mod shaping;
+mod shard_move;
 mod sieve_scripts;
 mod sign_in;
 mod signing;

@@ -1,7 +1,7 @@
 //! Opens and closes the shard replicas of this node.
 //!
 //! The node holds the shards that the directory places on it. The leader of the control group also
-//! holds the source and target shards of running migrations. Other shards are used remotely.
+//! holds the source and target shards of running shard moves. Other shards are used remotely.
 //!
 //! The directory holds the desired placement, and each group's membership the actual one.
 //! Invariants:
@@ -9,7 +9,7 @@
 //! - A replica is deleted only after the group's leader confirms that this node is not a member.
 
 use crate::{ClusterController, Error};
-use estafette_directory::{Migration, NodeState};
+use estafette_directory::{NodeState, ShardMove};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{GroupId, NodeId};
 use estafette_types::ShardId;
@@ -25,8 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 fn wanted(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec<NodeId>>) -> BTreeSet<ShardId> {
     let own = cluster.peers.id();
     let placed = placements.iter().filter(|(_, nodes)| nodes.contains(&own)).map(|(shard, _)| *shard);
-    // A migration reads the rows of both its shards.
-    placed.chain(cluster.migration_shards()).collect()
+    // A shard move reads the rows of both its shards.
+    placed.chain(cluster.shards_with_moves()).collect()
 }
 
 impl ClusterController {
@@ -155,12 +155,12 @@ async fn follow(
 }
 
 /// The state whose change shows that an account may have left this node: the local shards, the
-/// running migrations, and the start time of the latest one.
-type Placement = (Vec<ShardId>, Vec<Migration>, Option<u64>);
+/// running shard moves, and the start time of the latest one.
+type Placement = (Vec<ShardId>, Vec<ShardMove>, Option<u64>);
 
 fn placement_state(cluster: &ClusterController) -> Placement {
     let directory = cluster.peers.directory().read();
-    (cluster.mail.shards().all(), directory.migrations().copied().collect(), directory.last_migration())
+    (cluster.mail.shards().all(), directory.shard_moves().copied().collect(), directory.last_shard_move())
 }
 
 async fn sync_replicas(cluster: &ClusterController) -> Result<(), Error> {

@@ -2,8 +2,8 @@
 //!
 //! [`ClusterController`] runs on every node. It opens the groups that the directory places there
 //! (`groups`), repairs blobs (`repair`) and finishes interrupted deletions (`orphans`). On the leader
-//! of the control group it also reconciles group membership (`reconciler`) and migrates accounts
-//! (`migration`). It reaches other nodes only through [`estafette_node::Network`], so the simulator
+//! of the control group it also reconciles group membership (`reconciler`) and moves accounts
+//! (`shard_move`). It reaches other nodes only through [`estafette_node::Network`], so the simulator
 //! runs the same code.
 //!
 //! [`Membership`] initializes a cluster, admits nodes and renews this node's certificate.
@@ -32,7 +32,6 @@ mod groups;
 mod init;
 mod join;
 mod members;
-mod migration;
 mod orphans;
 mod purges;
 mod reconciler;
@@ -40,6 +39,7 @@ pub mod recovery;
 mod repair;
 mod replicas;
 mod report;
+mod shard_move;
 mod shutdown;
 mod throttle;
 mod token;
@@ -50,7 +50,7 @@ pub use error::Error;
 pub use failure::{StoreFailure, is_dispensable};
 pub use init::{Membership, TOKEN_VALID_MS};
 pub use join::{Joined, join};
-pub use migration::rebalance::{Planned, plan as plan_rebalance};
+pub use shard_move::rebalance::{Planned, plan as plan_rebalance};
 pub use shutdown::Shutdown;
 pub use token::JoinToken;
 pub use upgrade::activate_format;
@@ -83,10 +83,10 @@ pub struct ClusterController {
     mail: Arc<MailStore>,
     /// Set when all other nodes have reported for a while that this node was removed.
     removed: AtomicBool,
-    /// The last error of each failing migration. Filled only on the leader of the control group.
-    migration_errors: Mutex<BTreeMap<AccountId, String>>,
-    /// The source and target shards of migrations, of which the leader needs local replicas.
-    migration_shards: Mutex<BTreeSet<ShardId>>,
+    /// The last error of each failing shard move. Filled only on the leader of the control group.
+    shard_move_errors: Mutex<BTreeMap<AccountId, String>>,
+    /// The source and target shards of shard moves, of which the leader needs local replicas.
+    shards_with_moves: Mutex<BTreeSet<ShardId>>,
 }
 
 impl ClusterController {
@@ -97,8 +97,8 @@ impl ClusterController {
             peers: Arc::clone(mail.peers()),
             mail,
             removed: AtomicBool::new(false),
-            migration_errors: Mutex::default(),
-            migration_shards: Mutex::default(),
+            shard_move_errors: Mutex::default(),
+            shards_with_moves: Mutex::default(),
         })
     }
 
@@ -106,17 +106,17 @@ impl ClusterController {
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         groups::start(self, jobs);
         reconciler::start(self, jobs);
-        self.start_migrations(jobs);
-        migration::automatic::start(&self.peers, jobs);
+        self.start_shard_moves(jobs);
+        shard_move::automatic::start(&self.peers, jobs);
         orphans::start(&self.mail, jobs);
         purges::start(&self.mail, jobs);
         repair::start(&self.mail, self.settings, jobs);
         failure::start(&self.mail, jobs);
     }
 
-    /// Starts only the migration scheduler.
-    pub fn start_migrations(self: &Arc<Self>, jobs: &mut Jobs) {
-        migration::scheduler::start(self, jobs);
+    /// Starts only the shard move scheduler.
+    pub fn start_shard_moves(self: &Arc<Self>, jobs: &mut Jobs) {
+        shard_move::scheduler::start(self, jobs);
     }
 
     /// Whether this node has been removed from the cluster.
@@ -124,12 +124,12 @@ impl ClusterController {
         self.removed.load(Ordering::Relaxed)
     }
 
-    /// Why the migration of an account fails. Known only on the leader of the control group.
-    pub fn migration_error(&self, account: AccountId) -> Option<String> {
-        self.migration_errors.lock().get(&account).cloned()
+    /// Why the shard move of an account fails. Known only on the leader of the control group.
+    pub fn shard_move_error(&self, account: AccountId) -> Option<String> {
+        self.shard_move_errors.lock().get(&account).cloned()
     }
 
-    fn migration_shards(&self) -> BTreeSet<ShardId> {
-        self.migration_shards.lock().clone()
+    fn shards_with_moves(&self) -> BTreeSet<ShardId> {
+        self.shards_with_moves.lock().clone()
     }
 }

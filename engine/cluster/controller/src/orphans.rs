@@ -1,7 +1,7 @@
-//! Orphan cleanup: finishes deletions and migrations that a crash or a leader change interrupted.
+//! Orphan cleanup: finishes deletions and shard moves that a crash or a leader change interrupted.
 //!
 //! An account is deleted from the directory first, and its rows are then removed in batches. So the
-//! rows of any account that the directory does not keep must go. Likewise, a shard's migration
+//! rows of any account that the directory does not keep must go. Likewise, a shard's move
 //! state follows from the directory ([`estafette_mailstore::AccountLocator::reconcile`]).
 //!
 //! The leader of a shard scans it after becoming leader, after the control group's leader changed,

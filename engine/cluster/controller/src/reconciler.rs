@@ -115,10 +115,10 @@ async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
     for group in [GroupId::CONTROL, GroupId::SHARED_STATE] {
         moved |= reconcile_group(cluster, group, &everywhere, reconciler).await;
     }
-    let (placements, moving) = (cluster.peers.directory().read().placements(), cluster.migration_shards());
+    let (placements, moving) = (cluster.peers.directory().read().placements(), cluster.shards_with_moves());
     for (shard, replicas) in &placements {
         let voters: BTreeSet<NodeId> = replicas.iter().copied().collect();
-        // This node runs the migrations, which need the rows of both shards.
+        // This node runs the shard moves, which need the rows of both shards.
         let learner = Some(cluster.peers.id()).filter(|_| moving.contains(shard));
         let members = voters.iter().copied().chain(learner).collect();
         moved |=

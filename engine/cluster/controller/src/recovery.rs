@@ -214,7 +214,7 @@ pub fn finish(data: &Path, store: &Store, new_uid_validity: bool) -> Result<u64,
 }
 
 /// Chooses the shard of an account, and says whether it has all rows of the account. After an
-/// interrupted migration, that is the complete copy with the newest change, wherever the directory points.
+/// interrupted shard move, that is the complete copy with the newest change, wherever the directory points.
 fn best_shard(store: &Store, shards: &[ShardId], home: AccountRef) -> Result<(ShardId, bool), Error> {
     choose_shard(home.shard, shards, |shard| {
         let row = read::account(store, AccountRef { shard, ..home }).map_err(failed)?;
@@ -254,7 +254,7 @@ mod tests {
     use estafette_storage::Read as _;
 
     #[test]
-    fn an_interrupted_migration_leaves_the_account_in_its_newest_complete_copy() {
+    fn an_interrupted_shard_move_leaves_the_account_in_its_newest_complete_copy() {
         // The copies in shard 1, to which the directory points, and in shard 2. Shard 3 has none.
         let cases = [
             (Some((Live, 5)), Some((Arriving, 4)), (1, true)),

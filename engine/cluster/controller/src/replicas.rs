@@ -1,4 +1,4 @@
-//! Checks that a replica is complete, before it becomes a voter and before an account migrates to
+//! Checks that a replica is complete, before it becomes a voter and before an account moves to
 //! it.
 
 use estafette_node::Peers;

@@ -17,7 +17,7 @@ const HEALTHY_LAG_MAX: u64 = 1_000;
 const QUORUM_AGE_MAX_MS: u64 = 3_000;
 
 impl ClusterController {
-    /// Collects the status of all nodes, groups and migrations from the groups' leaders.
+    /// Collects the status of all nodes, groups and shard moves from the groups' leaders.
     #[crate::boxed]
     pub async fn status(&self) -> ClusterStatus {
         let (id, nodes, shards) = {
@@ -69,7 +69,7 @@ impl ClusterController {
         });
         let nodes = reports.collect();
         let groups = groups.into_iter().map(|(group, status)| group_report(self, group, status)).collect();
-        let moves = migration_reports(self);
+        let moves = shard_move_reports(self);
         let directory = self.peers.directory().read();
         ClusterStatus {
             cluster: id,
@@ -77,7 +77,7 @@ impl ClusterController {
             nodes,
             groups,
             migrations: moves,
-            migration_rate_kib: directory.migration_rate_kib(),
+            migration_rate_kib: directory.shard_move_rate_kib(),
             format: directory.format(),
             auto_rebalance: directory.rebalancing().automatic,
             draining_shards: directory.rebalancing().draining.iter().map(|shard| shard.0).collect(),
@@ -167,13 +167,13 @@ fn group_report(cluster: &ClusterController, group: GroupId, status: Option<Stat
     }
 }
 
-fn migration_reports(cluster: &ClusterController) -> Vec<Migration> {
-    let moves: Vec<(estafette_directory::Migration, String)> = {
+fn shard_move_reports(cluster: &ClusterController) -> Vec<Migration> {
+    let moves: Vec<(estafette_directory::ShardMove, String)> = {
         let directory = cluster.peers.directory().read();
         let name = |account| directory.account(account).map_or_else(String::new, |a| a.username.to_string());
-        directory.migrations().map(|moving| (*moving, name(moving.account))).collect()
+        directory.shard_moves().map(|moving| (*moving, name(moving.account))).collect()
     };
-    let report = |(moving, username): (estafette_directory::Migration, String)| {
+    let report = |(moving, username): (estafette_directory::ShardMove, String)| {
         let row = |shard| {
             let at = AccountRef { shard, account: moving.account };
             read::account_row(cluster.mail.store(), at).ok().flatten()
@@ -195,7 +195,7 @@ fn migration_reports(cluster: &ClusterController) -> Vec<Migration> {
             to: moving.to.0,
             started_ms: moving.started_ms,
             phase: phase.to_owned(),
-            problem: cluster.migration_error(moving.account),
+            problem: cluster.shard_move_error(moving.account),
             batches: target.map_or(0, |row| row.installed),
             messages: source.map_or(0, |row| row.messages),
             bytes: source.map_or(0, |row| row.bytes),

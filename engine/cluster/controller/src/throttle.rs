@@ -1,4 +1,4 @@
-//! Rate limits in bytes per second, for blob repair and account migration.
+//! Rate limits in bytes per second, for blob repair and shard moves.
 
 use parking_lot::Mutex;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Fetches blobs from other nodes.
 //!
-//! After a snapshot or a migration, a replica refers to blobs that it does not have yet. A request
+//! After a snapshot or a shard move, a replica refers to blobs that it does not have yet. A request
 //! that reads messages must therefore fetch them, whereas background work waits for the repair.
 //! Blobs belong to no group, so any node may supply one; its hash verifies it. Requests are hedged:
 //! when a node stalls, the next one is asked as well. A failed fetch is a transient error, so that

@@ -43,9 +43,9 @@ pub enum Error {
     /// No replica of the shard is known or reachable.
     #[error("no replica of shard {0} is reachable")]
     NoShard(ShardId),
-    /// The cutover of the account's migration took longer than the timeout.
+    /// The cutover of the account's shard move took longer than the timeout.
     #[error("account {} is migrating to another shard; try again later", .0.0)]
-    Migrating(AccountId),
+    ShardMoveInProgress(AccountId),
     /// The transfer of a blob that this replica lacks has failed or timed out.
     #[error("cannot fetch messages from another node; try again later")]
     FetchFailed,
@@ -81,7 +81,7 @@ impl Error {
             Error::Queue(error) => error.is_fatal(),
             Error::Mailbox(_) | Error::MessageLog(_) | Error::Tickets(_) | Error::Unexpected => true,
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
-            Error::DiskFull | Error::NoShard(_) | Error::Migrating(_) | Error::NoQueue => false,
+            Error::DiskFull | Error::NoShard(_) | Error::ShardMoveInProgress(_) | Error::NoQueue => false,
             Error::FetchFailed | Error::Random => false,
         }
     }
@@ -109,7 +109,8 @@ impl Error {
     pub fn is_shard_unavailable(&self) -> bool {
         let transient =
             matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient);
-        (transient || matches!(self, Error::NoShard(_) | Error::Migrating(_))) && !self.is_disk_full()
+        (transient || matches!(self, Error::NoShard(_) | Error::ShardMoveInProgress(_)))
+            && !self.is_disk_full()
     }
 
     /// Whether the command may have taken effect although no response came.

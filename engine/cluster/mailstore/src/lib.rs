@@ -11,7 +11,7 @@
 //!
 //! Invariants:
 //! - A change is durable on a quorum, and applied on this node, when its call returns.
-//! - A command takes effect in exactly one shard, even while its account migrates.
+//! - A command takes effect in exactly one shard, even while its account moves.
 //! - No type of a wire protocol appears here; adapters convert.
 //!
 //! ```no_run
@@ -62,7 +62,7 @@ pub use estafette_search_index::{
 };
 pub use indexer::IndexStatus;
 pub use line_endings::LineEndings;
-pub use locator::{AccountLocator, locate, migration_id};
+pub use locator::{AccountLocator, locate, shard_move_id};
 pub use maildrop::MaildropSession;
 pub use maintenance::Compacted;
 pub use message_log::{Gathered, Recorder, TracePage};

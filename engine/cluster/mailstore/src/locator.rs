@@ -1,8 +1,8 @@
-//! Finds the shard of an account, following migrations.
+//! Finds the shard of an account, following shard moves.
 //!
-//! The directory decides which shard holds an account, and the migration state in the shards
+//! The directory decides which shard holds an account, and the shard move state in the shards
 //! follows that decision. A caller that finds an account absent or frozen waits for the cutover. If
-//! the migration has ended and no node has applied its outcome, the caller does so
+//! the shard move has ended and no node has applied its outcome, the caller does so
 //! ([`AccountLocator::reconcile`]).
 //!
 //! Invariants:
@@ -10,12 +10,12 @@
 //!   nothing, and the retry carries the same request ID.
 //! - [`AccountLocator::read_barrier`] returns a shard whose local rows contain every write that was
 //!   acknowledged before the call.
-//! - The shard's row is read before the directory, because a migration appears in the directory
+//! - The shard's row is read before the directory, because a shard move appears in the directory
 //!   before it appears in a row.
 
 use crate::{Error, Settings, Shards};
-use estafette_directory::{Migration, View};
-use estafette_mailbox::{AccountRef, AccountState, Action, MigrationId, Refusal, Response, Retention, read};
+use estafette_directory::{ShardMove, View};
+use estafette_mailbox::{AccountRef, AccountState, Action, Refusal, Response, Retention, ShardMoveId, read};
 use estafette_raft::{Deadline, GroupClient, NewBlob};
 use estafette_storage::Store;
 use estafette_types::{AccountId, Size, TimeSpan};
@@ -34,9 +34,9 @@ const CLEAR_AFTER: Duration = Duration::from_secs(3);
 /// The most deleted messages in the history of an account, and the most moves and changes of flags.
 const HISTORY_RECORDS_MAX: u64 = 1_000_000;
 
-/// Returns the ID under which shards know a migration.
-pub fn migration_id(migration: &Migration) -> MigrationId {
-    MigrationId(migration.started_ms)
+/// Returns the ID under which shards know a shard move.
+pub fn shard_move_id(shard_move: &ShardMove) -> ShardMoveId {
+    ShardMoveId(shard_move.started_ms)
 }
 
 /// Returns the shard of an account according to the local directory; `None` for an unknown account
@@ -60,7 +60,7 @@ pub struct AccountLocator {
 /// The work that brings a shard in line with the directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Fixup {
-    /// None is needed, or a migration is in progress.
+    /// None is needed, or a shard move is in progress.
     Nothing,
     /// One command.
     Do(Action),
@@ -126,7 +126,7 @@ impl AccountLocator {
     /// and returns the account's shard.
     ///
     /// # Errors
-    /// [`Error::Raft`] if a group is unavailable, [`Error::NoShard`], or [`Error::Migrating`] if
+    /// [`Error::Raft`] if a group is unavailable, [`Error::NoShard`], or [`Error::ShardMoveInProgress`] if
     /// the cutover times out.
     #[crate::boxed]
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
@@ -169,9 +169,9 @@ impl AccountLocator {
         }
         if deadline.leader_wait_expired() {
             barrier?;
-            return Err(Error::Migrating(at.account));
+            return Err(Error::ShardMoveInProgress(at.account));
         }
-        // The migration job normally does this, but it may have crashed.
+        // The shard move job normally does this, but it may have crashed.
         if *backoff >= BACKOFF_MAX
             && let Err(error) = Box::pin(self.reconcile_for_request(at)).await
         {
@@ -185,7 +185,7 @@ impl AccountLocator {
     /// Executes a command in the account's current shard, and returns that shard with the response.
     ///
     /// # Errors
-    /// As [`Shards::mailbox`]. After [`Error::Migrating`] nothing was changed.
+    /// As [`Shards::mailbox`]. After [`Error::ShardMoveInProgress`] nothing was changed.
     #[crate::boxed]
     pub async fn mailbox(
         &self,
@@ -231,9 +231,9 @@ impl AccountLocator {
         }))
     }
 
-    /// Applies the directory's decision to a shard: the outcome of a migration, or the deletion of
-    /// the account. Does nothing while a migration is in progress. On the source of a finished
-    /// migration it first waits for reads to finish.
+    /// Applies the directory's decision to a shard: the outcome of a shard move, or the deletion of
+    /// the account. Does nothing while a shard move is in progress. On the source of a finished
+    /// shard move it first waits for reads to finish.
     ///
     /// # Errors
     /// [`Error::Raft`] or [`Error::NoShard`] if a group is unavailable.
@@ -260,7 +260,7 @@ impl AccountLocator {
         self.control.read_barrier().await?;
         let directory = self.directory.read();
         let home = directory.kept_account(at.account).map(|account| account.shard == Some(at.shard));
-        Ok(fixup(state, of, at, home, directory.migration_of(at.account)))
+        Ok(fixup(state, of, at, home, directory.shard_move_of(at.account)))
     }
 
     async fn apply_fixup(&self, at: AccountRef, fixup: Fixup) -> Result<(), Error> {
@@ -279,32 +279,32 @@ impl AccountLocator {
         }
     }
 
-    /// Cleans up after an aborted migration, unless another one has started. It unseals the source
+    /// Cleans up after an aborted shard move, unless another one has started. It unseals the source
     /// and clears the target, so that both reject delayed steps even if no batch has arrived yet.
     ///
     /// # Errors
     /// [`Error::Raft`] or [`Error::NoShard`] if a group is unavailable.
     #[crate::boxed]
-    pub async fn clean_up_aborted(&self, migration: &Migration) -> Result<(), Error> {
+    pub async fn clean_up_aborted(&self, shard_move: &ShardMove) -> Result<(), Error> {
         self.control.read_barrier().await?;
         let (is_over, home) = {
             let directory = self.directory.read();
-            let home = directory.kept_account(migration.account).and_then(|account| account.shard);
-            (directory.migration_of(migration.account).is_none(), home)
+            let home = directory.kept_account(shard_move.account).and_then(|account| account.shard);
+            (directory.shard_move_of(shard_move.account).is_none(), home)
         };
-        let (account, of) = (migration.account, migration_id(migration));
-        let source = AccountRef { shard: migration.from, account };
+        let (account, of) = (shard_move.account, shard_move_id(shard_move));
+        let source = AccountRef { shard: shard_move.from, account };
         if !is_over || home != Some(source.shard) {
             return Ok(());
         }
         // A failure on one side must not block the other.
         let opened = self.shards.mailbox(source, Action::Unseal { of }, Vec::new()).await;
-        let cleared = self.remove(AccountRef { shard: migration.to, account }, Action::Clear { of }).await;
+        let cleared = self.remove(AccountRef { shard: shard_move.to, account }, Action::Clear { of }).await;
         opened?;
         cleared
     }
 
-    /// Purges the deleted mailboxes of a live account completely, following migrations.
+    /// Purges the deleted mailboxes of a live account completely, following shard moves.
     ///
     /// # Errors
     /// As [`AccountLocator::mailbox`].
@@ -337,10 +337,10 @@ impl AccountLocator {
 /// was purged.
 fn fixup(
     state: AccountState,
-    of: MigrationId,
+    of: ShardMoveId,
     at: AccountRef,
     home: Option<bool>,
-    migration: Option<&Migration>,
+    shard_move: Option<&ShardMove>,
 ) -> Fixup {
     use AccountState::{Arriving, Gone, Leaving, Live, Moved, Purging, Ready, Sealed};
     let Some(home) = home else {
@@ -350,8 +350,8 @@ fn fixup(
         };
     };
     let leaves =
-        migration.is_some_and(|migration| migration.from == at.shard && migration_id(migration) == of);
-    let comes = migration.is_some_and(|migration| migration.to == at.shard);
+        shard_move.is_some_and(|shard_move| shard_move.from == at.shard && shard_move_id(shard_move) == of);
+    let comes = shard_move.is_some_and(|shard_move| shard_move.to == at.shard);
     match state {
         Sealed if leaves => Fixup::Nothing,
         Arriving | Ready if comes => Fixup::Nothing,
@@ -371,30 +371,30 @@ mod tests {
 
     const SOURCE: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
     const TARGET: AccountRef = AccountRef { shard: ShardId(2), account: AccountId(7) };
-    const OF: MigrationId = MigrationId(5);
+    const OF: ShardMoveId = ShardMoveId(5);
 
-    fn migration(started_ms: u64) -> Migration {
-        Migration { account: AccountId(7), from: SOURCE.shard, to: TARGET.shard, started_ms }
+    fn shard_move(started_ms: u64) -> ShardMove {
+        ShardMove { account: AccountId(7), from: SOURCE.shard, to: TARGET.shard, started_ms }
     }
 
     #[test]
-    fn a_migration_in_progress_needs_no_fixup() {
-        let migration = migration(5);
-        assert_eq!(fixup(AccountState::Sealed, OF, SOURCE, Some(true), Some(&migration)), Fixup::Nothing);
-        assert_eq!(fixup(AccountState::Arriving, OF, TARGET, Some(false), Some(&migration)), Fixup::Nothing);
-        assert_eq!(fixup(AccountState::Ready, OF, TARGET, Some(false), Some(&migration)), Fixup::Nothing);
+    fn a_shard_move_in_progress_needs_no_fixup() {
+        let shard_move = shard_move(5);
+        assert_eq!(fixup(AccountState::Sealed, OF, SOURCE, Some(true), Some(&shard_move)), Fixup::Nothing);
+        assert_eq!(fixup(AccountState::Arriving, OF, TARGET, Some(false), Some(&shard_move)), Fixup::Nothing);
+        assert_eq!(fixup(AccountState::Ready, OF, TARGET, Some(false), Some(&shard_move)), Fixup::Nothing);
     }
 
     #[test]
-    fn fixups_after_a_migration() {
+    fn fixups_after_a_shard_move() {
         use AccountState::{Arriving, Ready, Sealed};
         let (unseal, adopt) = (Fixup::Do(Action::Unseal { of: OF }), Fixup::Do(Action::Adopt { of: OF }));
         let clear = Fixup::Remove(Action::Clear { of: OF });
         // Finished.
         let later = Fixup::RemoveLater(Action::Clear { of: OF });
         assert_eq!(fixup(Sealed, OF, SOURCE, Some(false), None), later);
-        // Finished, and a migration back has started.
-        let back = Migration { account: SOURCE.account, from: TARGET.shard, to: SOURCE.shard, started_ms: 6 };
+        // Finished, and a shard move back has started.
+        let back = ShardMove { account: SOURCE.account, from: TARGET.shard, to: SOURCE.shard, started_ms: 6 };
         assert_eq!(fixup(Sealed, OF, SOURCE, Some(false), Some(&back)), later);
         assert_eq!(fixup(Ready, OF, TARGET, Some(true), None), adopt);
         // Abandoned.
@@ -402,7 +402,7 @@ mod tests {
         assert_eq!(fixup(Arriving, OF, TARGET, Some(false), None), clear);
         assert_eq!(fixup(Ready, OF, TARGET, Some(false), None), clear);
         // Postponed: the source is unsealed, and the target keeps its rows for the next attempt.
-        let next = migration(6);
+        let next = shard_move(6);
         assert_eq!(fixup(Sealed, OF, SOURCE, Some(true), Some(&next)), unseal);
         assert_eq!(fixup(Ready, OF, TARGET, Some(false), Some(&next)), Fixup::Nothing);
         // Deleted.

@@ -104,7 +104,7 @@ impl MaildropSession {
             (Some(begun), _) => Some(begun),
             (None, Some(inbox)) => match self.look_up(inbox, uid)? {
                 Some(found) => Some(found),
-                None => self.look_up_after_migration(inbox, uid).await?,
+                None => self.look_up_after_shard_move(inbox, uid).await?,
             },
             (None, None) => None,
         };
@@ -114,8 +114,8 @@ impl MaildropSession {
         self.mail.read_fetching(|| Ok(Some(store.blob_with_len(hash, size).read(range.clone())?))).await
     }
 
-    /// Retries a failed lookup in the account's new shard, if it has migrated.
-    async fn look_up_after_migration(
+    /// Retries a failed lookup in the account's new shard, if it has moved.
+    async fn look_up_after_shard_move(
         &mut self,
         inbox: MailboxRef,
         uid: Uid,

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use estafette_mailbox::{
     AccountRef, Action, Command, Context as MailboxContext, Notification, RequestId, Response, Watchers,
 };
-use estafette_message_log::{self as msglog, Destination, Record, Writer};
+use estafette_message_log::{self as message_log, Destination, Record, Writer};
 use estafette_queue as queue;
 use estafette_raft::{
     Context, Deadline, Group, GroupClient, GroupRoute, Machine, MachineError, NewBlob, NodeId, Proposal,
@@ -154,10 +154,10 @@ fn fatal(error: Error) -> MachineError {
         Error::Queue(estafette_queue::Error::Damaged { key, .. }) => {
             MachineError::BadRow { family: Family::Queue, key: key.0 }
         }
-        Error::MessageLog(msglog::Error::Storage(error)) => MachineError::Storage(error),
-        Error::MessageLog(msglog::Error::Undecodable) => MachineError::BadCommand { tag: MESSAGE_LOG },
-        Error::MessageLog(msglog::Error::Damaged(key)) => {
-            MachineError::BadRow { family: msglog::FAMILY, key }
+        Error::MessageLog(message_log::Error::Storage(error)) => MachineError::Storage(error),
+        Error::MessageLog(message_log::Error::Undecodable) => MachineError::BadCommand { tag: MESSAGE_LOG },
+        Error::MessageLog(message_log::Error::Damaged(key)) => {
+            MachineError::BadRow { family: message_log::FAMILY, key }
         }
         Error::Tickets(tickets::Error::Storage(error)) => MachineError::Storage(error),
         Error::Tickets(tickets::Error::Undecodable) => MachineError::BadCommand { tag: TICKETS },
@@ -179,8 +179,8 @@ impl Machine for ShardMachine {
             Some((&MAILBOXES, commands)) => self.deliveries(context, commands, record, tx),
             Some((&QUEUE, command)) => self.queue(context, command, record, blobs, tx),
             Some((&MESSAGE_LOG, command)) => {
-                let applied =
-                    msglog::Command::decode(command).and_then(|one| Writer::new(self.shard, tx).apply(&one));
+                let applied = message_log::Command::decode(command)
+                    .and_then(|one| Writer::new(self.shard, tx).apply(&one));
                 Ok(vec![u8::from(applied.map_err(|error| fatal(error.into()))?)].into())
             }
             Some((&TICKETS, command)) => {
@@ -203,7 +203,7 @@ impl Machine for ShardMachine {
         vec![
             (Family::Row, estafette_mailbox::shard_range(self.shard)),
             (Family::Queue, queue::shard_range(self.shard)),
-            (msglog::FAMILY, msglog::shard_range(self.shard)),
+            (message_log::FAMILY, message_log::shard_range(self.shard)),
             (tickets::FAMILY, tickets::shard_range(self.shard)),
         ]
     }
@@ -484,7 +484,7 @@ impl Shards {
     pub(crate) async fn log(
         &self,
         shard: ShardId,
-        command: &msglog::Command,
+        command: &message_log::Command,
         deadline: Deadline,
     ) -> Result<bool, Error> {
         let proposal = proposal(MESSAGE_LOG, &command.encode(), Vec::new());

@@ -142,7 +142,7 @@ impl MailStore {
         &self.shards
     }
 
-    /// Finds the shard of an account, following migrations.
+    /// Finds the shard of an account, following shard moves.
     pub fn locator(&self) -> &AccountLocator {
         &self.locator
     }
@@ -186,7 +186,7 @@ impl MailStore {
     /// returns the account's current shard.
     ///
     /// # Errors
-    /// [`Error::Raft`] without a quorum, [`Error::NoShard`] if the shard is not local, [`Error::Migrating`].
+    /// [`Error::Raft`] without a quorum, [`Error::NoShard`] if the shard is not local, [`Error::ShardMoveInProgress`].
     #[crate::boxed]
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
         self.peers.require_quorum()?;
@@ -214,7 +214,7 @@ impl MailStore {
     /// command is a [`Response::Refused`], not an error.
     ///
     /// # Errors
-    /// [`Error::Raft`] (see [`Error::is_uncertain`]), [`Error::NoShard`], [`Error::Migrating`].
+    /// [`Error::Raft`] (see [`Error::is_uncertain`]), [`Error::NoShard`], [`Error::ShardMoveInProgress`].
     #[crate::boxed]
     pub async fn execute(
         &self,
@@ -289,7 +289,7 @@ impl MailStore {
     }
 
     /// The account's shard, if its sessions belong on another node: this node lacks the shard, or
-    /// holds it only for a migration.
+    /// holds it only for a shard move.
     pub fn remote_location(&self, at: AccountRef) -> Option<AccountRef> {
         let current = self.account_ref(at.account).unwrap_or(at);
         (!self.serves(current.shard)).then_some(current)

@@ -26,7 +26,7 @@ const CHUNK_MAX_BYTES: usize = 64 * 1024;
 /// The average number of IDs in a list, and its limit.
 const LIST_IDS: u8 = 32;
 const LIST_IDS_MAX: usize = 1024;
-/// The number of attempts to find a moment at which no migration starts or ends.
+/// The number of attempts to find a moment at which no shard move starts or ends.
 const ATTEMPTS_MAX: usize = 50;
 /// The number of unreadable blobs that are remembered for the result.
 const LOST_MAX: usize = 100;
@@ -43,8 +43,8 @@ fn moment(live: &Live) -> Result<Moment, Error> {
     let placement = |directory: &Directory| {
         (
             directory.shards().to_vec(),
-            directory.last_migration(),
-            Vec::from_iter(directory.migrations().copied()),
+            directory.last_shard_move(),
+            Vec::from_iter(directory.shard_moves().copied()),
         )
     };
     for _ in 0..ATTEMPTS_MAX {

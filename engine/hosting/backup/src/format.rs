@@ -71,7 +71,7 @@ pub(crate) struct Part {
     #[n(1)] pub(crate) family: String,
     #[cbor(n(2), with = "as_bytes")] pub(crate) range: Range<Vec<u8>>,
     /// The ID and creation time of the account. Its keys are stored without the start of the range,
-    /// so that a migration to another shard changes no chunk.
+    /// so that a move to another shard changes no chunk.
     #[n(3)] pub(crate) account: Option<(u64, u64)>,
     #[cbor(n(4), with = "as_bytes")] pub(crate) root: Id,
 }

@@ -163,7 +163,7 @@ impl Pass<'_> {
     }
 
     /// The host is no part of a folder's key, because the old server often gets another name during a
-    /// migration.
+    /// shard move.
     fn folder_key(&self, folder: &Folder, status: &Status) -> MirrorKey {
         let login = self.job.source.login.to_lowercase();
         derive_key(&[login.as_bytes(), &folder.raw, &status.uid_validity.0.get().to_le_bytes()])

@@ -569,7 +569,7 @@ impl Acceptor {
         std::iter::once((shard, mailboxes, Ok(responses))).chain(moved.await).collect()
     }
 
-    /// Delivers to an account that is migrating to another shard.
+    /// Delivers to an account that is moving to another shard.
     async fn deliver_after(&self, job: &Job<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
         let at = AccountRef { shard, account: mailbox.account };
         let (action, bodies) = (job.delivery(&mailbox), vec![job.body(job.version(&mailbox)).clone()]);

@@ -201,7 +201,7 @@ impl Limiter {
     /// release are known only if they were reached, because their mail may have been purged.
     fn new_contacts(&self, account: AccountId, recipients: &[&Address]) -> HashSet<ContactHash> {
         let released_ms = self.directory().read().account_sending(account).released_ms;
-        let state = self.antispam.state();
+        let state = self.spam_filter.state();
         let is_new = |contact: &ContactHash| {
             self.counted.get(contact).is_none_or(|time_ms| time_ms < released_ms)
                 && !state.read().has_written(contact)

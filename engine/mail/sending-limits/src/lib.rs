@@ -49,7 +49,7 @@ use estafette_mailstore::MailStore;
 use estafette_node::job::{Backlog, Jobs};
 use estafette_raft::Group;
 use estafette_spam_checks::state::ContactHash;
-use estafette_spam_filter::Antispam;
+use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
@@ -66,7 +66,7 @@ pub struct Limiter {
     settings: ArcSwap<Settings>,
     hostname: String,
     mail: Arc<MailStore>,
-    antispam: Arc<Antispam>,
+    spam_filter: Arc<SpamFilter>,
     shared_state: Group,
     replicated: UsageView,
     /// Locked before `replicated`, and never while the directory is locked.
@@ -89,14 +89,14 @@ impl Limiter {
         settings: &Settings,
         hostname: &str,
         mail: &Arc<MailStore>,
-        antispam: &Arc<Antispam>,
+        spam_filter: &Arc<SpamFilter>,
         (shared_state, replicated): (Group, UsageView),
     ) -> Arc<Limiter> {
         Arc::new(Limiter {
             settings: ArcSwap::from_pointee(settings.clone()),
             hostname: hostname.to_owned(),
             mail: Arc::clone(mail),
-            antispam: Arc::clone(antispam),
+            spam_filter: Arc::clone(spam_filter),
             shared_state,
             replicated,
             unreplicated: Mutex::default(),

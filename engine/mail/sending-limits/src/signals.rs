@@ -71,7 +71,7 @@ impl Limiter {
         let Some(message) = beginning(blob, READ_MAX_BYTES as u64).await else {
             return count_scan("skipped");
         };
-        if !self.antispam.has_spam_content(message, is_whole).await {
+        if !self.spam_filter.has_spam_content(message, is_whole).await {
             return count_scan("ham");
         }
         self.count(account, SentCounts { spam_recipients, ..SentCounts::default() });
@@ -93,7 +93,7 @@ impl Limiter {
         for (address, status) in failed_recipients(&message) {
             let contact = ContactHash::new(account.0, &address.to_string());
             let has_written =
-                self.counted.get(&contact).is_some() || self.antispam.state().read().has_written(&contact);
+                self.counted.get(&contact).is_some() || self.spam_filter.state().read().has_written(&contact);
             if has_written && blames_sender(550, Some(status), "") && self.bounced.get(&contact).is_none() {
                 self.bounced.insert(contact, ());
                 self.count(account, SentCounts { bounces: 1, ..SentCounts::default() });
@@ -110,7 +110,7 @@ impl Limiter {
 /// of the recipients that an account has written to.
 impl SentObserver for Limiter {
     fn sent(&self, account: AccountId, to: &Address) {
-        self.antispam.sent(account, to);
+        self.spam_filter.sent(account, to);
     }
 
     fn admit_generated(

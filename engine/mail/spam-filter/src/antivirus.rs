@@ -3,7 +3,7 @@
 use super::envelope_checks::{Rejection, refuse};
 use super::stats::{count_result, waited};
 use super::{Caller, Group, ScanResult};
-use crate::Antispam;
+use crate::SpamFilter;
 use estafette_smtp::Reply;
 use estafette_spam_checks::Message;
 use estafette_spam_checks::antivirus::{ScanError, Scanner};
@@ -26,7 +26,7 @@ pub enum Unscanned {
     TooLarge,
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Decides whether to accept a message whose virus scan may have been inconclusive. The
     /// decision applies to all recipients, even if only one of them has virus scanning enabled.
     ///
@@ -55,7 +55,7 @@ impl Antispam {
     }
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Scans a message of `size` bytes, and returns the name of the virus if one is found.
     pub(crate) async fn scan<P: AsRef<[u8]>>(
         &self,

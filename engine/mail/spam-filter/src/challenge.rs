@@ -6,7 +6,7 @@
 
 use super::ScanResult;
 use super::stats::Run;
-use crate::Antispam;
+use crate::SpamFilter;
 use estafette_delivery::generated::{Composer, Mail, Part, translate};
 use estafette_delivery::{Acceptor, Incoming, compose};
 use estafette_directory::Language;
@@ -28,28 +28,30 @@ pub fn link_name(id: &[u8; 16]) -> String {
     EntryId(*id).to_string()
 }
 
-pub(crate) fn start(antispam: &Arc<Antispam>, acceptor: Acceptor, jobs: &mut Jobs) {
+pub(crate) fn start(spam_filter: &Arc<SpamFilter>, acceptor: Acceptor, jobs: &mut Jobs) {
     let job = Job::every("sender-challenges", POLL_INTERVAL).on_shared_state_leader();
-    jobs.add_with_state(job, antispam, move |antispam, told| Box::pin(run(antispam, acceptor.clone(), told)));
+    jobs.add_with_state(job, spam_filter, move |spam_filter, told| {
+        Box::pin(run(spam_filter, acceptor.clone(), told))
+    });
 }
 
 /// Sends the pending challenges. `told` holds those that were sent, but whose `ChallengeSent` event is
 /// not committed yet.
-async fn run(antispam: Arc<Antispam>, acceptor: Acceptor, told: &mut HashSet<[u8; 16]>) -> JobResult {
-    let waiting = antispam.state().read().challenges().waiting();
+async fn run(spam_filter: Arc<SpamFilter>, acceptor: Acceptor, told: &mut HashSet<[u8; 16]>) -> JobResult {
+    let waiting = spam_filter.state().read().challenges().waiting();
     told.retain(|id| waiting.iter().any(|challenge| challenge.id == *id));
     let count = waiting.len();
     for challenge in waiting {
-        if told.contains(&challenge.id) || !antispam.send_challenge(&acceptor, &challenge).await {
+        if told.contains(&challenge.id) || !spam_filter.send_challenge(&acceptor, &challenge).await {
             continue;
         }
         told.insert(challenge.id);
-        antispam.publish(Event::ChallengeSent(challenge.id));
+        spam_filter.publish(Event::ChallengeSent(challenge.id));
     }
     if told.len() < count { Err("a challenge was deferred".into()) } else { Ok(Done) }
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Queues a challenge for a quarantined message. Does nothing if challenges are not configured,
     /// the sender's domain is local, or the sender fails the backscatter check.
     pub fn challenge_sender(

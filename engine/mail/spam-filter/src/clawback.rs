@@ -4,7 +4,7 @@
 //! mailbox state machine skips copies that were read, answered, flagged or moved in the meantime.
 
 use super::{Disposition, PolicyOwner};
-use crate::Antispam;
+use crate::SpamFilter;
 use estafette_delivery::{Place, delivery_id};
 use estafette_mailbox::{Action, Response};
 use estafette_mailstore::Error;
@@ -34,30 +34,30 @@ const LOGGED_AT_ONCE: usize = 1000;
 /// The number of campaigns that are processed concurrently.
 const CAMPAIGNS_AT_ONCE: usize = 8;
 
-pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
+pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
     jobs.add(
         Job::every("retroactive-junking", POLL_INTERVAL)
             .on_shared_state_leader()
             .backoff(COMMIT_PAUSE, COMMIT_PAUSE),
-        antispam,
+        spam_filter,
         run,
     );
 }
 
 /// Processes the pending clawbacks.
-async fn run(antispam: Arc<Antispam>) -> JobResult {
-    let clawbacks = antispam.state().read().campaigns().clawbacks();
+async fn run(spam_filter: Arc<SpamFilter>) -> JobResult {
+    let clawbacks = spam_filter.state().read().campaigns().clawbacks();
     if clawbacks.is_empty() {
         return Ok(Done);
     }
-    let moves = stream::iter(clawbacks).map(|campaign| antispam.move_copies(campaign));
+    let moves = stream::iter(clawbacks).map(|campaign| spam_filter.move_copies(campaign));
     for moved in moves.buffer_unordered(CAMPAIGNS_AT_ONCE).collect::<Vec<_>>().await {
         moved?;
     }
     Ok(Pause(COMMIT_PAUSE))
 }
 
-impl Antispam {
+impl SpamFilter {
     async fn move_copies(&self, clawbacks: Clawback) -> Result<(), Error> {
         let Clawback { campaign, copies } = clawbacks.clone();
         let count = copies.len();

@@ -9,7 +9,7 @@
 //! and corrected. The reasons for a rejection are handed to the caller, for the message log.
 
 use super::{MailTransaction, PolicyOwner, ResolvedRecipient, greylist, spamtrap};
-use crate::{Antispam, encode_results, encode_verdict};
+use crate::{SpamFilter, encode_results, encode_verdict};
 use estafette_directory::{FilterScope, matches_entry};
 use estafette_model::{Phrase, phrase};
 use estafette_smtp::Reply;
@@ -96,7 +96,7 @@ fn entry_for(client: IpAddr, list: &BTreeSet<String>) -> Option<&String> {
         .find(|entry| Network::parse(entry).is_ok_and(|network| network.contains(client)))
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Decides whether a connecting client is accepted.
     ///
     /// # Errors

@@ -3,7 +3,7 @@
 //! Each node handles the accounts of the shards that it leads. Age is measured from the time at
 //! which the message was saved to the mailbox.
 
-use crate::Antispam;
+use crate::SpamFilter;
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, SpecialUse, read};
 use estafette_mailstore::Error;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
@@ -16,16 +16,16 @@ const LOOKED_MAX: usize = 2000;
 /// The most proposals for one mailbox in a run.
 const BATCHES_MAX: usize = 100;
 
-pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
-    jobs.add(Job::hourly("spam-expiry").on_shard_leader(), antispam, run);
+pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
+    jobs.add(Job::hourly("spam-expiry").on_shard_leader(), spam_filter, run);
 }
 
-async fn run(antispam: Arc<Antispam>) -> JobResult {
+async fn run(spam_filter: Arc<SpamFilter>) -> JobResult {
     let mut result = Ok(Done);
-    for at in antispam.mail.led_accounts().await {
+    for at in spam_filter.mail.led_accounts().await {
         tokio::task::yield_now().await;
-        if antispam.mail.shards().leads(at.shard)
-            && let Err(error) = antispam.clean_account(at, now_ms()).await
+        if spam_filter.mail.shards().leads(at.shard)
+            && let Err(error) = spam_filter.clean_account(at, now_ms()).await
         {
             result = Err(format!("account {}: {error}", at.account).into());
         }
@@ -33,7 +33,7 @@ async fn run(antispam: Arc<Antispam>) -> JobResult {
     result
 }
 
-impl Antispam {
+impl SpamFilter {
     async fn clean_account(&self, at: AccountRef, now_ms: u64) -> Result<(), Error> {
         let config = self.settings();
         for (name, row) in read::names(self.mail.store(), at)? {

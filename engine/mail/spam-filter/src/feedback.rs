@@ -7,7 +7,7 @@
 //! Withdrawing one's own report needs no receipt.
 
 use super::scan::author_of;
-use crate::Antispam;
+use crate::SpamFilter;
 use bytes::Bytes;
 use estafette_delivery::compose::Text;
 use estafette_mailbox::{AccountRef, FlagChange, Keyword, MailboxRef, SpecialUse, read};
@@ -84,16 +84,18 @@ impl Report {
     }
 }
 
-impl FeedbackObserver for Antispam {
+impl FeedbackObserver for SpamFilter {
     /// Trains on moved messages in the background. Failures are only logged.
     fn moved(self: Arc<Self>, from: MailboxRef, to: MailboxRef, there: &UidSet) {
         if !self.settings().enabled {
             return;
         }
-        let (antispam, there) = (self, there.clone());
+        let (spam_filter, there) = (self, there.clone());
         tokio::task::spawn_blocking(move || {
-            let Some(marked) = Report::by_move(antispam.use_of(from), antispam.use_of(to)) else { return };
-            if let Err(error) = antispam.mark(to, &there, marked) {
+            let Some(marked) = Report::by_move(spam_filter.use_of(from), spam_filter.use_of(to)) else {
+                return;
+            };
+            if let Err(error) = spam_filter.mark(to, &there, marked) {
                 tracing::warn!(%error, "cannot train on a moved message");
             }
         });
@@ -110,9 +112,9 @@ impl FeedbackObserver for Antispam {
         let Some(marked) = Report::by_keywords(change, keywords).filter(|_| self.settings().enabled) else {
             return;
         };
-        let (antispam, uids) = (self, uids.clone());
+        let (spam_filter, uids) = (self, uids.clone());
         tokio::task::spawn_blocking(move || {
-            if let Err(error) = antispam.mark(at, &uids, marked) {
+            if let Err(error) = spam_filter.mark(at, &uids, marked) {
                 tracing::warn!(%error, "cannot train on a reported message");
             }
         });
@@ -123,7 +125,7 @@ impl FeedbackObserver for Antispam {
     }
 }
 
-impl Antispam {
+impl SpamFilter {
     pub(crate) fn use_of(&self, at: MailboxRef) -> Option<SpecialUse> {
         let names = read::names(self.mail.store(), at.owner()).ok()?;
         names
@@ -150,7 +152,7 @@ impl Antispam {
     }
 
     /// Records a report in the background, after asking all shards for the receipt. It lies in
-    /// another shard if the account has migrated, or if the message waited in a queue.
+    /// another shard if the account has moved, or if the message waited in a queue.
     fn report_later(self: Arc<Self>, reported: Reported, marked: Report, id: QueueId) {
         tokio::spawn(async move {
             let has_receipt = self.mail.has_receipt(reported.at.account, id, &reported.blob.0).await;

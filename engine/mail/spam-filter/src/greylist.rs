@@ -7,7 +7,7 @@
 
 use super::envelope_checks::{Caller, Rejection, refuse};
 use super::stats::{Run, waited};
-use crate::Antispam;
+use crate::SpamFilter;
 use estafette_model::phrase;
 use estafette_smtp::Reply;
 use estafette_spam_checks::evidence::AuthResult;
@@ -41,7 +41,7 @@ pub struct MailTransaction {
     postponed: Vec<Triplet>,
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Greylists one recipient.
     pub(crate) async fn greylist(
         &self,
@@ -149,7 +149,7 @@ impl Antispam {
     }
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Returns the current reputation of a domain. Takes the read lock of the shared state.
     pub(crate) fn reputation(&self, domain: &str) -> Option<Reputation> {
         self.state.read().reputation(domain, now_ms())

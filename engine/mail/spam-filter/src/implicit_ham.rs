@@ -6,7 +6,7 @@
 //! Invariants: a session only consults the [`Budget`]; messages are read on blocking threads.
 //! Setting `\Seen` costs nothing, because an hourly sweep finds the mail that was read and kept.
 
-use crate::{Antispam, HOUR_MS};
+use crate::{HOUR_MS, SpamFilter};
 use estafette_mailbox::{AccountRef, Keyword, MailboxRef, SpecialUse, SystemFlags, read};
 use estafette_mailstore::Error;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
@@ -60,21 +60,21 @@ impl Budget {
     }
 }
 
-pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
+pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
     jobs.add(
         Job::hourly("bayes-cleanup").on_shared_state_leader(),
-        antispam,
-        Antispam::forget_deleted_accounts,
+        spam_filter,
+        SpamFilter::forget_deleted_accounts,
     );
-    jobs.add(Job::hourly("bayes-kept-mail").on_shard_leader(), antispam, sweep);
+    jobs.add(Job::hourly("bayes-kept-mail").on_shard_leader(), spam_filter, sweep);
 }
 
 /// Trains on the kept messages of the accounts whose turn it is.
-async fn sweep(antispam: Arc<Antispam>) -> JobResult {
+async fn sweep(spam_filter: Arc<SpamFilter>) -> JobResult {
     let mut result = Ok(Done);
-    for at in antispam.accounts_in_turn(now_ms() / HOUR_MS).await {
-        let antispam = Arc::clone(&antispam);
-        match spawn_blocking(move || antispam.learn_kept(at)).await {
+    for at in spam_filter.accounts_in_turn(now_ms() / HOUR_MS).await {
+        let spam_filter = Arc::clone(&spam_filter);
+        match spawn_blocking(move || spam_filter.learn_kept(at)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => result = Err(format!("account {}: {error}", at.account).into()),
             Err(panic) => result = Err(panic.into()),
@@ -83,7 +83,7 @@ async fn sweep(antispam: Arc<Antispam>) -> JobResult {
     result
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Samples a message that `account` has submitted, in the background. Failures are only logged.
     pub fn learn_sent(self: &Arc<Self>, account: AccountId, blob: NewBlob) {
         // The mail of a held account may be a hijacker's spam.
@@ -94,9 +94,9 @@ impl Antispam {
         if blob.is_spooled() || self.take_budget(account, 1) == 0 {
             return;
         }
-        let antispam = Arc::clone(self);
+        let spam_filter = Arc::clone(self);
         spawn_blocking(move || match blob.read(0..blob.len().min(READ_MAX_BYTES as u64)) {
-            Ok(pieces) => antispam.learn_ham(account, &pieces.concat(), blob.len(), true),
+            Ok(pieces) => spam_filter.learn_ham(account, &pieces.concat(), blob.len(), true),
             Err(error) => tracing::warn!(%error, "cannot train on a sent message"),
         });
     }

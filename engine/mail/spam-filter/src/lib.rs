@@ -16,10 +16,10 @@
 //! Invariant: no failure here loses a message, or delays it beyond the stage's timeout.
 //!
 //! ```no_run
-//! use estafette_spam_filter::{Antispam, ScanInput};
+//! use estafette_spam_filter::{SpamFilter, ScanInput};
 //!
-//! async fn count_results(antispam: std::sync::Arc<Antispam>, input: ScanInput) -> usize {
-//!     antispam.scan_message(input).await.results.len()
+//! async fn count_results(spam_filter: std::sync::Arc<SpamFilter>, input: ScanInput) -> usize {
+//!     spam_filter.scan_message(input).await.results.len()
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -91,7 +91,7 @@ const RULES_POLL_INTERVAL: Duration = Duration::from_secs(5);
 const HOUR_MS: u64 = 3600 * 1000;
 
 /// The spam filter of one node.
-pub struct Antispam {
+pub struct SpamFilter {
     config: ArcSwap<Settings>,
     hostname: String,
     mail: Arc<MailStore>,
@@ -115,7 +115,7 @@ pub struct Antispam {
     reader: Option<Ocr>,
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Opens the event journal and starts `threads` scan threads. Blocks, and needs a tokio runtime.
     ///
     /// `state` is the view of the [`StateMachine`] that runs in `shared_state`.
@@ -129,7 +129,7 @@ impl Antispam {
         mail: Arc<MailStore>,
         shared_state: estafette_raft::Group,
         state: StateView,
-    ) -> std::io::Result<Arc<Antispam>> {
+    ) -> std::io::Result<Arc<SpamFilter>> {
         let rules = read_rules(&config.rules).unwrap_or_else(|error| {
             tracing::error!(%error, "cannot load the filter rules, using the built-in rules");
             Rules::shipped().unwrap_or_default()
@@ -138,7 +138,7 @@ impl Antispam {
             tracing::error!(%error, "cannot load the phishing file, using the built-in data");
             Phishing::shipped().unwrap_or_default()
         });
-        let antispam = Arc::new(Antispam {
+        let spam_filter = Arc::new(SpamFilter {
             config: ArcSwap::from_pointee(config.clone()),
             hostname: hostname.to_owned(),
             directory: mail.directory().clone(),
@@ -158,8 +158,8 @@ impl Antispam {
             network: ArcSwap::default(),
             reader: Ocr::find(&config.ocr),
         });
-        antispam.mail.observe(&antispam);
-        Ok(antispam)
+        spam_filter.mail.observe(&spam_filter);
+        Ok(spam_filter)
     }
 
     /// Starts the background jobs.
@@ -167,11 +167,11 @@ impl Antispam {
         replicate::start(self, jobs);
         clawback::start(self, jobs);
         challenge::start(self, acceptor, jobs);
-        self.watch("filter-rules-reload", &self.settings().rules, jobs, |antispam, path| {
-            read_rules(path).map(|new| antispam.rules.store(Arc::new(new)))
+        self.watch("filter-rules-reload", &self.settings().rules, jobs, |spam_filter, path| {
+            read_rules(path).map(|new| spam_filter.rules.store(Arc::new(new)))
         });
-        self.watch("phishing-rules-reload", &self.settings().phishing, jobs, |antispam, path| {
-            read_phishing(path).map(|new| antispam.phishing.store(Arc::new(new)))
+        self.watch("phishing-rules-reload", &self.settings().phishing, jobs, |spam_filter, path| {
+            read_phishing(path).map(|new| spam_filter.phishing.store(Arc::new(new)))
         });
         refit::start(&self.state, jobs);
         implicit_ham::start(self, jobs);
@@ -281,11 +281,11 @@ pub enum RulesError {
 }
 
 /// Reads a file of rules, and puts them into use.
-type Load = fn(&Antispam, &Path) -> Result<(), RulesError>;
+type Load = fn(&SpamFilter, &Path) -> Result<(), RulesError>;
 
 /// A file of rules that is read again whenever it changes.
 struct WatchedFile {
-    antispam: Arc<Antispam>,
+    spam_filter: Arc<SpamFilter>,
     path: PathBuf,
     load: Load,
     /// The modification time at the last look.
@@ -296,12 +296,12 @@ fn modified(path: &Path) -> SystemTime {
     std::fs::metadata(path).and_then(|file| file.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Starts the job that watches a file, unless `path` is empty.
     fn watch(self: &Arc<Self>, name: &'static str, path: &Path, jobs: &mut Jobs, load: Load) {
         if !path.as_os_str().is_empty() {
-            let (antispam, modified) = (Arc::clone(self), Mutex::new(modified(path)));
-            let file = Arc::new(WatchedFile { antispam, path: path.to_owned(), load, modified });
+            let (spam_filter, modified) = (Arc::clone(self), Mutex::new(modified(path)));
+            let file = Arc::new(WatchedFile { spam_filter, path: path.to_owned(), load, modified });
             jobs.add(Job::every(name, RULES_POLL_INTERVAL), &file, WatchedFile::reload);
         }
     }
@@ -314,7 +314,7 @@ impl WatchedFile {
             return Ok(NotDue);
         }
         let file = self.path.display().to_string();
-        let loaded = tokio::task::spawn_blocking(move || (self.load)(&self.antispam, &self.path)).await?;
+        let loaded = tokio::task::spawn_blocking(move || (self.load)(&self.spam_filter, &self.path)).await?;
         loaded.map_err(|error| {
             format!("cannot reload the filter rules, keeping the previous rules: {file}: {error}")
         })?;
@@ -324,7 +324,7 @@ impl WatchedFile {
 }
 
 /// Adds remote recipients to the sender's auto-allowlist, except those of the sender's own domain.
-impl SentObserver for Antispam {
+impl SentObserver for SpamFilter {
     fn sent(&self, account: AccountId, to: &Address) {
         let is_own = {
             let directory = self.directory.read();

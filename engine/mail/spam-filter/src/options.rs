@@ -1,7 +1,7 @@
 //! Resolves the options of filter policies. The nearest policy that sets an option decides, and the
 //! `[filter]` settings supply the defaults.
 
-use crate::{Antispam, PolicyOwner};
+use crate::{PolicyOwner, SpamFilter};
 use estafette_delivery::compose::subject_tag;
 use estafette_directory::{FilterOptions, FilterPolicy};
 use estafette_spam_checks::state::DAY_MS;
@@ -30,7 +30,7 @@ pub(crate) fn with_allowlists(policies: Vec<&FilterPolicy>) -> impl Iterator<Ite
     })
 }
 
-impl Antispam {
+impl SpamFilter {
     fn option<T>(&self, owner: PolicyOwner, field: impl Fn(&FilterOptions) -> Option<T>) -> Option<T> {
         owner.policies(&self.directory.read()).into_iter().find_map(|policy| field(&policy.options))
     }

@@ -3,7 +3,7 @@
 //! The client, the envelope and DNS say nothing about a message from an authenticated user, so only
 //! the stages that read the content run. Nothing is recorded, and nothing is learned.
 
-use crate::{Antispam, PolicyOwner};
+use crate::{PolicyOwner, SpamFilter};
 use bytes::Bytes;
 use estafette_spam_checks::bayes::Sample;
 use estafette_spam_checks::builtin_rules::matching_builtins;
@@ -15,12 +15,12 @@ use std::sync::Arc;
 
 const CONTENT_STAGES: [&str; 2] = ["rules", "bayes"];
 
-impl Antispam {
+impl SpamFilter {
     /// Whether the content of a message, or of its beginning, is spam by the cluster's policy. Runs
     /// on the worker pool.
     pub async fn has_spam_content(self: &Arc<Self>, message: Bytes, is_whole: bool) -> bool {
-        let antispam = Arc::clone(self);
-        self.pool.run(async move { antispam.classify_content(&Message::read(&message, is_whole)) }).await
+        let spam_filter = Arc::clone(self);
+        self.pool.run(async move { spam_filter.classify_content(&Message::read(&message, is_whole)) }).await
             != Class::Ham
     }
 

@@ -5,7 +5,7 @@
 
 use crate::policy::PolicyOwner;
 use crate::scan::ScanResult;
-use crate::{Antispam, RulesError};
+use crate::{RulesError, SpamFilter};
 use estafette_directory::Directory;
 use estafette_spam_checks::phishing::{Finding, Organization, Phishing, person_key, warning};
 use estafette_spam_checks::stages::{PHISHING, phishing_result};
@@ -44,7 +44,7 @@ fn domain_of(directory: &Directory, address: &str) -> Option<DomainId> {
     Some(directory.domain_named(&Address::parse(address).ok()?.domain)?.id)
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Returns the hosted domains of the recipients, each once.
     pub(crate) fn organizations(&self, recipients: &[String]) -> Vec<Organization> {
         let revision = self.directory.revision();

@@ -7,7 +7,7 @@ use super::antivirus::ANTIVIRUS;
 use super::options::{Marking, with_allowlists};
 use super::scan::ScanResult;
 use super::stats::Run;
-use crate::Antispam;
+use crate::SpamFilter;
 use estafette_delivery::Place;
 use estafette_directory::{
     Directory, FilterPolicy, FilterScope, Resolution, Services, SpamMode, Targets, Via, matches_entry,
@@ -211,7 +211,7 @@ fn merge_policies(policies: &[&FilterPolicy]) -> EffectivePolicy {
     policy
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Determines the policy owner and the accounts of a recipient from its resolved `targets`.
     pub fn resolved_recipient(&self, path: &ForwardPath, targets: &Targets) -> ResolvedRecipient {
         let domain = || match path {

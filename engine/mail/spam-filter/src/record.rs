@@ -2,7 +2,7 @@
 
 use crate::scan::CampaignRefs;
 use crate::stats::{count_result, count_verdict};
-use crate::{Antispam, Caller, ScanResult};
+use crate::{Caller, ScanResult, SpamFilter};
 use estafette_spam_checks::stages::{self, Prospect};
 use estafette_spam_checks::state::{CampaignCopy, CampaignRef, DomainUpdate, Event, Trigger};
 use estafette_spam_checks::verdict::{Class, EffectivePolicy, Verdict, class_of};
@@ -21,7 +21,7 @@ pub struct Record<'a> {
     pub recipients: Vec<(&'a Verdict, &'a [u64])>,
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Counts a message in the metrics, and queues the events about it for replication.
     pub fn record(&self, caller: &Caller<'_>, mut scan: ScanResult, record: Record<'_>) {
         let Record { message, accounts, indirect, recipients } = record;

@@ -3,7 +3,7 @@
 
 use super::journal::Segment;
 use super::stats::count_lost;
-use crate::Antispam;
+use crate::SpamFilter;
 use crate::state::encode_command;
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_raft::{Error, Proposal};
@@ -22,22 +22,22 @@ const LATE: Duration = Duration::from_millis(500);
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Starts flushing the journal periodically.
-pub(crate) fn start(antispam: &Arc<Antispam>, jobs: &mut Jobs) {
-    jobs.add(Job::every("filter-event-flush", FLUSH_INTERVAL), antispam, |antispam| async move {
-        antispam.flush().await?;
+pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
+    jobs.add(Job::every("filter-event-flush", FLUSH_INTERVAL), spam_filter, |spam_filter| async move {
+        spam_filter.flush().await?;
         Ok(Done)
     });
 }
 
-async fn share(antispam: &Antispam, segment: &mut Segment) -> Result<(), Error> {
+async fn share(spam_filter: &SpamFilter, segment: &mut Segment) -> Result<(), Error> {
     if segment.begun.is_none_or(|begun| begun.elapsed() >= LATE) {
-        antispam.shared_state.read_barrier().await?;
-        antispam.rematch_campaigns(&mut segment.events);
+        spam_filter.shared_state.read_barrier().await?;
+        spam_filter.rematch_campaigns(&mut segment.events);
     }
     let count = segment.events.len();
-    let mut events = vec![Event::Segment { node: antispam.mail.peers().id().0, name: segment.name }];
+    let mut events = vec![Event::Segment { node: spam_filter.mail.peers().id().0, name: segment.name }];
     events.append(&mut segment.events);
-    let mut batch = Batch { limits: antispam.limits(), events };
+    let mut batch = Batch { limits: spam_filter.limits(), events };
     // Encode on a blocking thread, because deliveries need the runtime's threads.
     let encoded = spawn_blocking(move || {
         let command = encode_command(&batch);
@@ -46,7 +46,7 @@ async fn share(antispam: &Antispam, segment: &mut Segment) -> Result<(), Error> 
     });
     let Ok(Some((command, events))) = encoded.await else { return lost(count) };
     segment.events = events;
-    match antispam.shared_state.propose(Proposal { command: command.into(), blobs: Vec::new() }).await {
+    match spam_filter.shared_state.propose(Proposal { command: command.into(), blobs: Vec::new() }).await {
         Err(Error::TooLarge { .. }) => lost(count),
         outcome => outcome.map(drop),
     }
@@ -59,7 +59,7 @@ fn lost(events: usize) -> Result<(), Error> {
     Ok(())
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Proposes all queued events, after any flush in progress.
     ///
     /// # Errors

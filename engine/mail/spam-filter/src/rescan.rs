@@ -6,7 +6,7 @@
 
 use super::Caller;
 use super::scan::{PrefixScan, ScanResult, suspicion};
-use crate::Antispam;
+use crate::SpamFilter;
 use bytes::Bytes;
 use estafette_raft::NewBlob;
 use estafette_spam_checks::attachment_hashes::denied_files;
@@ -21,7 +21,7 @@ use std::ops::Range;
 /// The chunk size. If the header section does not end in the first chunk, no signature verifies.
 const READ_BYTES: usize = 1024 * 1024;
 
-impl Antispam {
+impl SpamFilter {
     /// Completes a prefix scan with the stages that need the whole message. Does nothing if the
     /// whole message was scanned already.
     #[crate::boxed]
@@ -67,7 +67,7 @@ impl Antispam {
     }
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Repeats authentication only if the body hashes differ from those in the signatures.
     async fn authenticate(
         &self,

@@ -5,7 +5,7 @@
 use super::antivirus::Unscanned;
 use super::spamtrap;
 use super::stats::{self, Run};
-use crate::Antispam;
+use crate::SpamFilter;
 use bytes::Bytes;
 use estafette_directory::{FILE_ENTRY, FilterScope};
 use estafette_spam_checks::attachment_hashes::denied_files;
@@ -152,13 +152,13 @@ struct Known<'a> {
     checksums: &'a Checksums,
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Runs all stages on a message. Waiting is bounded by the longest of the DNS, antivirus and
     /// OCR timeouts.
     pub async fn scan_message(self: &Arc<Self>, input: ScanInput) -> Box<ScanResult> {
-        let (antispam, began) = (Arc::clone(self), Instant::now());
+        let (spam_filter, began) = (Arc::clone(self), Instant::now());
         // Box the large future at once, so that the enclosing futures do not copy it.
-        let work = Box::pin(async move { Box::new(antispam.run_checks(&input).await) });
+        let work = Box::pin(async move { Box::new(spam_filter.run_checks(&input).await) });
         let scan = self.pool.run(work.in_current_span()).await;
         stats::record_scan_duration(began.elapsed());
         scan
@@ -234,7 +234,7 @@ impl Antispam {
     }
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Returns the attachment hashes on the cluster's denylist.
     pub(crate) fn denied_hashes(&self) -> Vec<String> {
         let directory = self.directory.read();
@@ -251,7 +251,7 @@ impl Antispam {
     }
 }
 
-impl Antispam {
+impl SpamFilter {
     async fn examine(&self, message: &Message<'_>, rules: &Rules, run: &mut Run) -> Examined {
         yield_now().await;
         let hits = run.timed("rules", || rules.hits(message, &matching_builtins(message)));

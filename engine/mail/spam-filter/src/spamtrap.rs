@@ -5,7 +5,7 @@
 //! nodes learn of it by replication.
 
 use super::envelope_checks::Rejection;
-use crate::Antispam;
+use crate::SpamFilter;
 use estafette_model::phrase;
 use estafette_smtp::Reply;
 use estafette_spam_checks::state::{DAY_MS, Event};
@@ -22,7 +22,7 @@ const BLOCK_MS: u64 = DAY_MS;
 /// The shortest interval between two recorded hits of one client.
 const RENEWED_MS: u64 = 10 * 60 * 1000;
 
-impl Antispam {
+impl SpamFilter {
     /// Records a hit if `recipient` is a spamtrap. The address need not exist.
     pub fn check_spamtrap(&self, client: IpAddr, recipient: &str) {
         let client = client_network(client);
@@ -34,7 +34,7 @@ impl Antispam {
     }
 }
 
-impl Antispam {
+impl SpamFilter {
     /// Returns whether the client has a current hit. Takes the read lock of the shared state.
     pub(crate) fn has_spamtrap_hit(&self, client: IpAddr) -> bool {
         let client = client_network(client);

@@ -9,7 +9,7 @@ use crate::services::Services;
 use estafette_api::{PublicServer, Startup};
 use estafette_api_types::socket::socket_path;
 use estafette_delivery::Acceptor;
-use estafette_imap_pop3::Access;
+use estafette_imap_pop3::ImapPop3;
 use estafette_node::job::Jobs;
 use estafette_reactor::tls::Certificates;
 use estafette_reactor::{Current, Listener, Sessions, Threads, bind};
@@ -52,7 +52,7 @@ impl Bound {
 pub(crate) struct Protocols {
     pub(crate) api: Arc<estafette_api::Server>,
     inbound: Current<Inbound>,
-    access: Current<Access>,
+    imap_pop3: Current<ImapPop3>,
 }
 
 impl Protocols {
@@ -65,14 +65,14 @@ impl Protocols {
                 Default::default(),
                 Retries::new(&services.mail),
             )),
-            access: Current::new(access(services, config)),
+            imap_pop3: Current::new(imap_pop3(services, config)),
         }
     }
 
     pub(crate) fn reload(&self, services: &Services, config: &Config) {
         let old = self.inbound.get();
         self.inbound.set(inbound(services, config, Arc::clone(&old.observer), Arc::clone(&old.retries)));
-        self.access.set(access(services, config));
+        self.imap_pop3.set(imap_pop3(services, config));
     }
 }
 
@@ -88,7 +88,7 @@ fn inbound(
         spool_threshold: config.storage.spool_threshold.as_usize(),
         mail: Arc::clone(&services.mail),
         auth: Arc::clone(&services.auth),
-        antispam: Arc::clone(&services.antispam),
+        spam_filter: Arc::clone(&services.spam_filter),
         reports: Arc::clone(&services.reports),
         notifier: Arc::clone(&services.notifier),
         limiter: Arc::clone(&services.limiter),
@@ -98,8 +98,8 @@ fn inbound(
     }
 }
 
-fn access(services: &Services, config: &Config) -> Access {
-    Access {
+fn imap_pop3(services: &Services, config: &Config) -> ImapPop3 {
+    ImapPop3 {
         imap: config.imap.clone(),
         pop3: config.pop3.clone(),
         managesieve: config.managesieve.clone(),
@@ -204,7 +204,7 @@ pub(crate) fn start(
     let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
-    let Protocols { inbound, access, api } = protocols;
+    let Protocols { inbound, imap_pop3, api } = protocols;
     inbound.get().retries.start(jobs);
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
@@ -216,13 +216,17 @@ pub(crate) fn start(
             Inbound::serve(inbound, kind, listener, sessions)
         })?;
     }
-    opener.open("imap", &listen.imap, false, |listener| Access::serve_imap(access, listener, sessions))?;
-    opener.open("imaps", &listen.imaps, true, |listener| Access::serve_imap(access, listener, sessions))?;
-    opener.open("pop3", &listen.pop3, false, |listener| Access::serve_pop3(access, listener, sessions))?;
-    opener.open("pop3s", &listen.pop3s, true, |listener| Access::serve_pop3(access, listener, sessions))?;
-    let managesieve = |listener| Access::serve_managesieve(access, listener, sessions);
+    opener
+        .open("imap", &listen.imap, false, |listener| ImapPop3::serve_imap(imap_pop3, listener, sessions))?;
+    opener
+        .open("imaps", &listen.imaps, true, |listener| ImapPop3::serve_imap(imap_pop3, listener, sessions))?;
+    opener
+        .open("pop3", &listen.pop3, false, |listener| ImapPop3::serve_pop3(imap_pop3, listener, sessions))?;
+    opener
+        .open("pop3s", &listen.pop3s, true, |listener| ImapPop3::serve_pop3(imap_pop3, listener, sessions))?;
+    let managesieve = |listener| ImapPop3::serve_managesieve(imap_pop3, listener, sessions);
     opener.open("managesieve", &listen.managesieve, false, managesieve)?;
-    opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
+    opener.bound.tasks.spawn(ImapPop3::serve_proxied(imap_pop3, sessions));
     let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, jobs);
     let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
     opener.open_http("http", &listen.http, |socket| estafette_api::serve_network(api, &web, socket, jobs))?;

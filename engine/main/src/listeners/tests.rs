@@ -12,7 +12,7 @@ use estafette_mesh::{Authority, ClusterId};
 use estafette_node::job::Jobs;
 use estafette_raft::{GroupId, NodeId};
 use estafette_reactor::tls;
-use estafette_spam_filter::Antispam;
+use estafette_spam_filter::SpamFilter;
 use estafette_test_support::{Options, TestNode, connect_all, write_identity};
 use estafette_types::ShardId;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -157,7 +157,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 async fn services(node: &TestNode, config: &Config) -> Services {
     let (peers, mail, machine) =
         (Arc::clone(&node.peers), Arc::clone(&node.mail), SharedStateMachine::default());
-    let (failures, state) = (machine.auth.view(), machine.antispam.view());
+    let (failures, state) = (machine.auth.view(), machine.spam_filter.view());
     let (usage, web) = (machine.limits.view(), machine.web.view());
     let group = node.open(GroupId::SHARED_STATE, machine).await;
     let cache = Arc::new(CredentialCache::new(&config.login).unwrap());
@@ -167,8 +167,8 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         scrub_bytes_per_second: 0,
     };
     let net = estafette_egress::Net::new(&config.dns, &config.egress).unwrap();
-    let antispam =
-        Antispam::new(&config.filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state)
+    let spam_filter =
+        SpamFilter::new(&config.filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state)
             .unwrap();
     let auth = Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap();
     Services {
@@ -209,10 +209,10 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             &config.limits,
             "",
             &mail,
-            &antispam,
+            &spam_filter,
             (group.clone(), usage),
         ),
-        antispam,
+        spam_filter,
         cluster: ClusterController::new(cluster, Arc::clone(&mail)),
         membership: Membership::new(Arc::clone(&peers), Arc::clone(&node.network), config.cluster.clone()),
         peers,

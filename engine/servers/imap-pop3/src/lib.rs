@@ -5,11 +5,11 @@
 //! the two, and decides what a client is told about an error.
 //!
 //! ```no_run
-//! use estafette_imap_pop3::Access;
+//! use estafette_imap_pop3::ImapPop3;
 //! use estafette_reactor::{Current, Listener, Sessions};
 //!
-//! async fn serve(access: Current<Access>, imap: Listener, sessions: &Sessions) {
-//!     tokio::join!(Access::serve_imap(&access, imap, sessions), Access::serve_proxied(&access, sessions));
+//! async fn serve(imap_pop3: Current<ImapPop3>, imap: Listener, sessions: &Sessions) {
+//!     tokio::join!(ImapPop3::serve_imap(&imap_pop3, imap, sessions), ImapPop3::serve_proxied(&imap_pop3, sessions));
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -35,7 +35,7 @@ use proxy::ProxyAcceptor;
 use std::sync::Arc;
 
 /// The settings and services that the IMAP, POP3 and ManageSieve sessions of a node share.
-pub struct Access {
+pub struct ImapPop3 {
     /// The `[imap]` settings.
     pub imap: ImapSettings,
     /// The `[pop3]` settings.
@@ -54,44 +54,44 @@ pub struct Access {
     pub auth: Arc<Authenticator>,
 }
 
-impl Access {
+impl ImapPop3 {
     /// Serves IMAP on a listener. The future ends when the node stops and its sessions have drained.
     pub fn serve_imap(
-        access: &Current<Access>,
+        imap_pop3: &Current<ImapPop3>,
         listener: Listener,
         sessions: &Sessions,
     ) -> BoxFuture<'static, ()> {
-        Box::pin(sessions.serve(reloading_imap(access, listener.implicit_tls), listener))
+        Box::pin(sessions.serve(reloading_imap(imap_pop3, listener.implicit_tls), listener))
     }
 
-    /// Serves POP3 on a listener, as [`Access::serve_imap`] does.
+    /// Serves POP3 on a listener, as [`ImapPop3::serve_imap`] does.
     pub fn serve_pop3(
-        access: &Current<Access>,
+        imap_pop3: &Current<ImapPop3>,
         listener: Listener,
         sessions: &Sessions,
     ) -> BoxFuture<'static, ()> {
-        Box::pin(sessions.serve(reloading_pop3(access, listener.implicit_tls), listener))
+        Box::pin(sessions.serve(reloading_pop3(imap_pop3, listener.implicit_tls), listener))
     }
 
-    /// Serves ManageSieve on a listener without implicit TLS, as [`Access::serve_imap`] does.
+    /// Serves ManageSieve on a listener without implicit TLS, as [`ImapPop3::serve_imap`] does.
     pub fn serve_managesieve(
-        access: &Current<Access>,
+        imap_pop3: &Current<ImapPop3>,
         listener: Listener,
         sessions: &Sessions,
     ) -> BoxFuture<'static, ()> {
-        Box::pin(sessions.serve(access.protocol(ManageSieveProtocol::new), listener))
+        Box::pin(sessions.serve(imap_pop3.protocol(ManageSieveProtocol::new), listener))
     }
 
     /// Accepts the sessions that other nodes proxy here, until the node stops and they have drained.
     /// For as long, it serves shared mailboxes to the sessions of other nodes.
-    pub fn serve_proxied(access: &Current<Access>, sessions: &Sessions) -> BoxFuture<'static, ()> {
+    pub fn serve_proxied(imap_pop3: &Current<ImapPop3>, sessions: &Sessions) -> BoxFuture<'static, ()> {
         let (imap, imap_drained): (Vec<_>, Vec<_>) =
-            [false, true].map(|tls| sessions.injector(reloading_imap(access, tls))).into_iter().unzip();
+            [false, true].map(|tls| sessions.injector(reloading_imap(imap_pop3, tls))).into_iter().unzip();
         let (pop3, pop3_drained): (Vec<_>, Vec<_>) =
-            [false, true].map(|tls| sessions.injector(reloading_pop3(access, tls))).into_iter().unzip();
-        let acceptor = Arc::new(ProxyAcceptor { access: access.clone(), imap, pop3 });
-        access.get().mail.peers().serve_stream(proxy::SESSION, &acceptor, proxy::ProxyAcceptor::accept);
-        let guests = GuestAcceptor::register(&access.get().mail);
+            [false, true].map(|tls| sessions.injector(reloading_pop3(imap_pop3, tls))).into_iter().unzip();
+        let acceptor = Arc::new(ProxyAcceptor { imap_pop3: imap_pop3.clone(), imap, pop3 });
+        imap_pop3.get().mail.peers().serve_stream(proxy::SESSION, &acceptor, proxy::ProxyAcceptor::accept);
+        let guests = GuestAcceptor::register(&imap_pop3.get().mail);
         Box::pin(async move {
             tokio::join!(join_all(imap_drained), join_all(pop3_drained));
             drop((acceptor, guests));
@@ -117,7 +117,7 @@ impl Access {
             ..estafette_imap::session::Config::default()
         };
         let name = if implicit_tls { "imaps" } else { "imap" };
-        ImapProtocol { name, access: Arc::clone(self), config: Arc::new(config) }
+        ImapProtocol { name, imap_pop3: Arc::clone(self), config: Arc::new(config) }
     }
 
     fn pop3_protocol(self: &Arc<Self>, implicit_tls: bool) -> Pop3Protocol {
@@ -132,14 +132,14 @@ impl Access {
             ..estafette_pop3::Config::default()
         };
         let name = if implicit_tls { "pop3s" } else { "pop3" };
-        Pop3Protocol { name, access: Arc::clone(self), config: Arc::new(config) }
+        Pop3Protocol { name, imap_pop3: Arc::clone(self), config: Arc::new(config) }
     }
 }
 
-fn reloading_imap(access: &Current<Access>, implicit_tls: bool) -> Reloading<Access, ImapProtocol> {
-    access.protocol(move |access| access.imap_protocol(implicit_tls))
+fn reloading_imap(imap_pop3: &Current<ImapPop3>, implicit_tls: bool) -> Reloading<ImapPop3, ImapProtocol> {
+    imap_pop3.protocol(move |imap_pop3| imap_pop3.imap_protocol(implicit_tls))
 }
 
-fn reloading_pop3(access: &Current<Access>, implicit_tls: bool) -> Reloading<Access, Pop3Protocol> {
-    access.protocol(move |access| access.pop3_protocol(implicit_tls))
+fn reloading_pop3(imap_pop3: &Current<ImapPop3>, implicit_tls: bool) -> Reloading<ImapPop3, Pop3Protocol> {
+    imap_pop3.protocol(move |imap_pop3| imap_pop3.pop3_protocol(implicit_tls))
 }

@@ -4,7 +4,7 @@
 //! barrier, because clients read a script, edit it and write it back. Changes are made in the name
 //! of the account, so they need the same permissions as in the API, and appear in the audit log.
 
-use crate::Access;
+use crate::ImapPop3;
 use bytes::Bytes;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
 use estafette_directory::{
@@ -22,25 +22,25 @@ const NAME: &str = "managesieve";
 
 /// Creates the ManageSieve sessions of one listener.
 pub(crate) struct ManageSieveProtocol {
-    access: Arc<Access>,
+    imap_pop3: Arc<ImapPop3>,
     config: Arc<Config>,
 }
 
 impl ManageSieveProtocol {
-    pub(crate) fn new(access: &Arc<Access>) -> ManageSieveProtocol {
+    pub(crate) fn new(imap_pop3: &Arc<ImapPop3>) -> ManageSieveProtocol {
         let config = Config {
-            greeting: format!("{} ManageSieve ready", access.hostname),
+            greeting: format!("{} ManageSieve ready", imap_pop3.hostname),
             extensions: EXTENSIONS.join(" "),
             notify_methods: if EXTENSIONS.contains(&"enotify") { "mailto" } else { "" }.to_owned(),
             redirects_max: REDIRECTS_MAX,
             script_max_bytes: SCRIPT_MAX_BYTES,
-            require_tls_for_auth: !access.auth.allows_plaintext(),
-            offer_scram: access.auth.offers_scram(),
-            login_timeout: access.managesieve.login_timeout.get(),
-            idle_timeout: access.managesieve.idle_timeout.get(),
+            require_tls_for_auth: !imap_pop3.auth.allows_plaintext(),
+            offer_scram: imap_pop3.auth.offers_scram(),
+            login_timeout: imap_pop3.managesieve.login_timeout.get(),
+            idle_timeout: imap_pop3.managesieve.idle_timeout.get(),
             ..Config::default()
         };
-        ManageSieveProtocol { access: Arc::clone(access), config: Arc::new(config) }
+        ManageSieveProtocol { imap_pop3: Arc::clone(imap_pop3), config: Arc::new(config) }
     }
 }
 
@@ -53,8 +53,9 @@ impl Protocol for ManageSieveProtocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, ManageSieveService) {
-        let (access, login) = (Arc::clone(&self.access), self.access.auth.new_session(Purpose::Mailbox));
-        (Session::new(Arc::clone(&self.config)), ManageSieveService { access, peer, login, account: None })
+        let (imap_pop3, login) =
+            (Arc::clone(&self.imap_pop3), self.imap_pop3.auth.new_session(Purpose::Mailbox));
+        (Session::new(Arc::clone(&self.config)), ManageSieveService { imap_pop3, peer, login, account: None })
     }
 
     fn refusal(&self, _: Full) -> Bytes {
@@ -64,7 +65,7 @@ impl Protocol for ManageSieveProtocol {
 
 /// The backend of one ManageSieve session.
 pub(crate) struct ManageSieveService {
-    access: Arc<Access>,
+    imap_pop3: Arc<ImapPop3>,
     peer: Peer,
     login: SessionLogin,
     account: Option<AccountId>,
@@ -95,7 +96,7 @@ impl Service<Session> for ManageSieveService {
                 self.login(Credentials { authzid, authcid, password }).await
             }
             Request::Scram(step) => {
-                match self.access.auth.login_scram(&mut self.login, NAME, &self.peer, step).await {
+                match self.imap_pop3.auth.login_scram(&mut self.login, NAME, &self.peer, step).await {
                     ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
                     ScramOutcome::Done(outcome) => self.complete_login(outcome),
                 }
@@ -111,11 +112,11 @@ impl Service<Session> for ManageSieveService {
 
 impl ManageSieveService {
     fn peers(&self) -> &Peers {
-        self.access.mail.peers()
+        self.imap_pop3.mail.peers()
     }
 
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
-        let outcome = self.access.auth.login_session(&mut self.login, NAME, &self.peer, credentials).await;
+        let outcome = self.imap_pop3.auth.login_session(&mut self.login, NAME, &self.peer, credentials).await;
         self.complete_login(outcome)
     }
 

@@ -1,6 +1,6 @@
 //! Connects POP3 sessions to the INBOX of their account, or proxies them to a node with its shard.
 
-use crate::{Access, proxy};
+use crate::{ImapPop3, proxy};
 use bytes::Bytes;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
 use estafette_mailbox::Maildrop;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// Creates the POP3 sessions of one listener.
 pub(crate) struct Pop3Protocol {
     pub(crate) name: &'static str,
-    pub(crate) access: Arc<Access>,
+    pub(crate) imap_pop3: Arc<ImapPop3>,
     pub(crate) config: Arc<Config>,
 }
 
@@ -44,10 +44,10 @@ impl Pop3Protocol {
     fn service(&self, peer: Peer) -> Pop3Service {
         Pop3Service {
             name: self.name,
-            access: Arc::clone(&self.access),
+            imap_pop3: Arc::clone(&self.imap_pop3),
             peer,
-            login: self.access.auth.new_session(Purpose::Mailbox),
-            maildrop: MaildropSession::new(Arc::clone(&self.access.mail)),
+            login: self.imap_pop3.auth.new_session(Purpose::Mailbox),
+            maildrop: MaildropSession::new(Arc::clone(&self.imap_pop3.mail)),
             proxy_target: None,
         }
     }
@@ -56,7 +56,7 @@ impl Pop3Protocol {
 /// The backend of one POP3 session.
 pub(crate) struct Pop3Service {
     name: &'static str,
-    access: Arc<Access>,
+    imap_pop3: Arc<ImapPop3>,
     peer: Peer,
     login: SessionLogin,
     maildrop: MaildropSession,
@@ -83,7 +83,7 @@ impl Service<Session> for Pop3Service {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
             }
             Request::Scram(step) => {
-                match self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
+                match self.imap_pop3.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
                     ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
                     ScramOutcome::Done(outcome) => self.complete_login(outcome).await,
                 }
@@ -129,7 +129,7 @@ impl Service<Session> for Pop3Service {
 impl Pop3Service {
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
         let outcome =
-            self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
+            self.imap_pop3.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
         self.complete_login(outcome).await
     }
 
@@ -147,7 +147,7 @@ impl Pop3Service {
     /// Proxies the session if the account's shard is remote. The maildrop is opened by the next
     /// request.
     async fn open_session(&mut self, account: AccountId) -> Response {
-        let mail = &self.access.mail;
+        let mail = &self.imap_pop3.mail;
         let Some(remote) = mail.account_ref(account).and_then(|at| mail.remote_location(at)) else {
             return Response::LoggedIn(account);
         };

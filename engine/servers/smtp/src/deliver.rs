@@ -101,7 +101,7 @@ impl Pipeline<'_> {
                 if !redirected.is_empty() {
                     Box::pin(self.inbound.limiter.count_redirects(account, &redirected, blob.clone())).await;
                 }
-                self.inbound.antispam.learn_sent(account, blob);
+                self.inbound.spam_filter.learn_sent(account, blob);
             }
             delivered.indirect.extend(indirect.iter().map(|account| account.0));
             for (index, outcome) in indexes.into_iter().zip(outcomes) {
@@ -118,7 +118,7 @@ impl Pipeline<'_> {
         let is_virus_free = |scan: &ScanResult| {
             scan.unscanned.is_none()
                 && scan.results.iter().all(|result| result.effect != Effect::Virus)
-                && Scanner::parse(&self.inbound.antispam.settings().antivirus).is_some()
+                && Scanner::parse(&self.inbound.spam_filter.settings().antivirus).is_some()
         };
         SieveFacts {
             refusing: match self.kind {

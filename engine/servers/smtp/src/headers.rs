@@ -98,7 +98,7 @@ impl Pipeline<'_> {
         } else {
             // Otherwise a sender could choose the domain that spam reports are charged to, or write
             // the webmail's warning.
-            let takes_reports = self.inbound.antispam.settings().enabled;
+            let takes_reports = self.inbound.spam_filter.settings().enabled;
             text.remove_fields(|field| {
                 field.is(IMPERSONATION_HEADER) || (takes_reports && field.is(AUTHENTICATED_DOMAIN_HEADER))
             });

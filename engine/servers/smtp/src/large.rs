@@ -149,7 +149,7 @@ impl Pipeline<'_> {
         let sharing = || all.iter().filter(|other| share_blob(other, group));
         let is_private = sharing().count() == 1;
         let (mut received, mut tag, mut wrapped) = (prefix.received.clone(), None, None);
-        let defaults = self.inbound.antispam.settings();
+        let defaults = self.inbound.spam_filter.settings();
         if let Some(own) = &group.marking {
             // A copy for each marking would be unbounded, so recipients who differ get the default.
             let others = || sharing().filter_map(|other| other.marking.as_ref());

@@ -47,7 +47,7 @@ use estafette_mailstore::MailStore;
 use estafette_reactor::{Current, Listener, Sessions};
 use estafette_sending_limits::Limiter;
 use estafette_smtp::server::{ServerConfig, TlsMode};
-use estafette_spam_filter::Antispam;
+use estafette_spam_filter::SpamFilter;
 use futures_util::future::BoxFuture;
 use session::SmtpProtocol;
 use std::sync::Arc;
@@ -65,7 +65,7 @@ pub struct Inbound {
     /// Checks logins.
     pub auth: Arc<Authenticator>,
     /// The spam filter.
-    pub antispam: Arc<Antispam>,
+    pub spam_filter: Arc<SpamFilter>,
     /// Takes DMARC and TLS reports, and counts messages for those that are sent.
     pub reports: Arc<estafette_dmarc_tlsrpt::Reports>,
     /// Warns the owners of nearly full mailboxes.

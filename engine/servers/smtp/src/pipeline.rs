@@ -188,7 +188,7 @@ impl Pipeline<'_> {
         let routes: Vec<Route> = paths().map(route).collect();
         let nobody = Targets::default();
         let for_filter = |(path, route): (&ForwardPath, &Route)| {
-            self.inbound.antispam.resolved_recipient(path, route.targets.as_ref().unwrap_or(&nobody))
+            self.inbound.spam_filter.resolved_recipient(path, route.targets.as_ref().unwrap_or(&nobody))
         };
         let resolved: Vec<_> =
             if self.is_filtered() { paths().zip(&routes).map(for_filter).collect() } else { Vec::new() };
@@ -205,7 +205,7 @@ impl Pipeline<'_> {
             Content::Memory(_) => None,
             Content::Spooled(blob, prefix) => {
                 let mut scan = prefix.as_mut()?.scan.take()?;
-                self.inbound.antispam.rescan(&mut scan, &self.caller(), &recipients.addresses, blob).await;
+                self.inbound.spam_filter.rescan(&mut scan, &self.caller(), &recipients.addresses, blob).await;
                 Some(scan)
             }
         }
@@ -227,7 +227,7 @@ impl Pipeline<'_> {
             pieces: text.pieces().cloned().collect(),
             is_whole,
         };
-        self.inbound.antispam.scan_message(input).await
+        self.inbound.spam_filter.scan_message(input).await
     }
 
     /// Groups the recipients by disposition. Rejects the message if the virus scan failed, or if
@@ -240,7 +240,7 @@ impl Pipeline<'_> {
     ) -> Result<Vec<Group>, Reply> {
         let groups = scan.map(|scan| self.apply_policies(scan, recipients)).transpose()?;
         let authenticated = scan.and_then(|scan| scan.authenticated.as_deref());
-        self.inbound.antispam.finish_greylisting(&self.caller(), greylist, authenticated)?;
+        self.inbound.spam_filter.finish_greylisting(&self.caller(), greylist, authenticated)?;
         Ok(groups.unwrap_or_default())
     }
 
@@ -249,9 +249,9 @@ impl Pipeline<'_> {
         scan: &ScanResult,
         recipients: &Recipients,
     ) -> Result<Vec<Group>, Reply> {
-        let (antispam, sender) = (&self.inbound.antispam, self.envelope.reverse_path.to_string());
-        let groups = antispam.decide(scan, &sender, &recipients.addresses, &recipients.resolved);
-        antispam.check_virus_scan(&self.caller(), scan, &groups)?;
+        let (spam_filter, sender) = (&self.inbound.spam_filter, self.envelope.reverse_path.to_string());
+        let groups = spam_filter.decide(scan, &sender, &recipients.addresses, &recipients.resolved);
+        spam_filter.check_virus_scan(&self.caller(), scan, &groups)?;
         Ok(groups)
     }
 
@@ -288,7 +288,7 @@ impl Pipeline<'_> {
     }
 
     pub(crate) fn is_filtered(&self) -> bool {
-        let filter = self.inbound.antispam.settings();
+        let filter = self.inbound.spam_filter.settings();
         filter.enabled
             && self.client.identity.is_none()
             && (self.kind == Kind::Mx || (self.kind == Kind::Lmtp && filter.lmtp))

@@ -135,7 +135,7 @@ impl Pipeline<'_> {
         let accounts = if is_accepted { recipients.accounts.clone() } else { Vec::new() };
         let record =
             Record { message: delivered.first.0, accounts, indirect, recipients: verdicts.collect() };
-        self.inbound.antispam.record(&self.caller(), *scan, record);
+        self.inbound.spam_filter.record(&self.caller(), *scan, record);
     }
 
     /// Offers the sender to release a quarantined message, for the group's first personal recipient.
@@ -150,7 +150,7 @@ impl Pipeline<'_> {
         });
         if let Some(recipient) = personal {
             let sender = self.envelope.reverse_path.to_string();
-            self.inbound.antispam.challenge_sender(scan, &sender, recipient, self.queue_id);
+            self.inbound.spam_filter.challenge_sender(scan, &sender, recipient, self.queue_id);
         }
     }
 }

@@ -253,7 +253,7 @@ impl SmtpService {
     ) -> Result<(), Reply> {
         let relay = client.identity.is_some();
         if self.kind == Kind::Mx && !relay {
-            self.inbound.antispam.check_spamtrap(self.peer.remote.ip(), &recipient.path.to_string());
+            self.inbound.spam_filter.check_spamtrap(self.peer.remote.ip(), &recipient.path.to_string());
         }
         let mut route = self.inbound.acceptor.resolve(&recipient.path, relay);
         if route.targets.is_err() {
@@ -297,9 +297,9 @@ impl SmtpService {
         }
         let sender = &envelope.reverse_path;
         let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, refusal };
-        let leads = self.inbound.antispam.resolved_recipient(&recipient.path, targets);
+        let leads = self.inbound.spam_filter.resolved_recipient(&recipient.path, targets);
         self.inbound
-            .antispam
+            .spam_filter
             .check_recipient(&caller, &mut self.transaction.greylist, &recipient.path.to_string(), &leads)
             .await
     }
@@ -421,7 +421,7 @@ impl SmtpService {
     /// Asks the filter whether the client may connect, and records a rejection.
     fn is_welcome(&self) -> bool {
         let remote = self.peer.remote.ip();
-        let Err(refusal) = self.inbound.antispam.check_client(remote) else { return true };
+        let Err(refusal) = self.inbound.spam_filter.check_client(remote) else { return true };
         if let Ok(id) = new_queue_id() {
             let (reply, recipients) =
                 (&Reply::bare(554, "Client host rejected: Access denied"), vec![(NO_POSITION, None)]);

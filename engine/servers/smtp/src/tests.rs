@@ -8,7 +8,7 @@ use estafette_directory::{AliasOptions, Change, Destination, NewAlias};
 use estafette_raft::GroupId;
 use estafette_reactor::{Peer, Protocol, Service, SessionId};
 use estafette_smtp::server::{Peer as Client, Request, Response};
-use estafette_spam_filter::{Antispam, StateMachine};
+use estafette_spam_filter::{SpamFilter, StateMachine};
 use estafette_test_support::{Faults, Options, TestNode};
 use estafette_types::{Address, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId};
 use std::sync::Arc;
@@ -21,8 +21,8 @@ async fn service(node: &TestNode) -> SmtpService {
     let cache = Arc::new(CredentialCache::new(&login).unwrap());
     let filter = estafette_spam_filter::Settings::default();
     let net = estafette_egress::Net::new(&Default::default(), &Default::default()).unwrap();
-    let antispam =
-        Antispam::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state).unwrap();
+    let spam_filter =
+        SpamFilter::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state).unwrap();
     let usage = (group.clone(), estafette_sending_limits::UsageView::default());
     let inbound = Arc::new(Inbound {
         settings: Settings::default(),
@@ -45,8 +45,8 @@ async fn service(node: &TestNode) -> SmtpService {
             net,
             group.clone(),
         ),
-        limiter: estafette_sending_limits::Limiter::new(&Default::default(), "", &mail, &antispam, usage),
-        antispam,
+        limiter: estafette_sending_limits::Limiter::new(&Default::default(), "", &mail, &spam_filter, usage),
+        spam_filter,
         acceptor: Acceptor::new(mail.locator().clone()),
         observer: Default::default(),
         mail,

@@ -6,7 +6,7 @@
 use crate::account::owner::OwnerChange;
 use crate::account::send_as::SenderPattern;
 use crate::account::user_rules::AutoReplyRule;
-use crate::cluster::{AuthorityKey, Migration, NodeState, Rebalancing};
+use crate::cluster::{AuthorityKey, NodeState, Rebalancing, ShardMove};
 use crate::domain::certificates::CertificateChange;
 use crate::domain::dkim::DkimChange;
 use crate::domain::srs::SrsChange;
@@ -19,7 +19,7 @@ use crate::model::{
     Settings,
 };
 use crate::policy::filter::{FilterChange, FilterScope};
-use crate::policy::permissions::AccessChange;
+use crate::policy::permissions::PermissionsChange;
 use crate::policy::sending::{DomainSendingChange, LimitChanges};
 use crate::refusal::Refusal;
 use estafette_raft::NodeId;
@@ -302,24 +302,24 @@ pub enum Change {
         /// How long a node may be down before its replicas are replaced, in milliseconds.
         #[n(1)] replace_after_ms: u64,
     },
-    /// Starts a migration. The account stays in its shard until [`Change::FinishMigration`].
-    #[n(35)] StartMigration {
+    /// Starts a shard move. The account stays in its shard until [`Change::FinishShardMove`].
+    #[n(35)] StartShardMove {
         /// The account.
         #[n(0)] account: AccountId,
         /// The target shard.
         #[n(1)] to: ShardId,
     },
     /// Records the cutover. The whole record must match, so that a late command cannot end a newer
-    /// migration.
-    #[n(36)] FinishMigration(#[n(0)] Migration),
-    /// Aborts a migration. The account stays in the source shard.
-    #[n(37)] AbortMigration(#[n(0)] Migration),
-    /// Restarts a migration under a new `started_ms`, which fences commands of the previous
+    /// shard move.
+    #[n(36)] FinishShardMove(#[n(0)] ShardMove),
+    /// Aborts a shard move. The account stays in the source shard.
+    #[n(37)] AbortShardMove(#[n(0)] ShardMove),
+    /// Restarts a shard move under a new `started_ms`, which fences commands of the previous
     /// attempt.
-    #[n(38)] RestartMigration(#[n(0)] Migration),
-    /// Sets the rate limit of migrations.
-    #[n(39)] SetMigrationRate {
-        /// KiB per second, for all migrations together.
+    #[n(38)] RestartShardMove(#[n(0)] ShardMove),
+    /// Sets the rate limit of shard moves.
+    #[n(39)] SetShardMoveRate {
+        /// KiB per second, for all shard moves together.
         #[n(0)] kib_per_second: u32,
     },
     /// Updates a spam filter policy.
@@ -419,7 +419,7 @@ pub enum Change {
         #[n(1)] change: SignInChange,
     },
     /// Changes administrators, delegates or permissions.
-    #[n(56)] Access(#[n(0)] AccessChange),
+    #[n(56)] Permissions(#[n(0)] PermissionsChange),
     /// Starts, pauses or ends the job that copies an account's mail from another IMAP server.
     #[n(57)] ImapImport {
         /// The account that gets the mail.
@@ -448,7 +448,7 @@ pub enum Change {
         /// The new format.
         #[n(0)] format: u32,
     },
-    /// Chooses which accounts the cluster migrates by itself.
+    /// Chooses which accounts the cluster moves by itself.
     #[n(61)] SetRebalancing(#[n(0)] Rebalancing),
 }
 
@@ -640,7 +640,7 @@ pub enum Reply {
 pub struct Removed {
     /// The account.
     #[n(0)] pub account: AccountId,
-    /// The shard that holds its mailboxes. A migrating account is listed for both of its shards.
+    /// The shard that holds its mailboxes. A moving account is listed for both of its shards.
     #[n(1)] pub shard: Option<ShardId>,
 }
 
@@ -654,7 +654,7 @@ impl Change {
             Change::Certificate(change) => change.code(),
             Change::Credential(change) => change.code(),
             Change::Hosting(change) => change.code(),
-            Change::Access(change) => change.code(),
+            Change::Permissions(change) => change.code(),
             Change::CreatePlan(_) => "plan.create",
             Change::ChangePlan { .. } => "plan.change",
             Change::DeletePlan { .. } => "plan.delete",
@@ -694,11 +694,11 @@ impl Change {
             Change::PlaceShard { .. } => "cluster.shard.place",
             Change::AddShards { .. } => "cluster.shards.add",
             Change::SetClusterSettings { .. } => "cluster.replicas",
-            Change::StartMigration { .. } => "cluster.migrate.start",
-            Change::FinishMigration(_) => "cluster.migrate.finish",
-            Change::AbortMigration(_) => "cluster.migrate.abort",
-            Change::RestartMigration(_) => "cluster.migrate.restart",
-            Change::SetMigrationRate { .. } => "cluster.migration-rate",
+            Change::StartShardMove { .. } => "cluster.migrate.start",
+            Change::FinishShardMove(_) => "cluster.migrate.finish",
+            Change::AbortShardMove(_) => "cluster.migrate.abort",
+            Change::RestartShardMove(_) => "cluster.migrate.restart",
+            Change::SetShardMoveRate { .. } => "cluster.migration-rate",
             Change::ChangeFilter { .. } => "filter.change",
             Change::SetBcc { .. } => "account.bcc",
             Change::SetResponder { .. } => "account.auto-reply",

@@ -1,8 +1,8 @@
 //! The cluster format of each command. The directory refuses a command whose format is not active.
 
 use crate::{
-    AccessChange, AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit,
-    DkimChange, HostingChange, ImapImportChange, NodeChange, OwnerChange, ScramChange, ScriptChange,
+    AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit, DkimChange,
+    HostingChange, ImapImportChange, NodeChange, OwnerChange, PermissionsChange, ScramChange, ScriptChange,
     SignInChange, SrsChange,
 };
 use estafette_record::cluster_formats;
@@ -14,17 +14,17 @@ cluster_formats!(Change {
         EnableAddress, RemoveAddress, SetPassword, SetServices, SetForwarding, ChangeMembers, CreateAlias,
         ChangeAlias, DeleteAlias, SetCatchAll, SetShards, AssignShard, SetSettings, InitCluster,
         CreateJoinToken, RevokeJoinToken, AdmitNode, RemoveNode, PlaceShard, AddShards,
-        SetClusterSettings, StartMigration, FinishMigration, AbortMigration, RestartMigration,
-        SetMigrationRate, ChangeFilter, SetBcc, SetResponder, SetSieve, SetSendAs, ChangeDomainSending,
+        SetClusterSettings, StartShardMove, FinishShardMove, AbortShardMove, RestartShardMove,
+        SetShardMoveRate, ChangeFilter, SetBcc, SetResponder, SetSieve, SetSendAs, ChangeDomainSending,
         ChangeAccountLimits, HoldSending, ReleaseSending, RenameDomain, MoveAccount, ActivateFormat,
     ],
     FORMAT_RECOMPRESSION: [SetRebalancing],
 } nested {
     ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
-    SignIn: change, Access: 0, ImapImport: change,
+    SignIn: change, Permissions: 0, ImapImport: change,
 });
 
-cluster_formats!(AccessChange {
+cluster_formats!(PermissionsChange {
     FORMAT_FIRST: [AssignAdministrator, SetDelegate, ChangePermissions],
 } nested {
     Note: 0,

@@ -64,7 +64,7 @@ pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
 pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
 pub use cluster::{
-    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement, Rebalancing,
+    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, NodeState, Placement, Rebalancing, ShardMove,
 };
 pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
@@ -104,8 +104,8 @@ pub use policy::filter_options::{
     WARNING_TEXT_MAX_BYTES,
 };
 pub use policy::permissions::{
-    AccessChange, Activity, Delegation, Denial, OWN_ALIASES_MAX, Permission, PermissionChoices,
-    PermissionScope, Permissions, Right, STAFF_MAX,
+    Activity, Delegation, Denial, OWN_ALIASES_MAX, Permission, PermissionChoices, PermissionScope,
+    Permissions, PermissionsChange, Right, STAFF_MAX,
 };
 pub use policy::sending::{
     AccountSending, DomainSending, DomainSendingChange, Language, LimitChanges, MtaSts, MtaStsMode,

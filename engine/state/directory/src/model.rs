@@ -300,8 +300,8 @@ pub(crate) struct Counters {
     #[n(5)] pub(crate) audit_from_ms: u64,
     /// The highest shard ID ever used, or 0.
     #[n(6)] pub(crate) last_shard: ShardId,
-    /// The `started_ms` of the latest migration.
-    #[n(7)] pub(crate) last_migration: Option<u64>,
+    /// The `started_ms` of the latest shard move.
+    #[n(7)] pub(crate) last_shard_move: Option<u64>,
 }
 
 impl Default for Counters {
@@ -314,7 +314,7 @@ impl Default for Counters {
             audit: 1,
             audit_from_ms: 0,
             last_shard: ShardId(0),
-            last_migration: None,
+            last_shard_move: None,
         }
     }
 }

@@ -265,15 +265,15 @@ pub enum Refusal {
         /// The maximum.
         #[n(2)] max: u64,
     },
-    /// The account is being migrated.
+    /// The account is being moved.
     #[error("the account is being migrated to shard {shard}")]
-    #[n(46)] AccountMigrating {
+    #[n(46)] ShardMoveInProgress {
         /// The target shard.
         #[n(0)] shard: u32,
     },
-    /// The given migration is not in progress.
+    /// The given shard move is not in progress.
     #[error("this migration of the account is not in progress")]
-    #[n(47)] NotMigrating,
+    #[n(47)] NoShardMove,
     /// The account has no autoresponder of this name.
     #[error("no auto-reply is named {name}")]
     #[n(48)] UnknownResponder {
@@ -376,8 +376,8 @@ impl Refusal {
             Refusal::NoReplicas => "no-replicas",
             Refusal::NodeTwice { .. } => "node-twice",
             Refusal::OutOfRange { .. } => "out-of-range",
-            Refusal::AccountMigrating { .. } => "migration-in-progress",
-            Refusal::NotMigrating => "no-migration",
+            Refusal::ShardMoveInProgress { .. } => "migration-in-progress",
+            Refusal::NoShardMove => "no-migration",
             Refusal::UnknownResponder { .. } => "unknown-auto-reply",
             Refusal::Owner(refusal) => refusal.code(),
             Refusal::UnknownGrant { .. } => "unknown-grant",

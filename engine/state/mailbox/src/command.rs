@@ -10,7 +10,7 @@ use crate::flags::Flags;
 use crate::history::{HistoryAction, HistoryOutcome, Retention};
 use crate::key::Kind;
 use crate::log::DataType;
-use crate::rows::{Delivered, MigrationId, SpecialUse};
+use crate::rows::{Delivered, ShardMoveId, SpecialUse};
 use crate::tables::referenced_blob;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, NewBlob};
@@ -252,41 +252,41 @@ pub enum Action {
     #[n(13)] DeleteAccount,
     /// Continues removing deleted data. → [`Response::Purged`].
     #[n(14)] Purge,
-    /// Migration: installs a batch of rows on the target shard. → [`Response::Done`].
+    /// Shard move: installs a batch of rows on the target shard. → [`Response::Done`].
     #[n(15)] Install {
-        /// The migration. A newer one continues from the rows that an older one installed.
-        #[n(0)] of: MigrationId,
+        /// The shard move. A newer one continues from the rows that an older one installed.
+        #[n(0)] of: ShardMoveId,
         /// The number of batches installed so far. On a mismatch the batch is stale and is
         /// rejected.
         #[n(1)] after: u64,
         /// At most [`INSTALL_ROWS_MAX`] rows and [`INSTALL_BYTES_MAX`] bytes.
-        #[n(2)] rows: Vec<MigratedRow>,
+        #[n(2)] rows: Vec<TransferredRow>,
         /// The source's account row, if this is the final batch. No further batch is accepted after
         /// it.
         #[cbor(n(3), with = "as_bytes")] whole: Option<Vec<u8>>,
     },
-    /// Migration: freezes writes on the source shard for the cutover. → [`Response::Done`].
+    /// Shard move: freezes writes on the source shard for the cutover. → [`Response::Done`].
     #[n(16)] Seal {
-        /// The migration.
-        #[n(0)] of: MigrationId,
+        /// The shard move.
+        #[n(0)] of: ShardMoveId,
     },
-    /// Migration: resumes writes on the source after the directory has aborted the migration. →
+    /// Shard move: resumes writes on the source after the directory has aborted the shard move. →
     /// [`Response::Done`].
     #[n(17)] Unseal {
-        /// The migration.
-        #[n(0)] of: MigrationId,
+        /// The shard move.
+        #[n(0)] of: ShardMoveId,
     },
-    /// Migration: activates the account on the target after the directory has committed the
-    /// migration. → [`Response::Done`].
+    /// Shard move: activates the account on the target after the directory has committed the
+    /// shard move. → [`Response::Done`].
     #[n(18)] Adopt {
-        /// The migration.
-        #[n(0)] of: MigrationId,
+        /// The shard move.
+        #[n(0)] of: ShardMoveId,
     },
-    /// Migration: starts removing the copy that is no longer needed, after the directory has
-    /// committed or aborted the migration. → [`Response::Purged`].
+    /// Shard move: starts removing the copy that is no longer needed, after the directory has
+    /// committed or aborted the shard move. → [`Response::Purged`].
     #[n(19)] Clear {
-        /// The migration.
-        #[n(0)] of: MigrationId,
+        /// The shard move.
+        #[n(0)] of: ShardMoveId,
     },
     /// Moves a delivered message that was later classified as spam, unless the user has read,
     /// answered, flagged, moved or deleted it. → [`Response::Copied`], or [`Response::Done`] if it
@@ -399,17 +399,17 @@ pub struct AutoReplyLimits {
     #[n(2)] pub remembered: u32,
 }
 
-/// One row of a migrating account.
+/// One row of a moving account.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct MigratedRow {
+pub struct TransferredRow {
     /// The key without its shard and account prefix.
     #[cbor(n(0), with = "as_bytes")] pub tail: Vec<u8>,
     /// The value; `None` deletes the row.
     #[cbor(n(1), with = "as_bytes")] pub value: Option<Vec<u8>>,
 }
 
-impl MigratedRow {
+impl TransferredRow {
     /// Returns the hash and size of the blob that the row refers to, if any.
     pub fn blob(&self) -> Option<(BlobHash, u64)> {
         referenced_blob(Kind::of(*self.tail.get(MAILBOX_BYTES)?)?, self.value.as_deref()?).flatten()
@@ -622,14 +622,14 @@ pub enum Refusal {
     /// The UIDs of the mailbox are used up.
     #[error("the mailbox has run out of UIDs")]
     #[n(11)] MailboxFull,
-    /// The account is in another shard or is migrating. Look it up again and retry.
+    /// The account is in another shard or is moving. Look it up again and retry.
     #[error("the account is in another shard or is migrating")]
     #[n(12)] Moved,
-    /// The migration step does not match the account's state in this shard. The migration job must
+    /// The shard move step does not match the account's state in this shard. The shard move job must
     /// read the state again.
     #[error("the migration step does not match the account's state")]
-    #[n(13)] NotMigrating,
-    /// A migration batch contains an invalid row. This is a bug in the sender.
+    #[n(13)] NoShardMove,
+    /// A shard move batch contains an invalid row. This is a bug in the sender.
     #[error("the migration batch contains an invalid row")]
     #[n(14)] BadRow,
     /// The address has reached its limit of auto-replies.

@@ -17,7 +17,7 @@ use std::ops::Range;
 
 /// The maximum size of the content of a document.
 pub const DOCUMENT_MAX_BYTES: usize = 1 << 20;
-/// The maximum total size of an account's documents. A migration compares them all at its cutover.
+/// The maximum total size of an account's documents. A shard move compares them all at its cutover.
 pub const DOCUMENTS_MAX_BYTES: u64 = 256 << 20;
 /// The maximum number of documents in an account.
 pub const DOCUMENTS_MAX: u64 = 100_000;
@@ -29,7 +29,7 @@ pub const PROPERTIES_MAX_BYTES: usize = 32 * 1024;
 pub const DOCUMENT_NAME_MAX_BYTES: usize = 255;
 /// The number of deletions that a collection remembers.
 pub const TOMBSTONES_MAX: u64 = 2000;
-/// The size of a row of content, so that one always fits in a batch of a migration.
+/// The size of a row of content, so that one always fits in a batch of a shard move.
 pub(crate) const CHUNK_BYTES: usize = 256 * 1024;
 
 /// The properties and counters of a collection.

@@ -72,8 +72,8 @@ pub use check::{PROBLEMS_MAX, Problem, Report, check, recount};
 pub use command::{
     AUTO_REPLY_ADDRESSES_MAX, Action, AutoReplyKey, AutoReplyLimits, COMMAND_MESSAGES_MAX, Command, Context,
     DELIVERY_DEDUP_WINDOW_MS, DeliveryId, FlagChange, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, Imported,
-    MAILBOXES_MAX, MigratedRow, NewMessage, REQUEST_DEDUP_WINDOW_MS, Refusal, RequestId, Response,
-    SUBSCRIPTIONS_MAX, Target,
+    MAILBOXES_MAX, NewMessage, REQUEST_DEDUP_WINDOW_MS, Refusal, RequestId, Response, SUBSCRIPTIONS_MAX,
+    Target, TransferredRow,
 };
 pub use documents::{
     COLLECTIONS_MAX, Collection, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES, DOCUMENTS_MAX,
@@ -105,7 +105,7 @@ pub use objects::{
     OBJECT_BLOBS_MAX_BYTES, OBJECT_MAX_BYTES, OBJECTS_MAX, OBJECTS_MAX_BYTES, Object, ObjectKind,
 };
 pub use rows::{
-    AccountRow, AccountState, Delivered, LogHead, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse,
+    AccountRow, AccountState, Delivered, LogHead, MailboxRow, MessageRow, NameRow, ShardMoveId, SpecialUse,
     Totals,
 };
 pub use sign_ins::{SIGN_INS_MAX, SignIn, SignInAttempt, SignInHistory, SignInProtocol, SignInResult};

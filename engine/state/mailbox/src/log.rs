@@ -2,7 +2,7 @@
 //!
 //! Changes are numbered from 1 without gaps. A row holds consecutive changes of one command, and its
 //! key is the number of the last one. A state is the number of a change, so it means the same on
-//! every replica, and after a migration.
+//! every replica, and after a shard move.
 //!
 //! Changes of rows carry the old value, except that the blob of an expunged message is not kept.
 //! Changes of JMAP objects follow those of the rows that caused them.

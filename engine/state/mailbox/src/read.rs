@@ -9,7 +9,7 @@ use crate::flags::KeywordTable;
 use crate::key::{AccountRef, Kind, MailboxRef, Parsed, after};
 use crate::log::LogRow;
 use crate::objects::{Object, ObjectKind};
-use crate::rows::{AccountRow, AccountState, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse};
+use crate::rows::{AccountRow, AccountState, MailboxRow, MessageRow, NameRow, ShardMoveId, SpecialUse};
 use crate::sign_ins::SignInHistory;
 use estafette_storage::{Direction, Family, Read, Row, Scan};
 use estafette_types::MailboxName;
@@ -116,7 +116,7 @@ pub fn last_sign_in<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option
     Ok(sign_ins(rows, at)?.last_success_ms())
 }
 
-/// Reads the state of an account in a shard and the ID of its latest migration there. `None` if it
+/// Reads the state of an account in a shard and the ID of its latest shard move there. `None` if it
 /// has no rows.
 ///
 /// # Errors
@@ -124,8 +124,8 @@ pub fn last_sign_in<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option
 pub fn state<R: Read + ?Sized>(
     rows: &R,
     at: AccountRef,
-) -> Result<Option<(AccountState, MigrationId)>, Error> {
-    Ok(account_row(rows, at)?.map(|row| (row.state, row.last_migration)))
+) -> Result<Option<(AccountState, ShardMoveId)>, Error> {
+    Ok(account_row(rows, at)?.map(|row| (row.state, row.last_shard_move)))
 }
 
 /// Reads the total size in bytes and the number of an account's messages.

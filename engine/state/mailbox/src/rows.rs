@@ -20,11 +20,11 @@ pub enum AccountState {
     /// Deleted and purged. The row is a tombstone that keeps a late delivery from recreating the
     /// account.
     Gone,
-    /// The source of a migration during cutover: complete and read-only.
+    /// The source of a shard move during cutover: complete and read-only.
     Sealed,
-    /// The target of a migration, partly copied.
+    /// The target of a shard move, partly copied.
     Arriving,
-    /// The target of a migration, completely copied but not active yet.
+    /// The target of a shard move, completely copied but not active yet.
     Ready,
     /// The account is in another shard, and its rows here remain to be purged.
     Leaving,
@@ -56,10 +56,10 @@ impl AccountState {
     }
 }
 
-/// Identifies an account migration. Each one that the directory starts has a higher ID.
+/// Identifies a shard move. Each one that the directory starts has a higher ID.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 #[cbor(transparent)]
-pub struct MigrationId(pub u64);
+pub struct ShardMoveId(pub u64);
 
 /// The number of types of objects that have a state.
 pub(crate) const DATA_TYPES: usize = 9;
@@ -119,9 +119,9 @@ pub struct AccountRow {
     pub delivery_period: u32,
     /// The deduplication period of the latest request ID; 0 if there was none.
     pub request_period: u32,
-    /// The latest migration that involved this shard; 0 if there was none.
-    pub last_migration: MigrationId,
-    /// The number of batches installed by a migration to this shard.
+    /// The latest shard move that involved this shard; 0 if there was none.
+    pub last_shard_move: ShardMoveId,
+    /// The number of batches installed by a move to this shard.
     pub installed: u64,
     /// The extent of its change log.
     pub log: LogHead,
@@ -143,7 +143,7 @@ impl AccountRow {
             last_uid_validity: 0,
             delivery_period: 0,
             request_period: 0,
-            last_migration: MigrationId(0),
+            last_shard_move: ShardMoveId(0),
             installed: 0,
             log: LogHead::default(),
             next_expiry_ms: None,
@@ -164,7 +164,7 @@ impl AccountRow {
             .number(self.last_uid_validity)
             .number(self.delivery_period)
             .number(self.request_period)
-            .number(self.last_migration.0)
+            .number(self.last_shard_move.0)
             .number(self.installed);
         let row = self.log.write(row).flag(self.next_expiry_ms.is_some());
         self.next_expiry_ms.into_iter().fold(row, Writer::number).done()
@@ -184,7 +184,7 @@ impl AccountRow {
             last_uid_validity: reader.short()?,
             delivery_period: reader.short()?,
             request_period: reader.short()?,
-            last_migration: MigrationId(reader.number()?),
+            last_shard_move: ShardMoveId(reader.number()?),
             installed: reader.number()?,
             log: LogHead::read(&mut reader)?,
             next_expiry_ms: if reader.flag()? { Some(reader.number()?) } else { None },
@@ -545,7 +545,7 @@ mod tests {
             last_uid_validity: 8,
             delivery_period: 9,
             request_period: 10,
-            last_migration: MigrationId(300),
+            last_shard_move: ShardMoveId(300),
             installed: 2,
             log: LogHead { last: 20, floor: 11, oldest_ms: 12, states: [13; 9], floors: [4; 9] },
             next_expiry_ms: Some(14),

@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// The number of lock stripes in the registry.
 const STRIPES: usize = 64;
 
-/// The subject of a watch. It remains valid when the account migrates to another shard.
+/// The subject of a watch. It remains valid when the account moves to another shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Topic {
     /// New messages, expunges and flag changes in a mailbox, and its deletion.

@@ -5,7 +5,7 @@ mod documents;
 mod emails;
 mod fixtures;
 mod history;
-mod migration;
 mod model;
 mod request_ids;
 mod rules;
+mod shard_move;

@@ -1,4 +1,4 @@
-//! Cluster membership, replica status and account migrations: `/cluster`.
+//! Cluster membership, replica status and shard moves: `/cluster`.
 
 use crate::NodeState;
 use serde::{Deserialize, Serialize};

@@ -20,7 +20,6 @@
 
 #![forbid(unsafe_code)]
 
-mod access;
 mod account;
 pub mod account_import;
 mod acl;
@@ -39,11 +38,12 @@ mod error;
 mod filter;
 mod history;
 mod import;
+mod import_export;
 mod list;
 mod mailbox;
 mod message_log;
-mod migration;
 mod own_account;
+mod permissions;
 mod quarantine;
 mod queue;
 mod report;
@@ -65,10 +65,6 @@ mod user_rules;
 #[cfg(test)]
 mod tests;
 
-pub use access::{
-    Access, Delegate, DomainAccess, DomainAdministrator, NewDelegate, PermissionChoices, PermissionSettings,
-    PermissionsUpdate,
-};
 pub use account::{
     AccountDetails, AccountUpdate, AddressUpdate, CreatedAccount, CreatedOperator, Credentials,
     MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota,
@@ -110,20 +106,24 @@ pub use history::{
     PastMessage, PastMessagePreview, PastMessageQuery, PastMessageState,
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
+pub use import_export::{
+    AccountMove, DomainRename, ExportQuery, ImapImport, ImapImportQuery, ImapImportStart, ImapImportUpdate,
+    ImportCheck, ImportedPassword, MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep,
+    NewImapImports, PasswordImport, PasswordImportOutcome, parse_logins,
+};
 pub use list::{ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};
 pub use message_log::{
     Statistics, StatisticsQuery, StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
 };
-pub use migration::{
-    AccountMove, DomainRename, ExportQuery, ImapImport, ImapImportQuery, ImapImportStart, ImapImportUpdate,
-    ImportCheck, ImportedPassword, MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep,
-    NewImapImports, PasswordImport, PasswordImportOutcome, parse_logins,
-};
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
     DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, LargestMessages,
     MessageSummary, NewDisposableAlias,
+};
+pub use permissions::{
+    Access, Delegate, DomainAccess, DomainAdministrator, NewDelegate, PermissionChoices, PermissionSettings,
+    PermissionsUpdate,
 };
 pub use quarantine::{
     ListedSender, QuarantineCount, QuarantineCountQuery, QuarantinePreview, QuarantineQuery,

@@ -26,6 +26,7 @@ mod imap_response;
 mod imap_session;
 mod imap_utf7;
 mod import_batch;
+mod import_files;
 mod jmap_email;
 mod jmap_request;
 mod jmap_tnef;
@@ -42,7 +43,6 @@ mod managesieve_session;
 mod mesh_frame;
 mod message_log;
 mod message_originators;
-mod migration_files;
 mod mime_convert;
 mod mime_decode;
 mod mime_structure;
@@ -112,7 +112,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mime_convert", mime_convert::run),
     ("message_log", message_log::run),
     ("message_originators", message_originators::run),
-    ("migration_files", migration_files::run),
+    ("import_files", import_files::run),
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),
     ("mime_words", mime_words::run),

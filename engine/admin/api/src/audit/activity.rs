@@ -5,13 +5,13 @@
 //! the control socket are not recorded: its user can read the data directory anyway.
 
 use crate::http::caller::Caller;
-use crate::{Access, Api, ApiError};
+use crate::{Api, ApiError, ListenerKind};
 use axum::extract::{FromRequestParts, OriginalUri, Query, RawPathParams, Request, State};
 use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::Response;
 use estafette_api_types as wire;
-use estafette_directory::{AccessChange, Activity, Change};
+use estafette_directory::{Activity, Change, PermissionsChange};
 use estafette_types::AccountId;
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -91,7 +91,7 @@ pub(crate) async fn record(
     let uri = parts.extensions.get::<OriginalUri>().map_or(&parts.uri, |original| &original.0).clone();
     let path = uri.path().strip_prefix(wire::BASE_PATH).unwrap_or_default();
     let segments: Vec<&str> = path.split('/').skip(1).collect();
-    let is_first_node = !matches!(api.access, Access::LocalSocket | Access::OtherNode);
+    let is_first_node = !matches!(api.access, ListenerKind::LocalSocket | ListenerKind::OtherNode);
     let is_read = matches!(parts.method, Method::GET | Method::HEAD);
     let Some(kind) = kind(is_read, &segments).filter(|_| is_first_node) else {
         return Ok(next.run(Request::from_parts(parts, body)).await);
@@ -133,7 +133,7 @@ pub(crate) async fn write(api: &Api, caller: Caller, activity: Activity) {
     let api = api.clone();
     // In a task of its own, so that a client cannot avoid the entry by closing its connection.
     let written = tokio::spawn(async move {
-        let change = Change::Access(AccessChange::Note(activity));
+        let change = Change::Permissions(PermissionsChange::Note(activity));
         if let Err(error) = api.peers.change(caller.actor, caller.origin, change).await {
             tracing::warn!(%error, actor = actor.0, activity = ?key.1, "cannot write an entry to the audit log");
             api.recent_activity.0.lock().remove(&key);

@@ -160,7 +160,7 @@ pub(super) async fn set(
         }
     }
     changes
-        .extend(input.migration_rate_kib.map(|kib_per_second| Change::SetMigrationRate { kib_per_second }));
+        .extend(input.migration_rate_kib.map(|kib_per_second| Change::SetShardMoveRate { kib_per_second }));
     for change in changes {
         api.peers.change(caller.actor, caller.origin, change).await?;
     }

@@ -1,5 +1,5 @@
-//! Handlers for `/cluster/migrations` and `/cluster/rebalance`, which start and abort account
-//! migrations. `GET /cluster` reports their progress.
+//! Handlers for `/cluster/migrations` and `/cluster/rebalance`, which start and abort
+//! shard moves. `GET /cluster` reports their progress.
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -40,15 +40,15 @@ pub(crate) async fn start(
         let to = to.ok_or_else(|| ApiError::invalid("to", "no-other-shard", "there is no other shard"))?;
         (account.id, from, to)
     };
-    let change = Change::StartMigration { account, to };
+    let change = Change::StartShardMove { account, to };
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(Json(wire::StartedMigration { account: input.account, from: from.0, to: to.0 }))
 }
 
-/// Returns the target of a migration in progress, or else the other shard with the fewest accounts.
+/// Returns the target of a shard move in progress, or else the other shard with the fewest accounts.
 fn emptiest_other(directory: &Directory, account: AccountId, from: ShardId) -> Option<ShardId> {
-    let migration = directory.migration_of(account).map(|migration| migration.to);
-    migration.or_else(|| directory.emptiest_shard_but(Some(from)))
+    let shard_move = directory.shard_move_of(account).map(|shard_move| shard_move.to);
+    shard_move.or_else(|| directory.emptiest_shard_but(Some(from)))
 }
 
 /// Aborts a migration in progress.
@@ -63,19 +63,19 @@ pub(crate) async fn abort(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::AbortedMigration>, ApiError> {
     api.peers.directory_barrier().await?;
-    let migration = {
+    let shard_move = {
         let directory = api.directory();
         caller.require_operator(&directory)?;
         let account = caller.account(&directory, &name)?;
-        *directory.migration_of(account.id).ok_or(Refusal::NotMigrating)?
+        *directory.shard_move_of(account.id).ok_or(Refusal::NoShardMove)?
     };
-    api.peers.change(caller.actor, caller.origin, Change::AbortMigration(migration)).await?;
-    // The migration scheduler removes the partial copy from the target shard later.
-    let from = AccountRef { shard: migration.from, account: migration.account };
+    api.peers.change(caller.actor, caller.origin, Change::AbortShardMove(shard_move)).await?;
+    // The shard move scheduler removes the partial copy from the target shard later.
+    let from = AccountRef { shard: shard_move.from, account: shard_move.account };
     if let Err(error) = api.mail.locator().reconcile(from).await {
-        tracing::warn!(account = migration.account.0, %error, "cannot reach the source shard after aborting a migration");
+        tracing::warn!(account = shard_move.account.0, %error, "cannot reach the source shard after aborting a migration");
     }
-    Ok(Json(wire::AbortedMigration { account: name, shard: migration.from.0 }))
+    Ok(Json(wire::AbortedMigration { account: name, shard: shard_move.from.0 }))
 }
 
 /// Plans and starts up to 500 migrations that balance the shards. The cluster goes on emptying the
@@ -114,12 +114,12 @@ pub(crate) async fn rebalance(
     let mut started = Vec::new();
     for one in planned {
         if !input.dry_run {
-            let change = Change::StartMigration { account: one.id, to: one.to };
+            let change = Change::StartShardMove { account: one.id, to: one.to };
             match api.peers.change(caller.actor, caller.origin, change).await {
                 Ok(_) => {}
-                // The limit on concurrent migrations is reached.
+                // The limit on concurrent shard moves is reached.
                 Err(estafette_node::Error::Refused(Refusal::TooMany { .. })) => break,
-                // The account was deleted or is being migrated already.
+                // The account was deleted or is being moved already.
                 Err(estafette_node::Error::Refused(_)) => continue,
                 Err(error) => return Err(error.into()),
             }

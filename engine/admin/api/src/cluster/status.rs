@@ -73,7 +73,7 @@ fn store_health(health: Health) -> wire::StoreHealth {
 }
 
 fn classifier(api: &ClusterApi) -> wire::ClassifierStatus {
-    let census = api.group.antispam.state().read().training().census();
+    let census = api.group.spam_filter.state().read().training().census();
     let (spam_accounts, ham_accounts) = census.accounts.unwrap_or_default();
     let progress = |count, required| wire::TrainingProgress { count, required };
     wire::ClassifierStatus {

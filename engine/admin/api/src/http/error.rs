@@ -328,8 +328,8 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::NodeInUse { .. }
         | Refusal::NodeDead { .. }
         | Refusal::LastNode
-        | Refusal::AccountMigrating { .. }
-        | Refusal::NotMigrating => StatusCode::CONFLICT,
+        | Refusal::ShardMoveInProgress { .. }
+        | Refusal::NoShardMove => StatusCode::CONFLICT,
         _ => StatusCode::UNPROCESSABLE_ENTITY,
     }
 }

@@ -5,7 +5,7 @@
 
 use super::drain::Drain;
 use super::socket;
-use crate::{Access, router};
+use crate::{ListenerKind, router};
 use crate::{Server, WebProtocols};
 use axum::Router;
 use axum::extract::ConnectInfo;
@@ -45,7 +45,7 @@ pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// If the socket cannot be created.
 pub fn serve_local(server: &Arc<Server>, data: &Path, jobs: &mut Jobs) -> io::Result<()> {
     let listener = socket::listen(data)?;
-    let router = router(server, Access::LocalSocket, None);
+    let router = router(server, ListenerKind::LocalSocket, None);
     jobs.add(
         Job::continuous("control-socket"),
         &(Arc::new(listener), router),
@@ -59,7 +59,7 @@ pub fn serve_local(server: &Arc<Server>, data: &Path, jobs: &mut Jobs) -> io::Re
 
 /// Serves a TCP listener, on which requests must authenticate.
 pub fn serve_network(server: &Arc<Server>, protocols: &WebProtocols, listener: TcpListener, jobs: &mut Jobs) {
-    let router = router(server, Access::Network, Some(protocols));
+    let router = router(server, ListenerKind::Network, Some(protocols));
     jobs.add(
         Job::continuous("http-listener"),
         &(Arc::new(listener), router),

@@ -1,6 +1,6 @@
 //! Answers the requests that no route has matched.
 
-use crate::{Access, Api, ApiError};
+use crate::{Api, ApiError, ListenerKind};
 use axum::extract::State;
 use axum::http::{HeaderMap, Method, Uri};
 use axum::response::Response;
@@ -13,8 +13,8 @@ pub(crate) async fn serve(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     match api.access {
-        Access::Network | Access::Internet => estafette_web::page(&method, &uri, &headers),
-        Access::LocalSocket | Access::OtherNode => None,
+        ListenerKind::Network | ListenerKind::Internet => estafette_web::page(&method, &uri, &headers),
+        ListenerKind::LocalSocket | ListenerKind::OtherNode => None,
     }
     .ok_or(ApiError::NoSuchPath)
 }

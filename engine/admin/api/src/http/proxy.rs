@@ -6,7 +6,7 @@
 use super::caller::Caller;
 use super::extract::{PathParams, RawBody};
 use crate::Server;
-use crate::{Access, Api, ApiError};
+use crate::{Api, ApiError, ListenerKind};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request, State};
@@ -32,7 +32,7 @@ const PROXY: HttpProxy<Option<Caller>> = HttpProxy::new("http", Duration::from_s
 pub fn serve_proxied(server: &Arc<Server>, jobs: &mut Jobs) {
     crate::login::sessions::serve(&server.services);
     crate::cluster::activity::serve(&server.services, jobs);
-    let router = Arc::new(crate::router(server, Access::OtherNode, None));
+    let router = Arc::new(crate::router(server, ListenerKind::OtherNode, None));
     PROXY.serve(&server.mail, &router, answer);
     // The registry holds its handlers weakly.
     jobs.keep(router);
@@ -74,7 +74,7 @@ pub(crate) async fn to_shard_host(
 
 /// Returns the location of the account's mailboxes if the request must be proxied.
 pub(crate) fn remote_location(api: &Api, account: AccountId) -> Option<AccountRef> {
-    let at = api.mail.account_ref(account).filter(|_| api.access != Access::OtherNode)?;
+    let at = api.mail.account_ref(account).filter(|_| api.access != ListenerKind::OtherNode)?;
     api.mail.remote_location(at)
 }
 

@@ -5,7 +5,7 @@
 //! mail. Without TLS, no path accepts credentials.
 
 use crate::http::listen::{ACCEPT_BACKOFF, Peer, Stream, handle};
-use crate::{Access, Server, WebProtocols, router};
+use crate::{ListenerKind, Server, WebProtocols, router};
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -74,7 +74,7 @@ impl PublicServer {
         let limits =
             ConnectionLimits { sessions: total, sessions_per_address: total.div_ceil(ADDRESS_SHARE) };
         PublicServer {
-            secure: router(server, Access::Internet, Some(protocols)),
+            secure: router(server, ListenerKind::Internet, Some(protocols)),
             plain: estafette_domain_setup::autoconfig::plain_router(&server.public)
                 .merge(server.challenge_router()),
             acceptor: certificates.https_acceptor(),

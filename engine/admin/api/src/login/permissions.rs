@@ -10,7 +10,8 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{
-    AccessChange, Account, Change, Delegation, Directory, Permission, PermissionScope, Refusal, Right, Role,
+    Account, Change, Delegation, Directory, Permission, PermissionScope, PermissionsChange, Refusal, Right,
+    Role,
 };
 use estafette_types::{AccountId, DomainId};
 use utoipa_axum::router::OpenApiRouter;
@@ -111,8 +112,11 @@ fn settings(api: &Api, caller: Caller, scope: PermissionScope) -> Json<wire::Per
             directory.account(id).is_some_and(|one| directory.is_unrestricted(one)),
         ),
     };
-    let change =
-        Change::Access(AccessChange::ChangePermissions { scope, switches: Vec::new(), aliases: None });
+    let change = Change::Permissions(PermissionsChange::ChangePermissions {
+        scope,
+        switches: Vec::new(),
+        aliases: None,
+    });
     Json(wire::PermissionSettings {
         own: wire::PermissionChoices {
             manager: switch(Permission::Manager),
@@ -129,8 +133,8 @@ fn settings(api: &Api, caller: Caller, scope: PermissionScope) -> Json<wire::Per
     })
 }
 
-async fn apply(api: &Api, caller: Caller, change: AccessChange) -> Result<Json<wire::Empty>, ApiError> {
-    api.peers.change(caller.actor, caller.origin, Change::Access(change)).await?;
+async fn apply(api: &Api, caller: Caller, change: PermissionsChange) -> Result<Json<wire::Empty>, ApiError> {
+    api.peers.change(caller.actor, caller.origin, Change::Permissions(change)).await?;
     Ok(Json(wire::Empty {}))
 }
 
@@ -149,7 +153,7 @@ async fn change_permissions(
     ];
     let switches =
         switches.into_iter().filter_map(|(permission, value)| Some((permission, value?))).collect();
-    let change = AccessChange::ChangePermissions { scope, switches, aliases: input.aliases };
+    let change = PermissionsChange::ChangePermissions { scope, switches, aliases: input.aliases };
     apply(api, caller, change).await.map(|_| settings(api, caller, scope))
 }
 
@@ -284,7 +288,8 @@ async fn set_delegate(
     let rights = input.rights.into_iter();
     let delegation =
         Delegation { rights: rights.collect(), locked_closed: input.locked_closed.unwrap_or(true) };
-    apply(&api, caller, AccessChange::SetDelegate { domain, account, delegation: Some(delegation) }).await
+    apply(&api, caller, PermissionsChange::SetDelegate { domain, account, delegation: Some(delegation) })
+        .await
 }
 
 /// Removes a delegate. The account stays.
@@ -305,7 +310,7 @@ async fn remove_delegate(
     if !api.directory().delegates_of(domain).any(|(id, by, _)| (id, by) == (account, domain)) {
         return Err(not_appointed(&name));
     }
-    apply(&api, caller, AccessChange::SetDelegate { domain, account, delegation: None }).await
+    apply(&api, caller, PermissionsChange::SetDelegate { domain, account, delegation: None }).await
 }
 
 /// Success would suggest that the account has lost a power that it holds in another way.
@@ -360,7 +365,7 @@ async fn assign_administrator(
     PathParams((domain, name)): PathParams<(String, String)>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     let (domain, account) = assignee(&api, caller, &domain, &name)?;
-    apply(&api, caller, AccessChange::AssignAdministrator { domain, account, assigned: true }).await
+    apply(&api, caller, PermissionsChange::AssignAdministrator { domain, account, assigned: true }).await
 }
 
 /// Ends the assignment of an administrator. Only operators may.
@@ -381,5 +386,5 @@ async fn remove_administrator(
     if !api.directory().is_assigned(account, domain) {
         return Err(not_appointed(&name));
     }
-    apply(&api, caller, AccessChange::AssignAdministrator { domain, account, assigned: false }).await
+    apply(&api, caller, PermissionsChange::AssignAdministrator { domain, account, assigned: false }).await
 }

@@ -228,7 +228,7 @@ pub(crate) async fn reset_account_training(
 ) -> Result<Json<wire::Empty>, ApiError> {
     let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
     caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
-    api.group.antispam.publish(Event::Reset(Scope::Account(account.0)));
+    api.group.spam_filter.publish(Event::Reset(Scope::Account(account.0)));
     Ok(Json(wire::Empty {}))
 }
 
@@ -242,7 +242,7 @@ pub(crate) async fn reset_cluster_training(
     caller: Caller,
 ) -> Result<Json<wire::Empty>, ApiError> {
     caller.require_operator(&api.directory())?;
-    api.group.antispam.publish(Event::Reset(Scope::Cluster));
+    api.group.spam_filter.publish(Event::Reset(Scope::Cluster));
     Ok(Json(wire::Empty {}))
 }
 
@@ -278,9 +278,9 @@ pub(crate) async fn explain(
         pieces: vec![body],
         is_whole: true,
     };
-    let mut scanned = api.group.antispam.scan_message(arrival).await;
+    let mut scanned = api.group.spam_filter.scan_message(arrival).await;
     scanned.forget_session();
-    let terms = api.group.antispam.policy_for_file(&scanned, domain, &params.without);
+    let terms = api.group.spam_filter.policy_for_file(&scanned, domain, &params.without);
     let verdict = decide(&scanned.results, &terms);
     Ok(Json(convert::explanation(verdict, &scanned.results, &terms)))
 }

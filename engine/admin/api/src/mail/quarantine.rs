@@ -161,8 +161,8 @@ async fn release(
     // The list comes first, so that a failed request can be repeated.
     let sender = if params.allow { Some(list_sender(&api, caller, &found, true).await?) } else { None };
     let (inbox, released) = release_one(&api, found.at, found.uid).await?;
-    let antispam = std::sync::Arc::clone(&api.group.antispam);
-    let learned = tokio::task::spawn_blocking(move || antispam.mark(inbox, &released, Report::Ham)).await;
+    let spam_filter = std::sync::Arc::clone(&api.group.spam_filter);
+    let learned = tokio::task::spawn_blocking(move || spam_filter.mark(inbox, &released, Report::Ham)).await;
     if !matches!(learned, Ok(Ok(_))) {
         tracing::warn!("cannot train the classifier with a released message");
     }

@@ -70,7 +70,7 @@ fn solution(challenge: &Challenge, period: u64) -> String {
 /// Returns the arrival time of the message and the challenge that a link names.
 fn find(api: &MailApi, name: &str) -> Option<(u64, Challenge)> {
     let id = hex::FromHex::from_hex(name).ok()?;
-    let memory = api.group.antispam.state();
+    let memory = api.group.spam_filter.state();
     let memory = memory.read();
     memory.challenges().find(&id).map(|(arrival_ms, challenge)| (arrival_ms, challenge.clone()))
 }
@@ -163,7 +163,7 @@ async fn deliver(api: &MailApi, arrival_ms: u64, challenge: &Challenge) -> Resul
     let at = mailboxes::locate(api, account).await?;
     let uid = quarantine::find_by_queue_id(api, at, &challenge.trace, arrival_ms).await?;
     quarantine::release_one(api, at, uid).await?;
-    api.group.antispam.publish(Event::Released(challenge.id));
+    api.group.spam_filter.publish(Event::Released(challenge.id));
     metrics::counter!("estafette_filter_challenges_total", "event" => "released").increment(1);
     tracing::info!(
         queue_id = challenge.trace,
@@ -171,7 +171,7 @@ async fn deliver(api: &MailApi, arrival_ms: u64, challenge: &Challenge) -> Resul
         "quarantined message released by its sender"
     );
     // In an allowlist, `*` is a wildcard that would match other senders.
-    if api.group.antispam.allowlists_on_release(account) && !challenge.sender.contains('*') {
+    if api.group.spam_filter.allowlists_on_release(account) && !challenge.sender.contains('*') {
         let change = FilterChange { allow: vec![challenge.sender.clone()], ..FilterChange::default() };
         let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
         // The message is delivered already, so this failure is only logged.

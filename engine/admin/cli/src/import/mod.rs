@@ -1,5 +1,5 @@
 //! `estafette import`: imports mbox files and Maildir directories into an account. The modules
-//! `dovecot`, `imap` and `tables` hold the commands that migrate from another server.
+//! `dovecot`, `imap` and `tables` hold the commands that import from another server.
 //!
 //! - Messages are stored unchanged, except that a bare LF becomes CRLF outside binary MIME parts.
 //! - Whatever is left out or damaged is named in the summary, and fails the command. What the source

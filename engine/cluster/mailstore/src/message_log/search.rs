@@ -1,7 +1,7 @@
 //! Answers questions about the message log for the whole cluster.
 //!
 //! Every question goes to all shards, because the records of an account lie wherever its mail was
-//! handled: in the shards of its recipients, in any queue, and in the shard that it migrated from.
+//! handled: in the shards of its recipients, in any queue, and in the shard that it moved from.
 
 use crate::MailStore;
 use estafette_mailbox::AccountRef;

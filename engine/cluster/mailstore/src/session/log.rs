@@ -2,7 +2,7 @@
 //!
 //! The caller keeps a position in the log. The changes after it are condensed to the mailboxes and
 //! names that they touch, whose present state comes from the same snapshot. A position means the
-//! same on every replica and after a migration.
+//! same on every replica and after a shard move.
 
 use super::{AccountSession, Detail, Folder, Snapshot};
 use crate::Error;
@@ -92,7 +92,7 @@ impl AccountSession {
         let notified = self.account_watch.as_ref().map_or(0, |watch| watch.latest());
         let account = self.mail.account_view(self.at)?;
         let last = account.states().last;
-        // The target shard of a migration applies changes before the local directory names it.
+        // The target shard of a shard move applies changes before the local directory names it.
         if last < since.max(notified) {
             return Err(Error::Relocated);
         }

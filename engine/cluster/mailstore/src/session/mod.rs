@@ -55,7 +55,7 @@ const INLINE_BYTES_MAX: u64 = 256 * 1024;
 pub const BATCH_MESSAGES: u32 = 2048;
 const _: () = assert!(BATCH_MESSAGES as usize <= COMMAND_MESSAGES_MAX);
 
-/// One client's access to an account. It follows the account when that migrates between local shards.
+/// One client's access to an account. It follows the account when that moves between local shards.
 ///
 /// Besides the errors that each method names, all of them can fail with [`Error::Raft`] when the shard
 /// has no quorum, and with [`Error::Storage`] or [`Error::Mailbox`] when the store fails.
@@ -116,7 +116,7 @@ impl AccountSession {
         self.mail.remote_location(self.at).is_some()
     }
 
-    /// Removes the cause of a failed read where possible: follows a migration, or fetches a missing
+    /// Removes the cause of a failed read where possible: follows a shard move, or fetches a missing
     /// blob. `Ok` means that the read is worth repeating.
     ///
     /// # Errors

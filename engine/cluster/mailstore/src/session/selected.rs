@@ -255,7 +255,7 @@ impl AccountSession {
         let position = selected.ok_or(Error::Unexpected)?.position();
         match position.modseq {
             Notification::GONE => Err(Error::MailboxGone),
-            // The target shard of a migration applies changes before the local directory names it.
+            // The target shard of a shard move applies changes before the local directory names it.
             _ if position.shard != at.shard => Err(Error::Relocated),
             modseq => Ok(modseq),
         }

@@ -109,7 +109,7 @@ impl Restorer<'_> {
         buffer.flush()?;
         match estafette_mailbox::read::account(&staged.store, staged.at)? {
             Some(_) => Ok(staged),
-            None => Err(estafette_mailstore::Error::Migrating(at.account).into()),
+            None => Err(estafette_mailstore::Error::ShardMoveInProgress(at.account).into()),
         }
     }
 

@@ -1,4 +1,4 @@
-//! The session threads. Each has its own sockets, tasks and timers, and sessions never migrate.
+//! The session threads. Each has its own sockets, tasks and timers, and sessions never move.
 //!
 //! A thread polls its ready tasks, and then sleeps until a socket, a timer or another thread wakes
 //! it. Other work of a session, such as Raft, hashing and file access, runs on other threads and

@@ -1,7 +1,7 @@
 //! The files that an account can attach to its auto-replies.
 //!
 //! Each file is a single-part message in a hidden mailbox. It is therefore replicated, counted
-//! against the quota, migrated and deleted like the account's mail.
+//! against the quota, moved and deleted like the account's mail.
 
 use bytes::Bytes;
 use estafette_mailbox::{AccountRef, MailboxName, read};

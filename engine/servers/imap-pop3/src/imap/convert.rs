@@ -121,7 +121,7 @@ pub(super) fn refusal(refusal: Refusal) -> Failure {
         Refusal::OverQuota => Failure::OverQuota,
         Refusal::NoAccount
         | Refusal::Moved
-        | Refusal::NotMigrating
+        | Refusal::NoShardMove
         | Refusal::BadRow
         | Refusal::StateMismatch
         | Refusal::AutoReplyLimit => Failure::Unavailable,

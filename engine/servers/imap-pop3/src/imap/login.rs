@@ -22,7 +22,7 @@ impl ImapService {
         let password = String::from_utf8_lossy(password);
         let credentials = Credentials { authzid: authorization, authcid: user, password: &password };
         let outcome =
-            self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
+            self.imap_pop3.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
         self.complete_login(outcome).await
     }
 
@@ -47,7 +47,7 @@ impl ImapService {
     async fn open_session(&mut self, account: &Account) -> Result<Response, Error> {
         let Some(shard) = account.shard else { return Ok(Response::Refused(Refusal::Disabled)) };
         let at = AccountRef { shard, account: account.id };
-        let mail = &self.access.mail;
+        let mail = &self.imap_pop3.mail;
         let jmap_access = self.login.is_valid_for_jmap(&mail.peers().directory().read());
         let location = match mail.stale_location(at) {
             Some(at) => Location::Local(at),
@@ -56,7 +56,7 @@ impl ImapService {
         Ok(match location {
             Location::Local(at) => {
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));
-                Response::LoggedIn { append_limit: self.access.imap.max_append_size.bytes(), jmap_access }
+                Response::LoggedIn { append_limit: self.imap_pop3.imap.max_append_size.bytes(), jmap_access }
             }
             Location::Remote(at) => {
                 match proxy::connect(mail, proxy::Protocol::Imap { jmap_access }, self.name, self.peer, at)

@@ -19,7 +19,7 @@ mod tests;
 
 pub(crate) use shared::GuestAcceptor;
 
-use crate::Access;
+use crate::ImapPop3;
 use bytes::Bytes;
 use estafette_auth::{Purpose, ScramOutcome, SessionLogin};
 use estafette_imap::codec::order::Order;
@@ -32,13 +32,13 @@ use estafette_types::ModSeq;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// The maximum number of retries of a read after a migration or after fetching a missing blob.
+/// The maximum number of retries of a read after a shard move or after fetching a missing blob.
 const TRIES_MAX: usize = 8;
 
 /// Creates the IMAP sessions of one listener.
 pub(crate) struct ImapProtocol {
     pub(crate) name: &'static str,
-    pub(crate) access: Arc<Access>,
+    pub(crate) imap_pop3: Arc<ImapPop3>,
     pub(crate) config: Arc<Config>,
 }
 
@@ -65,17 +65,17 @@ impl Protocol for ImapProtocol {
 impl ImapProtocol {
     /// Creates a proxied session, which was authenticated by another node.
     pub(crate) fn proxied(&self, peer: Peer, at: AccountRef, jmap_access: bool) -> (Session, ImapService) {
-        let append_limit = self.access.imap.max_append_size.bytes();
+        let append_limit = self.imap_pop3.imap.max_append_size.bytes();
         let session = Session::proxied(Arc::clone(&self.config), append_limit, jmap_access);
-        (session, self.service(peer, Some(AccountSession::new(Arc::clone(&self.access.mail), at))))
+        (session, self.service(peer, Some(AccountSession::new(Arc::clone(&self.imap_pop3.mail), at))))
     }
 
     fn service(&self, peer: Peer, session: Option<AccountSession>) -> ImapService {
-        let access = Arc::clone(&self.access);
-        let login = access.auth.new_session(Purpose::Mailbox);
+        let imap_pop3 = Arc::clone(&self.imap_pop3);
+        let login = imap_pop3.auth.new_session(Purpose::Mailbox);
         ImapService {
             name: self.name,
-            access,
+            imap_pop3,
             peer,
             login,
             session,
@@ -89,7 +89,7 @@ impl ImapProtocol {
 /// The backend of one IMAP session.
 pub(crate) struct ImapService {
     name: &'static str,
-    access: Arc<Access>,
+    imap_pop3: Arc<ImapPop3>,
     peer: Peer,
     login: SessionLogin,
     /// Present after the login.
@@ -171,7 +171,7 @@ impl Service<Session> for ImapService {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
             }
             (Request::Scram(step), _) => {
-                match self.access.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
+                match self.imap_pop3.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
                     ScramOutcome::Challenge(challenge) => Ok(Response::Challenge(challenge)),
                     ScramOutcome::Done(outcome) => Box::pin(self.complete_login(outcome)).await,
                 }
@@ -184,12 +184,13 @@ impl Service<Session> for ImapService {
             (Request::Continue, _) => Box::pin(self.continue_long()).await,
             (request, _) if progress::may_be_long(&request) => Box::pin(self.start_long(request)).await,
             (request, Some(session)) => {
-                dispatch(&self.access.mail, self.peer.remote.ip(), session, &mut self.shared, request).await
+                dispatch(&self.imap_pop3.mail, self.peer.remote.ip(), session, &mut self.shared, request)
+                    .await
             }
             (_, None) => Err(Error::Unexpected),
         };
         let response = outcome.unwrap_or_else(|error| {
-            Response::Failed(failure(&self.access.mail, self.session.as_ref(), error))
+            Response::Failed(failure(&self.imap_pop3.mail, self.session.as_ref(), error))
         });
         // After NOTIFY, a response may belong to no command, so no check for changes follows it.
         if let (Some(session), Some(modseq)) = (&mut self.session, reported_modseq(&response))
@@ -241,8 +242,8 @@ async fn dispatch(
     Box::pin(execute_with_retries(session, request)).await
 }
 
-/// Copies a read request that is cheap to keep, so that it can be retried after a migration or a
-/// blob fetch. Retries are rare, because the directory is checked first and a migrated account's
+/// Copies a read request that is cheap to keep, so that it can be retried after a shard move or a
+/// blob fetch. Retries are rare, because the directory is checked first and a moved account's
 /// rows remain for a while.
 fn repeatable(request: &Request) -> Option<Request> {
     match request {

@@ -46,13 +46,13 @@ impl ImapService {
     pub(super) async fn start_long(&mut self, request: Request) -> Result<Response, Error> {
         let mut session = self.session.take().ok_or(Error::Unexpected)?;
         let (mail, client, mut link) =
-            (Arc::clone(&self.access.mail), self.peer.remote.ip(), self.shared.take());
+            (Arc::clone(&self.imap_pop3.mail), self.peer.remote.ip(), self.shared.take());
         let (progress, is_search) = (Progress::default(), is_search(&request));
         let mut work = Box::pin(progress.clone().track(async move {
             let outcome = dispatch(&mail, client, &mut session, &mut link, request).await;
             (session, link, outcome)
         }));
-        let Ok(ended) = timeout(self.access.imap.progress_interval.get(), &mut work).await else {
+        let Ok(ended) = timeout(self.imap_pop3.imap.progress_interval.get(), &mut work).await else {
             return Ok(self.suspend(Box::new(Running { task: tokio::spawn(work), progress, is_search })));
         };
         self.restore(ended)
@@ -61,7 +61,7 @@ impl ImapService {
     /// Waits for the running request for up to one more interval.
     pub(super) async fn continue_long(&mut self) -> Result<Response, Error> {
         let mut running = self.running.take().ok_or(Error::Unexpected)?;
-        let Ok(ended) = timeout(self.access.imap.progress_interval.get(), &mut running.task).await else {
+        let Ok(ended) = timeout(self.imap_pop3.imap.progress_interval.get(), &mut running.task).await else {
             return Ok(self.suspend(running));
         };
         // A panic of the task has been logged.

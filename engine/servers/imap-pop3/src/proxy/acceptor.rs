@@ -4,7 +4,7 @@
 //! a session. This node checks only that it serves the account and is below its connection limit.
 
 use super::{Handshake, HandshakeReply, Protocol, relay};
-use crate::Access;
+use crate::ImapPop3;
 use crate::imap::ImapProtocol;
 use crate::pop3::Pop3Protocol;
 use estafette_mailbox::AccountRef;
@@ -17,11 +17,11 @@ use std::sync::Arc;
 
 /// Handles the mesh streams of proxied sessions.
 pub(crate) struct ProxyAcceptor {
-    pub(crate) access: Current<Access>,
+    pub(crate) imap_pop3: Current<ImapPop3>,
     /// One per IMAP listener on which a session may have started.
-    pub(crate) imap: Vec<Arc<Injector<Reloading<Access, ImapProtocol>>>>,
+    pub(crate) imap: Vec<Arc<Injector<Reloading<ImapPop3, ImapProtocol>>>>,
     /// One per POP3 listener on which a session may have started.
-    pub(crate) pop3: Vec<Arc<Injector<Reloading<Access, Pop3Protocol>>>>,
+    pub(crate) pop3: Vec<Arc<Injector<Reloading<ImapPop3, Pop3Protocol>>>>,
 }
 
 impl ProxyAcceptor {
@@ -30,11 +30,11 @@ impl ProxyAcceptor {
         from: NodeId,
         head: Handshake,
     ) -> Result<(HandshakeReply, StreamTask), String> {
-        let access = self.access.get();
-        let at = access.mail.accept_proxy(AccountId(head.account)).await?;
+        let imap_pop3 = self.imap_pop3.get();
+        let at = imap_pop3.mail.accept_proxy(AccountId(head.account)).await?;
         let relay = self.start_session(&head, at).await?;
         tracing::debug!(node = %from, client = %head.remote, account = head.account, "proxied session accepted");
-        Ok((HandshakeReply { append_max_bytes: access.imap.max_append_size.bytes() }, relay))
+        Ok((HandshakeReply { append_max_bytes: imap_pop3.imap.max_append_size.bytes() }, relay))
     }
 
     /// Starts the session and returns its relay, or the reason for rejecting it.

@@ -1,4 +1,4 @@
-//! Cluster records and their lookups: nodes, join tokens, shard placement and migrations.
+//! Cluster records and their lookups: nodes, join tokens, shard placement and shard moves.
 //!
 //! These records describe the desired state. The reconciler brings the Raft groups to it. Node and
 //! shard IDs are never reused, so removed nodes stay on record. A standalone node has none of these
@@ -21,8 +21,8 @@ use std::fmt;
 /// The ID of a standalone node.
 const SOLE_NODE: NodeId = NodeId(1);
 
-/// The default migration rate in KiB/s: some ten thousand messages per second.
-const MIGRATION_RATE_KIB: u32 = 4 * 1024;
+/// The default shard move rate in KiB/s: some ten thousand messages per second.
+const SHARD_MOVE_RATE_KIB: u32 = 4 * 1024;
 
 /// The private key of the cluster CA, which signs node certificates. `Debug` does not reveal it.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -128,18 +128,18 @@ pub struct Placement {
     #[n(2)] pub bootstrapped: bool,
 }
 
-/// An account migration. The account's record names `from` until the cutover.
+/// A shard move. The account's record names `from` until the cutover.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Migration {
-    /// The account that is migrated.
+pub struct ShardMove {
+    /// The account that is moved.
     #[n(0)] pub account: AccountId,
     /// The source shard.
     #[n(1)] pub from: ShardId,
     /// The target shard.
     #[n(2)] pub to: ShardId,
     /// The start in log time, in milliseconds since the Unix epoch. It also identifies the
-    /// migration, so it is raised where necessary to exceed that of every earlier one.
+    /// shard move, so it is raised where necessary to exceed that of every earlier one.
     #[n(3)] pub started_ms: u64,
 }
 
@@ -147,7 +147,7 @@ pub struct Migration {
 /// shards know.
 const ID_MARGIN: u32 = 100_000;
 
-/// Which accounts the cluster migrates by itself.
+/// Which accounts the cluster moves by itself.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Rebalancing {
@@ -173,7 +173,7 @@ pub(crate) struct ClusterOptions {
     /// The active cluster format.
     #[n(0)] pub(crate) format: u32,
     /// In KiB per second.
-    #[n(1)] pub(crate) migration_rate_kib: u32,
+    #[n(1)] pub(crate) shard_move_rate_kib: u32,
     #[n(2)] pub(crate) rebalancing: Rebalancing,
     #[n(3)] pub(crate) keep_deleted_ms: u64,
 }
@@ -182,7 +182,7 @@ impl Default for ClusterOptions {
     fn default() -> ClusterOptions {
         ClusterOptions {
             format: FORMAT_FIRST,
-            migration_rate_kib: MIGRATION_RATE_KIB,
+            shard_move_rate_kib: SHARD_MOVE_RATE_KIB,
             rebalancing: Rebalancing::default(),
             keep_deleted_ms: KEEP_DEFAULT_MS,
         }
@@ -200,7 +200,7 @@ impl Directory {
         self.options.format
     }
 
-    /// Which accounts the cluster migrates by itself.
+    /// Which accounts the cluster moves by itself.
     pub fn rebalancing(&self) -> &Rebalancing {
         &self.options.rebalancing
     }
@@ -254,9 +254,9 @@ impl Directory {
         self.join_tokens.values()
     }
 
-    /// The `started_ms` of the latest migration, if one is recorded.
-    pub fn last_migration(&self) -> Option<u64> {
-        self.counters.last_migration
+    /// The `started_ms` of the latest shard move, if one is recorded.
+    pub fn last_shard_move(&self) -> Option<u64> {
+        self.counters.last_shard_move
     }
 
     /// The desired replicas of a shard. A shard that was never placed is on the oldest node. That
@@ -286,25 +286,25 @@ impl Directory {
         self.nodes.keys().next().copied().unwrap_or(SOLE_NODE)
     }
 
-    /// All migrations in progress, ordered by account ID.
-    pub fn migrations(&self) -> impl Iterator<Item = &Migration> {
-        self.migrations.values()
+    /// All shard moves in progress, ordered by account ID.
+    pub fn shard_moves(&self) -> impl Iterator<Item = &ShardMove> {
+        self.shard_moves.values()
     }
 
-    /// The migration of an account, if one is in progress.
-    pub fn migration_of(&self, account: AccountId) -> Option<&Migration> {
-        self.migrations.get(&account)
+    /// The shard move of an account, if one is in progress.
+    pub fn shard_move_of(&self, account: AccountId) -> Option<&ShardMove> {
+        self.shard_moves.get(&account)
     }
 
-    /// The rate limit of all migrations together, in KiB per second.
-    pub fn migration_rate_kib(&self) -> u32 {
-        self.options.migration_rate_kib
+    /// The rate limit of all shard moves together, in KiB per second.
+    pub fn shard_move_rate_kib(&self) -> u32 {
+        self.options.shard_move_rate_kib
     }
 
-    /// A unique `started_ms` for the next migration. Log time alone is not unique, because it can
+    /// A unique `started_ms` for the next shard move. Log time alone is not unique, because it can
     /// stand still.
-    pub(crate) fn next_migration(&self, time_ms: u64) -> u64 {
-        self.counters.last_migration.map_or(time_ms, |last| time_ms.max(last.saturating_add(1)))
+    pub(crate) fn next_shard_move(&self, time_ms: u64) -> u64 {
+        self.counters.last_shard_move.map_or(time_ms, |last| time_ms.max(last.saturating_add(1)))
     }
 }
 

@@ -30,8 +30,8 @@ pub struct DeletedAccount {
     #[n(1)] pub note: DeletionNote,
     /// Whether it went with its domain. It is then restored and purged only with the domain.
     #[n(2)] pub with_domain: bool,
-    /// The target of a migration that the deletion aborted, which may hold a part of the mail.
-    #[n(3)] pub(crate) migrating_to: Option<ShardId>,
+    /// The target of a shard move that the deletion aborted, which may hold a part of the mail.
+    #[n(3)] pub(crate) moving_to: Option<ShardId>,
     /// Its records in the tables that a deletion sets aside.
     #[n(4)] pub(crate) set_aside: Image,
 }

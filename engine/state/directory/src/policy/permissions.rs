@@ -86,7 +86,7 @@ pub enum PermissionScope {
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
-pub enum AccessChange {
+pub enum PermissionsChange {
     /// Makes an account of any domain an administrator of a domain, or ends that. Idempotent.
     #[n(0)] AssignAdministrator {
         /// The administered domain.
@@ -131,18 +131,20 @@ pub enum Activity {
     #[n(2)] Operated(#[n(0)] String, #[n(1)] String),
 }
 
-impl AccessChange {
+impl PermissionsChange {
     pub(crate) fn code(&self) -> &'static str {
         match self {
-            AccessChange::AssignAdministrator { assigned: true, .. } => "administrator.add",
-            AccessChange::AssignAdministrator { .. } => "administrator.remove",
-            AccessChange::SetDelegate { delegation: Some(_), .. } => "delegate.set",
-            AccessChange::SetDelegate { .. } => "delegate.remove",
-            AccessChange::ChangePermissions { scope: PermissionScope::Domain(_), .. } => "domain.permissions",
-            AccessChange::ChangePermissions { .. } => "account.permissions",
-            AccessChange::Note(Activity::Opened(..)) => "account.open",
-            AccessChange::Note(Activity::Changed(..)) => "account.contents",
-            AccessChange::Note(Activity::Operated(..)) => "cluster.operation",
+            PermissionsChange::AssignAdministrator { assigned: true, .. } => "administrator.add",
+            PermissionsChange::AssignAdministrator { .. } => "administrator.remove",
+            PermissionsChange::SetDelegate { delegation: Some(_), .. } => "delegate.set",
+            PermissionsChange::SetDelegate { .. } => "delegate.remove",
+            PermissionsChange::ChangePermissions { scope: PermissionScope::Domain(_), .. } => {
+                "domain.permissions"
+            }
+            PermissionsChange::ChangePermissions { .. } => "account.permissions",
+            PermissionsChange::Note(Activity::Opened(..)) => "account.open",
+            PermissionsChange::Note(Activity::Changed(..)) => "account.contents",
+            PermissionsChange::Note(Activity::Operated(..)) => "cluster.operation",
         }
     }
 }

@@ -4,12 +4,12 @@
 //! operators until it is listed.
 
 use crate::account::owner::OwnerChange;
-use crate::cluster::Migration;
+use crate::cluster::ShardMove;
 use crate::command::{AccountChange, Administrator, Change, NewDomain};
 use crate::domain::certificates::CertificateChange;
 use crate::model::{Account, PlanSource, Role, Services};
 use crate::policy::filter::FilterScope;
-use crate::policy::permissions::{AccessChange, Activity, Denial, Permission, PermissionScope, Right};
+use crate::policy::permissions::{Activity, Denial, Permission, PermissionScope, PermissionsChange, Right};
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
 use estafette_types::{AccountId, DomainId, LocalPart};
@@ -33,7 +33,7 @@ impl Directory {
             | Change::PlaceShard { .. }
             | Change::AddShards { .. }
             | Change::SetClusterSettings { .. }
-            | Change::SetMigrationRate { .. }
+            | Change::SetShardMoveRate { .. }
             | Change::ActivateFormat { .. }
             | Change::SetRebalancing(_) => None,
             Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
@@ -51,10 +51,10 @@ impl Directory {
             Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
             Change::Certificate(CertificateChange::Request { domain, .. }) => *domain,
             Change::Hosting(change) => self.domain_of_hosting(change),
-            Change::Access(
-                AccessChange::AssignAdministrator { domain, .. }
-                | AccessChange::SetDelegate { domain, .. }
-                | AccessChange::ChangePermissions { scope: PermissionScope::Domain(domain), .. },
+            Change::Permissions(
+                PermissionsChange::AssignAdministrator { domain, .. }
+                | PermissionsChange::SetDelegate { domain, .. }
+                | PermissionsChange::ChangePermissions { scope: PermissionScope::Domain(domain), .. },
             ) => Some(*domain),
             Change::CreateAlias(alias) => Some(alias.domain),
             Change::ChangeAlias { alias, .. } | Change::DeleteAlias { alias } => {
@@ -99,7 +99,7 @@ impl Directory {
         if own && owner_may(change) {
             return self.check_permission(account, change);
         }
-        if matches!(change, Change::Access(AccessChange::Note(_))) {
+        if matches!(change, Change::Permissions(PermissionsChange::Note(_))) {
             return require(self.is_staff(actor));
         }
         let domain = self.domain_of(change).ok_or(Refusal::NotAllowed)?;
@@ -152,7 +152,7 @@ impl Directory {
         let opens = |id| self.opens(actor, self.account(id).ok_or(Refusal::NotAllowed)?, Right::Accounts);
         match change {
             // An appointment closes the account to the administrators of its own domain.
-            Change::Access(AccessChange::SetDelegate { domain, account, delegation: Some(_) }) => {
+            Change::Permissions(PermissionsChange::SetDelegate { domain, account, delegation: Some(_) }) => {
                 let is_known = self.delegates_of(*domain).any(|(id, ..)| id == *account);
                 let home = self.account(*account).and_then(|account| account.domain);
                 require(is_known || home.is_some_and(|home| self.administers(actor, home)))
@@ -238,10 +238,10 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::SetServices { account, .. }
         | Change::SetForwarding { account, .. }
         | Change::AssignShard { account, .. }
-        | Change::StartMigration { account, .. }
-        | Change::FinishMigration(Migration { account, .. })
-        | Change::AbortMigration(Migration { account, .. })
-        | Change::RestartMigration(Migration { account, .. })
+        | Change::StartShardMove { account, .. }
+        | Change::FinishShardMove(ShardMove { account, .. })
+        | Change::AbortShardMove(ShardMove { account, .. })
+        | Change::RestartShardMove(ShardMove { account, .. })
         | Change::ChangeFilter { scope: FilterScope::Account(account), .. }
         | Change::SetBcc { account, .. }
         | Change::SignIn { account, .. }
@@ -253,9 +253,9 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::ImapImport { account, .. }
         | Change::MoveAccount { account, .. }
         | Change::HoldSending { account, .. }
-        | Change::Access(
-            AccessChange::ChangePermissions { scope: PermissionScope::Account(account), .. }
-            | AccessChange::Note(Activity::Opened(account, _) | Activity::Changed(account, _)),
+        | Change::Permissions(
+            PermissionsChange::ChangePermissions { scope: PermissionScope::Account(account), .. }
+            | PermissionsChange::Note(Activity::Opened(account, _) | Activity::Changed(account, _)),
         )
         | Change::ReleaseSending { account }
         | Change::ChangeMembers { group: account, .. } => Some(*account),
@@ -288,7 +288,7 @@ fn administrator_may(change: &Change) -> bool {
         Change::Certificate(change) => matches!(change, CertificateChange::Request { .. }),
         Change::ChangeDomain { change, .. } => change.plan.is_none() && change.suspended.is_none(),
         Change::ChangeDomainSending { change, .. } => change.pool.is_none(),
-        Change::Access(change) => !matches!(change, AccessChange::AssignAdministrator { .. }),
+        Change::Permissions(change) => !matches!(change, PermissionsChange::AssignAdministrator { .. }),
         Change::ImapImport { change, .. } => !change.is_bookkeeping(),
         // Only subdomains: see `domain_of` and `check_reach`.
         Change::CreateDomain(_) | Change::DeleteDomain { .. } => true,

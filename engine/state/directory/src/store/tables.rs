@@ -12,7 +12,7 @@ use crate::account::owner::{Disposable, OwnerSettings};
 use crate::account::scripts::ScriptLibrary;
 use crate::account::send_as::{Grants, translate_grants};
 use crate::account::user_rules::UserRules;
-use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Migration, Placement};
+use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Placement, ShardMove};
 use crate::domain::certificates::{CertifiedHost, NodeNames, SecretText};
 use crate::domain::dkim::DkimKey;
 use crate::domain::srs::SrsSettings;
@@ -217,7 +217,7 @@ tables! {
             owner: account, lifetime: UntilDeletion, restore: WithServer,
             references: fields!(account), index: None,
         }
-        115 Migration(AccountId => Migration) by account in migrations: BTreeMap<AccountId, Migration> {
+        115 ShardMove(AccountId => ShardMove) by account in shard_moves: BTreeMap<AccountId, ShardMove> {
             owner: account, lifetime: UntilDeletion, restore: Never,
             references: fields!(account), index: None,
         }

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::{
-    ACL_ENTRIES_MAX, AccessChange, AccountChange, AclChange, Delegation, Grantee, HostingChange, OwnerChange,
-    Right,
+    ACL_ENTRIES_MAX, AccountChange, AclChange, Delegation, Grantee, HostingChange, OwnerChange,
+    PermissionsChange, Right,
 };
 use estafette_types::{MailboxId, Rights, RightsEdit};
 
@@ -82,7 +82,7 @@ fn granting_needs_the_right_a_or_an_administrator() {
     let ((domain, admin), (_, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
     let [ann, bob, carl, delegate] = ["ann", "bob", "carl", "dora"].map(|name| bench.account(domain, name));
     let delegation = Some(Delegation { rights: [Right::Accounts].into(), locked_closed: false });
-    bench.done(Change::Access(AccessChange::SetDelegate { domain, account: delegate, delegation }));
+    bench.done(Change::Permissions(PermissionsChange::SetDelegate { domain, account: delegate, delegation }));
     bench.done(set(ann, Grantee::Account(bob), "a"));
     bench.done(set(ann, Grantee::Account(carl), "lrswipkxte"));
     for (actor, edit, is_allowed) in [

@@ -1,4 +1,4 @@
-//! Random commands on nodes, shards and migrations, each repeated as after a restart.
+//! Random commands on nodes, shards and shard moves, each repeated as after a restart.
 
 use super::cluster::{admit, founding, hash, state, token};
 use super::*;
@@ -13,7 +13,7 @@ fn change(bench: &Bench, (kind, [a, b, c, d]): Step) -> Option<Change> {
     let directory = &bench.directory;
     let (account, shard) = (AccountId(u64::from(a % 3) + 1), ShardId(u32::from(b % 6) + 1));
     let node = u64::from(a % 6) + 1;
-    let migration = directory.migrations().nth(usize::from(a % 2)).copied();
+    let shard_move = directory.shard_moves().nth(usize::from(a % 2)).copied();
     Some(match kind {
         0 | 1 => token(a % 8, if b < 64 { 2 } else { 60_000 }),
         2..=5 => admit(a % 8, b % 8),
@@ -29,9 +29,9 @@ fn change(bench: &Bench, (kind, [a, b, c, d]): Step) -> Option<Change> {
             let kept = directory.shards().iter().copied().filter(|shard| shard.0 % 3 != u32::from(b % 5));
             Change::SetShards { shards: kept.collect() }
         }
-        14 | 15 => Change::StartMigration { account, to: shard },
-        16 => Change::FinishMigration(migration?),
-        17 => Change::AbortMigration(migration?),
+        14 | 15 => Change::StartShardMove { account, to: shard },
+        16 => Change::FinishShardMove(shard_move?),
+        17 => Change::AbortShardMove(shard_move?),
         18 => Change::AssignShard { account, shard },
         19 => Change::DeleteAccount { account: AccountId(3) },
         _ => Change::InitCluster(founding()),
@@ -59,11 +59,11 @@ fn check(directory: &Directory) {
             );
         }
     }
-    for migration in directory.migrations() {
-        let account = directory.account(migration.account).unwrap();
-        assert_eq!(account.shard, Some(migration.from));
-        assert_ne!(migration.from, migration.to);
-        assert!(directory.shards().contains(&migration.to));
+    for shard_move in directory.shard_moves() {
+        let account = directory.account(shard_move.account).unwrap();
+        assert_eq!(account.shard, Some(shard_move.from));
+        assert_ne!(shard_move.from, shard_move.to);
+        assert!(directory.shards().contains(&shard_move.to));
     }
     assert!(directory.placements.keys().all(|shard| directory.shards().contains(shard)));
 }

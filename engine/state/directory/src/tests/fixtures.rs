@@ -9,8 +9,8 @@ use super::*;
 use crate::account::send_as::SenderPattern;
 use crate::audit::{AuditEntry, AuditField, audit_row, read_audit};
 use crate::cluster::{
-    AuthorityKey, Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Migration, NodeState,
-    Placement,
+    AuthorityKey, Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, NodeState, Placement,
+    ShardMove,
 };
 use crate::command::{AccountChange, DomainChange, NewCluster, NodeChange, Removed};
 use crate::login::password::PasswordHash;
@@ -147,7 +147,7 @@ fn records() -> Vec<Record> {
         audit: 6,
         audit_from_ms: 70_000,
         last_shard: ShardId(300),
-        last_migration: Some(70_000),
+        last_shard_move: Some(70_000),
     };
     vec![
         Record::Counters(counters),
@@ -206,10 +206,10 @@ fn records_of_cluster() -> Vec<Record> {
             bootstrapped: true,
         }),
         Record::from(Placement { shard: ShardId(2), replicas: vec![NodeId(1)], bootstrapped: false }),
-        Record::from(migration()),
+        Record::from(shard_move()),
         Record::Options(ClusterOptions {
             format: 300,
-            migration_rate_kib: 200,
+            shard_move_rate_kib: 200,
             rebalancing: crate::Rebalancing { automatic: true, draining: vec![ShardId(300)] },
             keep_deleted_ms: 70_000,
         }),
@@ -310,8 +310,8 @@ fn filter_policy() -> FilterPolicy {
     }
 }
 
-fn migration() -> Migration {
-    Migration { account: AccountId(258), from: ShardId(1), to: ShardId(300), started_ms: 70_000 }
+fn shard_move() -> ShardMove {
+    ShardMove { account: AccountId(258), from: ShardId(1), to: ShardId(300), started_ms: 70_000 }
 }
 
 /// At least one record of every table.
@@ -487,11 +487,11 @@ fn changes_of_cluster() -> Vec<Change> {
         Change::PlaceShard { shard: ShardId(300), replicas: vec![NodeId(1), node] },
         Change::AddShards { total: 300 },
         Change::SetClusterSettings { replicas: 5, replace_after_ms: 300 },
-        Change::StartMigration { account: AccountId(258), to: ShardId(300) },
-        Change::FinishMigration(migration()),
-        Change::AbortMigration(migration()),
-        Change::RestartMigration(migration()),
-        Change::SetMigrationRate { kib_per_second: 300 },
+        Change::StartShardMove { account: AccountId(258), to: ShardId(300) },
+        Change::FinishShardMove(shard_move()),
+        Change::AbortShardMove(shard_move()),
+        Change::RestartShardMove(shard_move()),
+        Change::SetShardMoveRate { kib_per_second: 300 },
         Change::ChangeFilter { scope: FilterScope::Domain(DomainId(300)), change: filter_change() },
         Change::SetBcc { account: AccountId(258), local: local("j"), to: vec![to("x@example.net")] },
         Change::SetResponder {
@@ -546,7 +546,11 @@ fn changes_of_manager() -> Vec<Change> {
         Change::Credential(crate::CredentialChange::RecordUse(vec![(account, 300)])),
         Change::Owner { account, change: crate::OwnerChange::DeleteDisposable { alias: AliasId(300) } },
         Change::SignIn { account, change: crate::SignInChange::RevokeToken { id: 300 } },
-        Change::Access(crate::AccessChange::AssignAdministrator { domain, account, assigned: true }),
+        Change::Permissions(crate::PermissionsChange::AssignAdministrator {
+            domain,
+            account,
+            assigned: true,
+        }),
         Change::ImapImport { account, change: Box::new(crate::ImapImportChange::Cancel) },
         Change::RenameDomain { domain, name: name("example.net") },
         Change::MoveAccount { account, domain, local: local("j") },
@@ -654,8 +658,8 @@ fn refusals() -> Vec<Refusal> {
         NoReplicas,
         NodeTwice { node: 300 },
         OutOfRange { field: a(), min: 1, max: 300 },
-        AccountMigrating { shard: 300 },
-        NotMigrating,
+        ShardMoveInProgress { shard: 300 },
+        NoShardMove,
         UnknownResponder { name: a() },
         UnknownGrant { sender: a() },
         UnknownDkimKey { selector: a() },

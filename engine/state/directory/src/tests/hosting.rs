@@ -129,7 +129,7 @@ fn a_domain_comes_back_whole_and_is_purged_when_due() {
     bench.host(RestoreDomain { domain, plan: None }).unwrap();
     assert_eq!(bench.state(), before);
 
-    bench.done(Change::StartMigration { account: admin, to: ShardId(2) });
+    bench.done(Change::StartShardMove { account: admin, to: ShardId(2) });
     bench.host(DeleteDomain(domain)).unwrap();
     let due_ms = bench.now_ms + bench.directory.keep_deleted_ms();
     assert_eq!(bench.directory.due_purges(due_ms - 1).count(), 0);

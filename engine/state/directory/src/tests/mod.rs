@@ -1,6 +1,5 @@
 //! Tests of the directory as a whole, through commands.
 
-mod access;
 mod accounts;
 mod acl;
 mod audit;
@@ -13,9 +12,9 @@ mod encoding;
 mod fixtures;
 mod hosting;
 mod machine;
-mod migrations;
 mod moving_in;
 mod owner;
+mod permissions;
 mod placement;
 mod properties;
 mod resolution;
@@ -24,6 +23,7 @@ mod scram;
 mod scripts;
 mod send_as;
 mod sending;
+mod shard_moves;
 mod sign_in;
 mod signing;
 mod user_rules;

@@ -75,14 +75,14 @@ fn least_cost(nodes: &[ClusterNode], count: u32, present: &Plan, replicas: usize
     let mut best = BTreeMap::from([(vec![0usize; active.len()], (0, 0))]);
     for shard in shards(count) {
         let mut next = BTreeMap::new();
-        for (loads, (pairs, migrations)) in &best {
+        for (loads, (pairs, shard_moves)) in &best {
             for set in &choices {
                 let mut loads = loads.clone();
                 let chosen: Vec<usize> = (0..active.len()).filter(|n| set & (1 << n) != 0).collect();
                 chosen.iter().for_each(|n| loads[*n] += 1);
                 let ids: Vec<NodeId> = chosen.iter().map(|n| active[*n]).collect();
                 let one = Plan::from([(shard, ids.clone())]);
-                let cost = (pairs + shared(nodes, &ids), migrations + moved(present, &one));
+                let cost = (pairs + shared(nodes, &ids), shard_moves + moved(present, &one));
                 let known = next.entry(loads).or_insert(cost);
                 *known = cost.min(*known);
             }
@@ -90,7 +90,7 @@ fn least_cost(nodes: &[ClusterNode], count: u32, present: &Plan, replicas: usize
         best = next;
     }
     let squares = |loads: &[usize]| loads.iter().map(|load| load * load).sum();
-    best.iter().map(|(loads, (pairs, migrations))| (*pairs, squares(loads), *migrations)).min().unwrap()
+    best.iter().map(|(loads, (pairs, shard_moves))| (*pairs, squares(loads), *shard_moves)).min().unwrap()
 }
 
 #[test]

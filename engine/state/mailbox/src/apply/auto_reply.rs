@@ -11,7 +11,7 @@ use crate::key::Kind;
 use crate::read;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// The maximum size of a row. It must fit into one migration batch.
+/// The maximum size of a row. It must fit into one shard move batch.
 const ROW_MAX_BYTES: usize = 256 * 1024;
 
 /// The auto-reply history of one address.

@@ -5,7 +5,7 @@
 //!
 //! `add` adds messages, `change` flags and expunges them, `folders` manages the hierarchy, and
 //! `purge` removes deleted data. `delivery` and `request` deduplicate retries, `auto_reply` limits
-//! auto-replies, and `migration` transfers accounts between shards. `edit` addresses emails and
+//! auto-replies, and `shard_move` transfers accounts between shards. `edit` addresses emails and
 //! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`,
 //! which updates emails and threads, and in `log`, which records its changes. `history` keeps what
 //! they overwrite.
@@ -20,11 +20,11 @@ mod folders;
 mod history;
 mod index;
 mod log;
-mod migration;
 mod mirror;
 mod objects;
 mod purge;
 mod request;
+mod shard_move;
 #[cfg(test)]
 mod uid_range_tests;
 
@@ -88,13 +88,13 @@ fn run(
             _ => return Err(Refusal::Moved.into()),
         },
         (Action::Install { of, after, rows, whole }, row) => {
-            let batch = migration::Rows { of: *of, after: *after, rows, whole: whole.as_deref() };
-            return migration::install(context, at, row, &batch, tx);
+            let batch = shard_move::Rows { of: *of, after: *after, rows, whole: whole.as_deref() };
+            return shard_move::install(context, at, row, &batch, tx);
         }
-        (Action::Seal { of }, Some(row)) => return migration::seal(at, row, *of, tx),
-        (Action::Unseal { of }, row) => return migration::unseal(at, row, *of, tx),
-        (Action::Adopt { of }, row) => return migration::adopt(at, row, *of, tx, notifications),
-        (Action::Clear { of }, row) => return migration::clear(at, row, *of, context.time_ms, tx),
+        (Action::Seal { of }, Some(row)) => return shard_move::seal(at, row, *of, tx),
+        (Action::Unseal { of }, row) => return shard_move::unseal(at, row, *of, tx),
+        (Action::Adopt { of }, row) => return shard_move::adopt(at, row, *of, tx, notifications),
+        (Action::Clear { of }, row) => return shard_move::clear(at, row, *of, context.time_ms, tx),
         (_, row) => Applier::begin(*context, at, row, tx, notifications)?,
     };
     applier.retention = command.retention;
@@ -212,13 +212,13 @@ impl<'a> Applier<'a> {
         match action {
             Action::Ensure | Action::DeleteAccount => Ok(Response::Done),
             Action::Purge => self.purge_mailboxes(),
-            // An account that has no rows yet migrates with its default mailboxes.
+            // An account that has no rows yet moves with its default mailboxes.
             Action::Seal { of } => {
-                (self.account.state, self.account.last_migration) = (AccountState::Sealed, *of);
+                (self.account.state, self.account.last_shard_move) = (AccountState::Sealed, *of);
                 Ok(Response::Done)
             }
             Action::Install { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => {
-                Err(Refusal::NotMigrating.into())
+                Err(Refusal::NoShardMove.into())
             }
             Action::Deliver { id, target, message, quota } => self.deliver(*id, target, message, *quota),
             Action::Append { mailbox, messages, quota } => self.append(*mailbox, messages, *quota),

@@ -129,7 +129,7 @@ pub(super) fn remove(
     account(at, AccountRow { state, bytes: 0, messages: 0, mailboxes: 0, installed: 0, ..row }, tx)
 }
 
-/// Continues purging a deleted or migrated account. The account row remains as a tombstone.
+/// Continues purging a deleted or moved account. The account row remains as a tombstone.
 pub(super) fn account(at: AccountRef, row: AccountRow, tx: &mut Transaction) -> Result<Response, Abort> {
     let mut limit = COMMAND_MESSAGES_MAX;
     let more = loop {

@@ -67,7 +67,7 @@ impl AccountCheck {
         report: &mut Report,
         reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Result<(), Error> {
-        // A partly migrated account is inconsistent by design, but its blob references are exact.
+        // A partly moved account is inconsistent by design, but its blob references are exact.
         let mut passed_over = Report::default();
         let report = if self.is_partial() { &mut passed_over } else { report };
         if matches!(parsed.at.mailbox, MailboxId(0) | HISTORY | INDEX) {
@@ -185,7 +185,7 @@ impl AccountCheck {
         {
             report.problem(&key, "orphaned rows of a nonexistent mailbox");
         }
-        // An account that was deleted during its migration has no allocation counters to check.
+        // An account that was deleted during its shard move has no allocation counters to check.
         let Some(account) = self.row.filter(|row| row.state.is_complete()) else { return };
         if id >= account.next_mailbox {
             report.problem(&key, "the mailbox ID was never assigned");

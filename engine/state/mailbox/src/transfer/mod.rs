@@ -1,4 +1,4 @@
-//! Computes, in batches, the difference between two copies of an account, which a migration must
+//! Computes, in batches, the difference between two copies of an account, which a shard move must
 //! send.
 //!
 //! Invariants:
@@ -13,7 +13,7 @@
 
 mod index;
 
-use crate::command::MigratedRow;
+use crate::command::TransferredRow;
 use crate::error::Error;
 use crate::key::{ACCOUNT_HEAD, AccountRef, HISTORY, INDEX, Kind, after};
 use crate::read;
@@ -28,7 +28,7 @@ type Tail = Vec<u8>;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Batch {
     /// The rows that differ; possibly none.
-    pub rows: Vec<MigratedRow>,
+    pub rows: Vec<TransferredRow>,
     /// The total size of the keys and values in bytes.
     pub bytes: usize,
     /// Whether this batch completes the pass. The account row is not included.
@@ -38,7 +38,7 @@ pub struct Batch {
 impl Batch {
     fn push(&mut self, tail: Tail, value: Option<Vec<u8>>) {
         self.bytes += tail.len() + value.as_ref().map_or(0, Vec::len);
-        self.rows.push(MigratedRow { tail, value });
+        self.rows.push(TransferredRow { tail, value });
     }
 }
 

@@ -146,12 +146,12 @@ impl Account {
             Action::RecordSignIns { .. } | Action::RecordDuplicates { .. } => Ok(Response::Done),
             // Tested in `src/apply/auto_reply.rs`.
             Action::AutoReply { .. } => Err(Refusal::AutoReplyLimit),
-            // Tested in `tests/migration.rs`.
+            // Tested in `tests/shard_move.rs`.
             Action::Install { .. }
             | Action::Seal { .. }
             | Action::Unseal { .. }
             | Action::Adopt { .. }
-            | Action::Clear { .. } => Err(Refusal::NotMigrating),
+            | Action::Clear { .. } => Err(Refusal::NoShardMove),
         }
     }
 

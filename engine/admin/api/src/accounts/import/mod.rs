@@ -1,4 +1,4 @@
-//! Handlers for migrations: from other servers, to files, and between domains.
+//! Handlers for imports from other servers, exports to files, and moves between domains.
 
 mod export;
 mod imap;

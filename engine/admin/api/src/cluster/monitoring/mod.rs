@@ -20,14 +20,14 @@ mod tests;
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
-use crate::{Access, Api, ApiError, ClusterApi, Services};
+use crate::{Api, ApiError, ClusterApi, ListenerKind, Services};
 use axum::extract::{FromRequestParts, State};
 use axum::http::header;
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 use catalogue::Kind;
 use estafette_node::job::{Done, Job, Jobs};
-use estafette_spam_filter::Antispam;
+use estafette_spam_filter::SpamFilter;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -95,13 +95,13 @@ fn register_counters() {
 }
 
 /// Starts the jobs that sample gauges, and that bound the memory of histograms between scrapes.
-pub fn sample_metrics(services: &Arc<Services>, antispam: Arc<Antispam>, jobs: &mut Jobs) {
+pub fn sample_metrics(services: &Arc<Services>, spam_filter: Arc<SpamFilter>, jobs: &mut Jobs) {
     let job = Job::every("queue-metrics", SAMPLE_INTERVAL).at_once();
     jobs.add_with_state(job, &services.mail, |mail, oldest| Box::pin(queue::sample(mail, oldest)));
     let job = Job::every("metrics", SAMPLE_INTERVAL).at_once();
-    jobs.add(job, &(Arc::clone(&services.mail), antispam), |(mail, antispam)| async move {
+    jobs.add(job, &(Arc::clone(&services.mail), spam_filter), |(mail, spam_filter)| async move {
         mail.record_metrics();
-        antispam.record_metrics();
+        spam_filter.record_metrics();
         recorder().run_upkeep();
         Ok(Done)
     });
@@ -118,7 +118,7 @@ pub(crate) async fn metrics(
     State(api): State<ClusterApi>,
     mut parts: Parts,
 ) -> Result<impl IntoResponse, ApiError> {
-    if api.access == Access::Internet {
+    if api.access == ListenerKind::Internet {
         let caller = Caller::from_request_parts(&mut parts, &*api).await?;
         caller.require_operator(&api.directory())?;
     }

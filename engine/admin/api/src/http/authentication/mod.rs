@@ -7,7 +7,7 @@ pub(crate) mod token;
 
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
-use crate::{Access, Api, ApiError};
+use crate::{Api, ApiError, ListenerKind};
 use axum::extract::{ConnectInfo, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -115,7 +115,7 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
         if let Some(caller) = parts.extensions.get::<Caller>() {
             return Ok(*caller);
         }
-        if api.access == Access::LocalSocket {
+        if api.access == ListenerKind::LocalSocket {
             let credential = Credential::Console;
             return Ok(Caller { actor: Actor::Console, origin: Origin::LocalSocket, credential });
         }

@@ -8,7 +8,7 @@ use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::JsonBody;
-use crate::{Access, Api, ApiError};
+use crate::{Api, ApiError, ListenerKind};
 use axum::Json;
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
@@ -203,7 +203,7 @@ async fn sign_in(
     browser: Browser,
     JsonBody(input): JsonBody<wire::SignInRequest>,
 ) -> Signed {
-    if api.access != Access::Internet && !browser.client.is_loopback() && !api.auth.allows_plaintext() {
+    if api.access != ListenerKind::Internet && !browser.client.is_loopback() && !api.auth.allows_plaintext() {
         let message = "signing in requires HTTPS; use the https listener, or set login.allow_plaintext";
         return Err(ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "https-required", message)));
     }

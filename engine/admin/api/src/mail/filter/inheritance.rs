@@ -30,7 +30,7 @@ pub(super) fn policy(api: &MailApi, scope: FilterScope) -> wire::FilterPolicy {
     let all: Vec<_> =
         [Some(scope), domain.map(FilterScope::Domain), cluster].into_iter().flatten().map(level).collect();
     let (own, above, settings) =
-        (level(scope).1, all.get(1..).unwrap_or_default(), api.group.antispam.settings());
+        (level(scope).1, all.get(1..).unwrap_or_default(), api.group.spam_filter.settings());
     wire::FilterPolicy {
         mode: own.mode,
         threshold: own.threshold_tenths.map(score),
@@ -132,7 +132,7 @@ fn checks(api: &MailApi, all: &Levels<'_>, above: &Levels<'_>) -> Vec<wire::Filt
             source,
             inherited_enabled,
             inherited_source,
-            available: api.group.antispam.is_available(name),
+            available: api.group.spam_filter.is_available(name),
             mandatory: name == DENYLIST,
         }
     };

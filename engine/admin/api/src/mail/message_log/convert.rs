@@ -137,7 +137,7 @@ fn what_if(
             own.as_ref().filter(|own| own.stage == result.stage).unwrap_or(result).clone()
         };
         let results: Vec<StageResult> = results.iter().map(as_then).collect();
-        api.group.antispam.what_if(&address, &results, then.threshold, without)
+        api.group.spam_filter.what_if(&address, &results, then.threshold, without)
     };
     Some(wire::WhatIf { address, verdict: convert::verdict(verdict, own.as_ref(), results) })
 }

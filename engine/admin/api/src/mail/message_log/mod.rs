@@ -34,7 +34,7 @@ pub(crate) async fn flush(api: &MailApi) {
     let api = api.clone();
     // In a task of its own, because a cancelled flush would drop its events.
     let flushed = tokio::spawn(async move {
-        let _ = tokio::join!(api.mail.shards().flush_log(), api.group.antispam.flush());
+        let _ = tokio::join!(api.mail.shards().flush_log(), api.group.spam_filter.flush());
     });
     let _ = tokio::time::timeout(FLUSH_TIMEOUT, flushed).await;
 }

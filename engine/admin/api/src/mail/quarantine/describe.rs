@@ -74,7 +74,7 @@ pub(super) fn summary(
         account,
         address,
         time_ms: at.time_ms,
-        expires_ms: at.time_ms.saturating_add(api.group.antispam.settings().quarantine_retention.millis()),
+        expires_ms: at.time_ms.saturating_add(api.group.spam_filter.settings().quarantine_retention.millis()),
         size,
         from: field("from"),
         sender: sender(message),

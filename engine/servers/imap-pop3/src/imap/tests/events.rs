@@ -98,7 +98,7 @@ async fn hidden_mailboxes_cause_no_events() {
 async fn a_long_copy_reports_its_progress_and_outlives_its_session() {
     const MESSAGES: u32 = 3 * 2048;
     let mut fixture = Fixture::new().await;
-    Arc::get_mut(&mut fixture.access).unwrap().imap.progress_interval = TimeSpan::from_millis(1);
+    Arc::get_mut(&mut fixture.imap_pop3).unwrap().imap.progress_interval = TimeSpan::from_millis(1);
     fixture.fill(3).await;
     let (mut client, mut other) = (fixture.session(), fixture.session());
     let inbox = client.select("INBOX").await.id;

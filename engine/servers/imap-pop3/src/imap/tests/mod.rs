@@ -4,14 +4,14 @@ mod account;
 mod cluster;
 mod events;
 mod messages;
-mod migration;
 mod names;
 mod notifications;
 mod searches;
+mod shard_move;
 mod sharing;
 
 use super::ImapService;
-use crate::{Access, ImapSettings, Pop3Settings};
+use crate::{ImapPop3, ImapSettings, Pop3Settings};
 use bytes::Bytes;
 use estafette_auth::{Authenticator, CredentialCache, FailureMachine};
 use estafette_imap::codec::command::{Mailbox, StoreAction};
@@ -30,7 +30,7 @@ const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
 
 /// A node with one shard and one account, which is not in the directory.
 struct Fixture {
-    access: Arc<Access>,
+    imap_pop3: Arc<ImapPop3>,
     mail: Arc<MailStore>,
     node: TestNode,
 }
@@ -48,7 +48,7 @@ impl Fixture {
         let (cache, machine) = (Arc::new(CredentialCache::new(&login).unwrap()), FailureMachine::default());
         let (failures, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
         let mail = Arc::clone(&node.mail);
-        let access = Arc::new(Access {
+        let imap_pop3 = Arc::new(ImapPop3 {
             imap: ImapSettings::default(),
             pop3: Pop3Settings::default(),
             managesieve: crate::ManageSieveSettings::default(),
@@ -59,7 +59,7 @@ impl Fixture {
             auth: Authenticator::new(&login, cache, Arc::clone(&node.peers), group, failures).unwrap(),
         });
         mail.shards().mailbox(AT, Action::Ensure, Vec::new()).await.unwrap();
-        Fixture { access, mail, node }
+        Fixture { imap_pop3, mail, node }
     }
 
     /// A session of the account.
@@ -68,7 +68,7 @@ impl Fixture {
     }
 
     fn session_of(&self, at: AccountRef) -> Client {
-        let protocol = self.access.imap_protocol(false);
+        let protocol = self.imap_pop3.imap_protocol(false);
         let address = "127.0.0.1:1".parse().unwrap();
         let peer = Peer { session: SessionId(1), remote: address, local: address, implicit_tls: false };
         let (_, mut service) = protocol.open(peer);

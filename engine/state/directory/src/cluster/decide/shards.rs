@@ -1,11 +1,11 @@
-//! Decides commands on shards, their placement and account migrations.
+//! Decides commands on shards, their placement and shard moves.
 //!
 //! Shard IDs are never reused, because a node may still hold data of a removed shard.
 
 use crate::Account;
 use crate::cluster::decide::nodes::REPLICAS_MAX;
 use crate::cluster::placement::SHARDS_MAX;
-use crate::cluster::{ClusterOptions, Migration, NodeState, Placement, Rebalancing};
+use crate::cluster::{ClusterOptions, NodeState, Placement, Rebalancing, ShardMove};
 use crate::command::Reply;
 use crate::decide::{Draft, check_range};
 use crate::refusal::Refusal;
@@ -14,10 +14,10 @@ use estafette_raft::NodeId;
 use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The highest migration rate in KiB/s, which is faster than any disk.
-const MIGRATION_RATE_MAX_KIB: u32 = 16 * 1024 * 1024;
-/// The most concurrent migrations.
-const MIGRATIONS_MAX: usize = 1_000;
+/// The highest shard move rate in KiB/s, which is faster than any disk.
+const SHARD_MOVE_RATE_MAX_KIB: u32 = 16 * 1024 * 1024;
+/// The most concurrent shard moves.
+const SHARD_MOVES_MAX: usize = 1_000;
 
 impl Draft<'_> {
     pub(crate) fn set_shards(&mut self, shards: &[ShardId]) -> Result<Reply, Refusal> {
@@ -99,8 +99,8 @@ impl Draft<'_> {
     pub(crate) fn assign_shard(&mut self, id: AccountId, shard: ShardId) -> Result<Reply, Refusal> {
         self.directory.need_mailbox(id)?;
         self.directory.need_shard(shard)?;
-        if let Some(migration) = self.directory.migration_of(id) {
-            return Err(Refusal::AccountMigrating { shard: migration.to.0 });
+        if let Some(shard_move) = self.directory.shard_move_of(id) {
+            return Err(Refusal::ShardMoveInProgress { shard: shard_move.to.0 });
         }
         self.put_in_shard(id, shard)
     }
@@ -112,68 +112,74 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    pub(crate) fn start_migration(&mut self, id: AccountId, to: ShardId) -> Result<Reply, Refusal> {
+    pub(crate) fn start_shard_move(&mut self, id: AccountId, to: ShardId) -> Result<Reply, Refusal> {
         let (account, _) = self.directory.need_mailbox(id)?;
         let from = account.shard.ok_or(Refusal::NoMailbox)?;
         self.directory.need_shard(to)?;
         self.audit.object = account.username.to_string();
-        match self.directory.migration_of(id) {
-            Some(migration) if migration.to != to => Err(Refusal::AccountMigrating { shard: migration.to.0 }),
+        match self.directory.shard_move_of(id) {
+            Some(shard_move) if shard_move.to != to => {
+                Err(Refusal::ShardMoveInProgress { shard: shard_move.to.0 })
+            }
             None if from != to => {
-                if self.directory.migrations.len() >= MIGRATIONS_MAX {
+                if self.directory.shard_moves.len() >= SHARD_MOVES_MAX {
                     return Err(Refusal::TooMany {
                         field: "migrations".to_owned(),
-                        max: MIGRATIONS_MAX as u64,
+                        max: SHARD_MOVES_MAX as u64,
                     });
                 }
                 self.audit.changed("migrating-to", None, Some(to));
-                self.put_migration(Migration { account: id, from, to, started_ms: 0 });
+                self.put_shard_move(ShardMove { account: id, from, to, started_ms: 0 });
                 Ok(Reply::Done)
             }
             _ => Ok(Reply::Done),
         }
     }
 
-    /// Assigns a new `started_ms`, which fences late commands of earlier migrations.
-    fn put_migration(&mut self, migration: Migration) {
-        let started_ms = self.directory.next_migration(self.time_ms);
-        self.counters.last_migration = Some(started_ms);
-        self.put(Migration { started_ms, ..migration });
+    /// Assigns a new `started_ms`, which fences late commands of earlier shard moves.
+    fn put_shard_move(&mut self, shard_move: ShardMove) {
+        let started_ms = self.directory.next_shard_move(self.time_ms);
+        self.counters.last_shard_move = Some(started_ms);
+        self.put(ShardMove { started_ms, ..shard_move });
     }
 
-    pub(crate) fn finish_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
-        if self.is_in_progress(migration, migration.to)? {
-            self.remove(RecordName::Migration(migration.account));
-            self.put_in_shard(migration.account, migration.to)?;
+    pub(crate) fn finish_shard_move(&mut self, shard_move: ShardMove) -> Result<Reply, Refusal> {
+        if self.is_in_progress(shard_move, shard_move.to)? {
+            self.remove(RecordName::ShardMove(shard_move.account));
+            self.put_in_shard(shard_move.account, shard_move.to)?;
         }
         Ok(Reply::Done)
     }
 
-    pub(crate) fn abort_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
-        if self.is_in_progress(migration, migration.from)? {
-            self.remove(RecordName::Migration(migration.account));
-            self.audit.changed("migrating-to", Some(migration.to), None);
+    pub(crate) fn abort_shard_move(&mut self, shard_move: ShardMove) -> Result<Reply, Refusal> {
+        if self.is_in_progress(shard_move, shard_move.from)? {
+            self.remove(RecordName::ShardMove(shard_move.account));
+            self.audit.changed("migrating-to", Some(shard_move.to), None);
         }
         Ok(Reply::Done)
     }
 
-    pub(crate) fn restart_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
-        let account = self.directory.need_account(migration.account)?;
+    pub(crate) fn restart_shard_move(&mut self, shard_move: ShardMove) -> Result<Reply, Refusal> {
+        let account = self.directory.need_account(shard_move.account)?;
         self.audit.object = account.username.to_string();
-        match self.directory.migration_of(migration.account) {
-            Some(current) if *current == migration => {
-                self.put_migration(migration);
+        match self.directory.shard_move_of(shard_move.account) {
+            Some(current) if *current == shard_move => {
+                self.put_shard_move(shard_move);
                 Ok(Reply::Done)
             }
-            _ => Err(Refusal::NotMigrating),
+            _ => Err(Refusal::NoShardMove),
         }
     }
 
-    pub(crate) fn set_migration_rate(&mut self, kib_per_second: u32) -> Result<Reply, Refusal> {
-        check_range("migration-rate", kib_per_second.into(), 1, MIGRATION_RATE_MAX_KIB.into())?;
-        self.audit.changed("migration-rate", Some(self.directory.migration_rate_kib()), Some(kib_per_second));
+    pub(crate) fn set_shard_move_rate(&mut self, kib_per_second: u32) -> Result<Reply, Refusal> {
+        check_range("migration-rate", kib_per_second.into(), 1, SHARD_MOVE_RATE_MAX_KIB.into())?;
+        self.audit.changed(
+            "migration-rate",
+            Some(self.directory.shard_move_rate_kib()),
+            Some(kib_per_second),
+        );
         self.put(Record::Options(ClusterOptions {
-            migration_rate_kib: kib_per_second,
+            shard_move_rate_kib: kib_per_second,
             ..self.directory.options.clone()
         }));
         Ok(Reply::Done)
@@ -192,25 +198,25 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    /// Returns true if this migration is in progress, and false if it has already ended with the
+    /// Returns true if this shard move is in progress, and false if it has already ended with the
     /// account in the shard `end`. Refuses in any other case.
-    fn is_in_progress(&mut self, migration: Migration, end: ShardId) -> Result<bool, Refusal> {
-        let account = self.directory.need_account(migration.account)?;
+    fn is_in_progress(&mut self, shard_move: ShardMove, end: ShardId) -> Result<bool, Refusal> {
+        let account = self.directory.need_account(shard_move.account)?;
         self.audit.object = account.username.to_string();
-        match self.directory.migration_of(migration.account) {
-            Some(current) if *current == migration => Ok(true),
+        match self.directory.shard_move_of(shard_move.account) {
+            Some(current) if *current == shard_move => Ok(true),
             None if account.shard == Some(end) => Ok(false),
-            _ => Err(Refusal::NotMigrating),
+            _ => Err(Refusal::NoShardMove),
         }
     }
 }
 
 impl Directory {
-    /// The number of accounts in each shard, including deleted ones and those migrating to it.
+    /// The number of accounts in each shard, including deleted ones and those moving to it.
     fn shards_in_use(&self) -> BTreeMap<ShardId, u64> {
         let mut used = self.shard_load.clone();
-        for migration in self.migrations() {
-            *used.entry(migration.to).or_default() += 1;
+        for shard_move in self.shard_moves() {
+            *used.entry(shard_move.to).or_default() += 1;
         }
         for shard in self.deleted_accounts().filter_map(|deleted| deleted.account.shard) {
             *used.entry(shard).or_default() += 1;

@@ -105,9 +105,9 @@ impl Draft<'_> {
 
     fn keep_account(&mut self, account: &Account, with_domain: bool) {
         self.audit.deleted_or_restored.push(account.id);
-        let migrating_to = self.directory.migration_of(account.id).map(|migration| migration.to);
+        let moving_to = self.directory.shard_move_of(account.id).map(|shard_move| shard_move.to);
         let (note, set_aside) = (self.note(), self.set_aside(Owner::Account(account.id)));
-        self.put(DeletedAccount { account: account.clone(), note, with_domain, migrating_to, set_aside });
+        self.put(DeletedAccount { account: account.clone(), note, with_domain, moving_to, set_aside });
     }
 
     /// Records the places from which the deletion of `accounts`, and of `domain`, takes them.
@@ -167,7 +167,7 @@ impl Draft<'_> {
     fn purge_account(&mut self, deleted: &DeletedAccount) -> Vec<Removed> {
         let account = deleted.account.id;
         self.purge(Owner::Account(account));
-        let shards = [deleted.account.shard].into_iter().chain(deleted.migrating_to.map(Some));
+        let shards = [deleted.account.shard].into_iter().chain(deleted.moving_to.map(Some));
         shards.map(|shard| Removed { account, shard }).collect()
     }
 

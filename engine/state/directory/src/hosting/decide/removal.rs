@@ -131,10 +131,10 @@ impl<'a> Draft<'a> {
         names
     }
 
-    /// The shards that hold an account's mail: its own, and the target of its migration.
+    /// The shards that hold an account's mail: its own, and the target of its shard move.
     fn removed(&self, account: &Account) -> Vec<Removed> {
-        let migration = self.directory.migration_of(account.id).map(|migration| Some(migration.to));
-        let shards = [account.shard].into_iter().chain(migration);
+        let shard_move = self.directory.shard_move_of(account.id).map(|shard_move| Some(shard_move.to));
+        let shards = [account.shard].into_iter().chain(shard_move);
         shards.map(|shard| Removed { account: account.id, shard }).collect()
     }
 

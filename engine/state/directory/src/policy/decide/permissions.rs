@@ -4,8 +4,8 @@ use crate::command::{Change, Reply};
 use crate::decide::{Draft, Write, check_range, check_text};
 use crate::model::Destination;
 use crate::policy::permissions::{
-    AccessChange, Activity, Delegation, Denial, DomainAccess, OWN_ALIASES_MAX, Permission, PermissionChoices,
-    PermissionScope, STAFF_MAX,
+    Activity, Delegation, Denial, DomainAccess, OWN_ALIASES_MAX, Permission, PermissionChoices,
+    PermissionScope, PermissionsChange, STAFF_MAX,
 };
 use crate::refusal::Refusal;
 use crate::store::indexes::destinations_of;
@@ -15,9 +15,9 @@ use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 
 impl Draft<'_> {
-    pub(crate) fn change_access(&mut self, change: &AccessChange) -> Result<Reply, Refusal> {
+    pub(crate) fn change_access(&mut self, change: &PermissionsChange) -> Result<Reply, Refusal> {
         match change {
-            AccessChange::AssignAdministrator { domain, account, assigned } => {
+            PermissionsChange::AssignAdministrator { domain, account, assigned } => {
                 let mut access = self.edit_staff(*domain, *account)?;
                 match assigned {
                     true => access.administrators.insert(*account),
@@ -26,18 +26,18 @@ impl Draft<'_> {
                 check_count("administrators", access.administrators.len())?;
                 self.put_domain_access(*domain, access);
             }
-            AccessChange::SetDelegate { domain, account, delegation } => {
+            PermissionsChange::SetDelegate { domain, account, delegation } => {
                 self.set_delegate(*domain, *account, delegation.as_ref())?;
             }
-            AccessChange::ChangePermissions { scope, switches, aliases } => {
+            PermissionsChange::ChangePermissions { scope, switches, aliases } => {
                 self.change_permissions(*scope, switches, *aliases)?;
             }
-            AccessChange::Note(Activity::Opened(account, area) | Activity::Changed(account, area)) => {
+            PermissionsChange::Note(Activity::Opened(account, area) | Activity::Changed(account, area)) => {
                 self.directory.need_account(*account)?;
                 check_text("area", area, false)?;
                 self.audit.set("area", area);
             }
-            AccessChange::Note(Activity::Operated(area, request)) => {
+            PermissionsChange::Note(Activity::Operated(area, request)) => {
                 check_text("area", area, false)?;
                 self.audit.object.clone_from(area);
                 self.audit.set("request", request);

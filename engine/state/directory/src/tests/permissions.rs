@@ -3,8 +3,8 @@
 use super::*;
 use crate::command::AccountChange;
 use crate::{
-    AccessChange, Activity, AuditQuery, AuditScope, AutoReplyRule, CatchAll, Delegation, Denial, Permission,
-    PermissionScope, Right, SenderPattern,
+    Activity, AuditQuery, AuditScope, AutoReplyRule, CatchAll, Delegation, Denial, Permission,
+    PermissionScope, PermissionsChange, Right, SenderPattern,
 };
 
 const CLOSED: Result<(), Refusal> = Err(Refusal::Denied(Denial::Closed));
@@ -12,15 +12,15 @@ const NO: Result<(), Refusal> = Err(Refusal::NotAllowed);
 
 fn delegate(domain: DomainId, account: AccountId, rights: &[Right], locked_closed: bool) -> Change {
     let delegation = Some(Delegation { rights: rights.iter().copied().collect(), locked_closed });
-    Change::Access(AccessChange::SetDelegate { domain, account, delegation })
+    Change::Permissions(PermissionsChange::SetDelegate { domain, account, delegation })
 }
 
 fn assign(domain: DomainId, account: AccountId, assigned: bool) -> Change {
-    Change::Access(AccessChange::AssignAdministrator { domain, account, assigned })
+    Change::Permissions(PermissionsChange::AssignAdministrator { domain, account, assigned })
 }
 
 fn permit(scope: PermissionScope, permission: Permission, value: Option<bool>) -> Change {
-    Change::Access(AccessChange::ChangePermissions {
+    Change::Permissions(PermissionsChange::ChangePermissions {
         scope,
         switches: vec![(permission, value)],
         aliases: None,
@@ -281,7 +281,8 @@ fn the_audit_index_pages_across_periods_and_expires() {
     let (domain, admin) = bench.domain("example.org");
     let (_, stranger) = bench.domain("example.net");
     let account = bench.account(domain, "owner");
-    let open = || Change::Access(AccessChange::Note(Activity::Opened(account, "quarantine".into())));
+    let open =
+        || Change::Permissions(PermissionsChange::Note(Activity::Opened(account, "quarantine".into())));
     for day in [10, 50, 51, 200] {
         bench.now_ms = day * DAY_MS;
         bench.run(Actor::Account(admin), open()).unwrap();

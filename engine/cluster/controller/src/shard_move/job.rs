@@ -1,4 +1,4 @@
-//! Migrates one account to another shard while it is in use.
+//! Moves one account to another shard while it is in use.
 //!
 //! 1. Copy passes send the rows that differ between source and target, until few remain.
 //! 2. Cutover: the source is sealed against writes, and a final pass completes the target. Before
@@ -11,20 +11,20 @@
 //! - The directory decides the outcome. Any node may then bring the shards in line with it
 //!   ([`estafette_mailstore::AccountLocator::reconcile`]).
 //! - Each step follows from the stored state, so another node can continue the job. Two concurrent
-//!   jobs are harmless: batches are numbered, and a postponed migration gets a new id.
+//!   jobs are harmless: batches are numbered, and a postponed shard move gets a new id.
 //! - While both groups are available, an account is sealed for at most [`CUTOVER_TIMEOUT`]. Then it
-//!   is unsealed and the migration starts again.
+//!   is unsealed and the shard move starts again.
 //! - Every wait is bounded. A job that cannot proceed reports why and frees its slot.
 
-use super::scheduler::CONCURRENT_MIGRATIONS;
+use super::scheduler::CONCURRENT_SHARD_MOVES;
 use crate::ClusterController;
 use crate::replicas::is_complete_replica;
 use crate::throttle::pay;
-use estafette_directory::{Change, Migration, Refusal as DirectoryRefusal};
+use estafette_directory::{Change, Refusal as DirectoryRefusal, ShardMove};
 use estafette_mailbox::{
-    AccountRef, AccountState, Action, Batch, MigratedRow, MigrationId, Refusal, Response, Transfer, read,
+    AccountRef, AccountState, Action, Batch, Refusal, Response, ShardMoveId, Transfer, TransferredRow, read,
 };
-use estafette_mailstore::{AccountLocator, migration_id};
+use estafette_mailstore::{AccountLocator, shard_move_id};
 use estafette_raft::{GroupId, NewBlob, NodeId, Status, blocking};
 use estafette_storage::BlobHash;
 use estafette_types::ShardId;
@@ -68,17 +68,17 @@ const CLEANUP_ATTEMPTS: u32 = 10;
 /// Why a job stopped.
 #[derive(Debug, thiserror::Error)]
 enum JobError {
-    /// The migration was aborted, or postponed under a new id.
+    /// The shard move was aborted, or postponed under a new id.
     #[error("the migration was aborted")]
     Cancelled,
-    /// The account's state has changed, or the migration's id was used before.
+    /// The account's state has changed, or the shard move's id was used before.
     #[error("a shard rejected a migration step: {0}")]
     Refused(Refusal),
     #[error("the cutover timed out, and the account accepts writes again")]
     CutoverTimeout,
     #[error("internal error while comparing the shards")]
     Panicked,
-    /// This node is added to both groups as a learner for the migration.
+    /// This node is added to both groups as a learner for the shard move.
     #[error("this node has not caught up with the source and target shards yet")]
     NoLocalReplica,
     #[error(transparent)]
@@ -130,36 +130,36 @@ impl Pass {
     }
 }
 
-/// The migration of one account.
+/// The shard move of one account.
 pub(crate) struct Job {
     cluster: Arc<ClusterController>,
     locator: AccountLocator,
-    migration: Migration,
-    of: MigrationId,
+    shard_move: ShardMove,
+    of: ShardMoveId,
     from: AccountRef,
     to: AccountRef,
 }
 
 impl Job {
-    pub(crate) fn new(cluster: Arc<ClusterController>, migration: Migration) -> Job {
-        let at = |shard: ShardId| AccountRef { shard, account: migration.account };
+    pub(crate) fn new(cluster: Arc<ClusterController>, shard_move: ShardMove) -> Job {
+        let at = |shard: ShardId| AccountRef { shard, account: shard_move.account };
         let locator = cluster.mail.locator().clone();
         Job {
             cluster,
             locator,
-            migration,
-            of: migration_id(&migration),
-            from: at(migration.from),
-            to: at(migration.to),
+            shard_move,
+            of: shard_move_id(&shard_move),
+            from: at(shard_move.from),
+            to: at(shard_move.to),
         }
     }
 
-    /// Runs the migration up to the directory's decision, and returns the error that stopped it, if
+    /// Runs the shard move up to the directory's decision, and returns the error that stopped it, if
     /// any. [`Job::clean_up`] updates the shards afterwards.
     pub(crate) async fn run(self) -> Option<String> {
-        let (account, from, to) = (self.migration.account.0, self.from.shard.0, self.to.shard.0);
+        let (account, from, to) = (self.shard_move.account.0, self.from.shard.0, self.to.shard.0);
         let mut was_closing = false;
-        match self.migrate(&mut was_closing).await {
+        match self.move_accounts(&mut was_closing).await {
             Ok(()) => None,
             Err(JobError::Cancelled) => {
                 tracing::info!(account, from, to, "migration aborted");
@@ -169,8 +169,8 @@ impl Job {
                 let is_sealed =
                     self.state(self.from).is_ok_and(|at| at == Some((AccountState::Sealed, self.of)));
                 // Postponing unseals a source that is sealed or may still become so, and replaces a
-                // used-up id. The directory rejects it for a migration that has finished.
-                if was_closing || is_sealed || matches!(stop, JobError::Refused(Refusal::NotMigrating)) {
+                // used-up id. The directory rejects it for a shard move that has finished.
+                if was_closing || is_sealed || matches!(stop, JobError::Refused(Refusal::NoShardMove)) {
                     self.postpone().await;
                 }
                 Some(stop.to_string())
@@ -179,10 +179,10 @@ impl Job {
     }
 
     async fn postpone(&self) {
-        match self.cluster.peers.system_change(Change::RestartMigration(self.migration)).await {
+        match self.cluster.peers.system_change(Change::RestartShardMove(self.shard_move)).await {
             Ok(_) | Err(estafette_node::Error::Refused(_)) => {}
             Err(error) => {
-                tracing::warn!(account = self.migration.account.0, %error, "cannot postpone the migration")
+                tracing::warn!(account = self.shard_move.account.0, %error, "cannot postpone the migration")
             }
         }
     }
@@ -194,14 +194,14 @@ impl Job {
             match self.follow().await {
                 Ok(()) => return,
                 Err(stop) => {
-                    tracing::debug!(account = self.migration.account.0, %stop, "migration cleanup failed; will retry")
+                    tracing::debug!(account = self.shard_move.account.0, %stop, "migration cleanup failed; will retry")
                 }
             }
             tokio::time::sleep(pause).await;
             pause = pause.saturating_mul(2);
         }
         tracing::warn!(
-            account = self.migration.account.0,
+            account = self.shard_move.account.0,
             "migration cleanup gave up; orphan cleanup will finish it"
         );
     }
@@ -210,12 +210,12 @@ impl Job {
     async fn follow(&self) -> Result<(), JobError> {
         self.wait_for_replicas().await?;
         self.cluster.peers.control().read_barrier().await.map_err(estafette_mailstore::Error::from)?;
-        if self.locator.of(self.migration.account) == Some(self.to) {
+        if self.locator.of(self.shard_move.account) == Some(self.to) {
             self.locator.reconcile(self.to).await?;
             self.check_blobs(0).await?;
             self.locator.reconcile(self.from).await?;
         } else {
-            let stays = self.locator.clean_up_aborted(&self.migration).await;
+            let stays = self.locator.clean_up_aborted(&self.shard_move).await;
             self.locator.reconcile(self.from).await?;
             stays?;
             self.locator.reconcile(self.to).await?;
@@ -224,10 +224,10 @@ impl Job {
     }
 
     fn is_current(&self) -> bool {
-        self.cluster.peers.directory().read().migration_of(self.migration.account) == Some(&self.migration)
+        self.cluster.peers.directory().read().shard_move_of(self.shard_move.account) == Some(&self.shard_move)
     }
 
-    fn state(&self, at: AccountRef) -> Result<Option<(AccountState, MigrationId)>, JobError> {
+    fn state(&self, at: AccountRef) -> Result<Option<(AccountState, ShardMoveId)>, JobError> {
         Ok(read::state(self.cluster.mail.store(), at)?)
     }
 
@@ -259,11 +259,11 @@ impl Job {
     }
 
     /// `is_closing` is set before the account can become sealed.
-    async fn migrate(&self, is_closing: &mut bool) -> Result<(), JobError> {
+    async fn move_accounts(&self, is_closing: &mut bool) -> Result<(), JobError> {
         self.wait_for_replicas().await?;
         self.fresh().await?;
         if self.state(self.from)? != Some((AccountState::Sealed, self.of)) {
-            // Clean up after an earlier migration.
+            // Clean up after an earlier shard move.
             self.locator.reconcile(self.from).await?;
             self.locator.reconcile(self.to).await?;
             self.step(self.from, Action::Ensure).await?;
@@ -305,8 +305,8 @@ impl Job {
         if self.state(self.to)? != Some((AccountState::Ready, self.of)) {
             let source = read::account_row(self.cluster.mail.store(), self.from)?;
             let source =
-                source.filter(|row| row.state == AccountState::Sealed && row.last_migration == self.of);
-            let source = source.ok_or(JobError::Refused(Refusal::NotMigrating))?;
+                source.filter(|row| row.state == AccountState::Sealed && row.last_shard_move == self.of);
+            let source = source.ok_or(JobError::Refused(Refusal::NoShardMove))?;
             self.send(Some(source.encode())).await?;
         }
         // The cutover timeout bounds this loop. A replica that lacks entries does not know which
@@ -315,16 +315,16 @@ impl Job {
         while self.check_blobs(sent).await.is_err() {
             tokio::time::sleep(PASS_INTERVAL).await;
         }
-        match self.cluster.peers.system_change(Change::FinishMigration(self.migration)).await {
+        match self.cluster.peers.system_change(Change::FinishShardMove(self.shard_move)).await {
             Err(estafette_node::Error::Refused(
-                DirectoryRefusal::NotMigrating | DirectoryRefusal::UnknownAccount,
+                DirectoryRefusal::NoShardMove | DirectoryRefusal::UnknownAccount,
             )) => {
                 return Err(JobError::Cancelled);
             }
             finished => drop(finished?),
         }
         let sealed_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let (account, from, to) = (self.migration.account.0, self.from.shard.0, self.to.shard.0);
+        let (account, from, to) = (self.shard_move.account.0, self.from.shard.0, self.to.shard.0);
         tracing::info!(account, from, to, sealed_ms, "migration finished");
         metrics::histogram!("estafette_migration_cutover_duration_seconds").record(since.elapsed());
         Ok(())
@@ -379,17 +379,17 @@ impl Job {
 
     /// The bytes that the rate limit allows in about one second.
     fn batch_bytes(&self) -> usize {
-        let kib =
-            usize::try_from(self.cluster.peers.directory().read().migration_rate_kib()).unwrap_or(usize::MAX);
+        let kib = usize::try_from(self.cluster.peers.directory().read().shard_move_rate_kib())
+            .unwrap_or(usize::MAX);
         kib.saturating_mul(1024).clamp(BATCH_BYTES_MIN, BATCH_BYTES)
     }
 
     /// Sleeps as long as the rate limit requires. The limit may change meanwhile.
     async fn pause(&self, bytes: usize) {
-        let mut rest = (bytes as u64).saturating_mul(CONCURRENT_MIGRATIONS as u64);
+        let mut rest = (bytes as u64).saturating_mul(CONCURRENT_SHARD_MOVES as u64);
         while self.is_current() {
             let rate =
-                u64::from(self.cluster.peers.directory().read().migration_rate_kib()).saturating_mul(1024);
+                u64::from(self.cluster.peers.directory().read().shard_move_rate_kib()).saturating_mul(1024);
             let Some((pause, paid)) = pay(rest, rate) else { return };
             tokio::time::sleep(pause).await;
             rest = rest.saturating_sub(paid);
@@ -440,7 +440,7 @@ impl Job {
 /// it lacks, so that they are fetched and the replica does not count as complete before.
 fn referenced_blobs(action: &Action) -> Vec<NewBlob> {
     let Action::Install { rows, .. } = action else { return Vec::new() };
-    let blobs: BTreeMap<BlobHash, u64> = rows.iter().filter_map(MigratedRow::blob).collect();
+    let blobs: BTreeMap<BlobHash, u64> = rows.iter().filter_map(TransferredRow::blob).collect();
     blobs.into_iter().map(|(hash, size)| NewBlob::absent(hash, Some(size))).collect()
 }
 

@@ -1,4 +1,4 @@
-//! Plans the migrations that even out the load of the shards. It does not start them.
+//! Plans the shard moves that even out the load of the shards. It does not start them.
 //!
 //! An account's weight is its size plus the mean size of all accounts, so that both counts and
 //! bytes even out. Each step moves the heaviest account from the fullest shard to the emptiest that
@@ -13,13 +13,13 @@ use std::sync::Arc;
 
 /// The accepted difference between the fullest and the emptiest shard, in percent of the mean load.
 const CLOSE_PERCENT: u64 = 5;
-/// The most migrations in one plan: half of the directory's limit, which leaves room for others.
-const MIGRATIONS_MAX: usize = 500;
+/// The most shard moves in one plan: half of the directory's limit, which leaves room for others.
+const SHARD_MOVES_MAX: usize = 500;
 
 /// The most accounts that a plan considers. In a larger directory, it evens out a sample.
 const SAMPLE_MAX: u32 = 10_000;
 
-/// A planned migration.
+/// A planned shard move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Planned {
     /// The account.
@@ -34,7 +34,7 @@ pub struct Planned {
     pub bytes: u64,
 }
 
-/// Plans migrations from the current usage. A migrating account counts for its target, and an
+/// Plans shard moves from the current usage. A moving account counts for its target, and an
 /// account whose usage is unknown stays. The shards in `without` are emptied.
 #[crate::boxed]
 pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> {
@@ -46,7 +46,7 @@ pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> 
             let directory = directory.read();
             let account = directory.peek_account(id)?;
             let at = AccountRef { shard: account.shard?, account: account.id };
-            let moving = directory.migration_of(account.id).map(|moving| moving.to);
+            let moving = directory.shard_move_of(account.id).map(|moving| moving.to);
             Some((at, account.username.to_string(), moving))
         })
         .collect();
@@ -118,7 +118,7 @@ impl Loads {
     }
 }
 
-/// Returns each migration as an account and its target. An account moves at most once.
+/// Returns each shard move as an account and its target. An account moves at most once.
 fn even_out(
     targets: &[ShardId],
     sizes: &BTreeMap<AccountId, (ShardId, u64)>,
@@ -147,7 +147,7 @@ fn even_out(
     }
     let mut moves = Vec::new();
     homeless.sort_unstable_by(|one, other| other.cmp(one));
-    for (weight, account, _) in homeless.into_iter().take(MIGRATIONS_MAX) {
+    for (weight, account, _) in homeless.into_iter().take(SHARD_MOVES_MAX) {
         let Some((to, _)) = loads.emptiest() else { return moves };
         if let Some(load) = loads.loads.get_mut(&to) {
             *load = load.saturating_add(weight);
@@ -158,7 +158,7 @@ fn even_out(
         / (targets.len().max(1) as u64)
         * CLOSE_PERCENT
         / 100;
-    while moves.len() < MIGRATIONS_MAX {
+    while moves.len() < SHARD_MOVES_MAX {
         let (Some((from, most)), Some((to, least))) = (loads.fullest(), loads.emptiest()) else { break };
         let gap = most.saturating_sub(least);
         let Some(there) = loads.accounts.get_mut(&from).filter(|_| gap > close) else { break };
@@ -198,7 +198,7 @@ mod tests {
         let moves = even_out(&shards, &accounts, &[]);
         assert_eq!(moves.len(), 8);
         assert_eq!(counts(&accounts, &moves).into_values().collect::<Vec<_>>(), [4, 4, 4]);
-        // A balanced cluster needs no further migration.
+        // A balanced cluster needs no further shard move.
         let moved: BTreeMap<_, _> = moves.into_iter().collect();
         let even =
             accounts.iter().map(|(id, (shard, bytes))| (*id, (*moved.get(id).unwrap_or(shard), *bytes)));

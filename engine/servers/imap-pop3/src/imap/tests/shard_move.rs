@@ -1,8 +1,8 @@
-//! Sessions during an account migration, and the migration scheduler.
+//! Sessions during a shard move, and the shard move scheduler.
 
 use super::*;
 use estafette_controller::ClusterController;
-use estafette_directory::{Change, Migration, Reply};
+use estafette_directory::{Change, Reply, ShardMove};
 use estafette_mailbox::{AccountState, read};
 use estafette_node::job::Jobs;
 use std::time::Duration;
@@ -36,8 +36,8 @@ impl Fixture {
         self.node.change(change).await
     }
 
-    /// Runs the migration scheduler until the jobs are aborted.
-    fn start_migrations(&self) -> (Arc<ClusterController>, Jobs) {
+    /// Runs the shard move scheduler until the jobs are aborted.
+    fn start_shard_moves(&self) -> (Arc<ClusterController>, Jobs) {
         let settings = estafette_controller::Settings {
             shards_per_node: 1,
             repair_bytes_per_second: 1 << 20,
@@ -45,7 +45,7 @@ impl Fixture {
         };
         let (cluster, mut jobs) =
             (ClusterController::new(settings, Arc::clone(&self.mail)), self.mail.job_runner());
-        cluster.start_migrations(&mut jobs);
+        cluster.start_shard_moves(&mut jobs);
         (cluster, jobs)
     }
 
@@ -57,8 +57,8 @@ impl Fixture {
         read::state(self.mail.store(), at).unwrap().map(|(state, _)| state)
     }
 
-    fn migration_of(&self, at: AccountRef) -> Migration {
-        *self.mail.directory().read().migration_of(at.account).unwrap()
+    fn shard_move_of(&self, at: AccountRef) -> ShardMove {
+        *self.mail.directory().read().shard_move_of(at.account).unwrap()
     }
 
     async fn until(&self, what: &str, so: impl Fn(&Fixture) -> bool) {
@@ -87,18 +87,18 @@ fn in_shard(at: AccountRef, shard: ShardId) -> AccountRef {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sessions_survive_repeated_migrations() {
+async fn sessions_survive_repeated_shard_moves() {
     let (fixture, at) = Fixture::with_two_shards().await;
     let mut client = fixture.session_of(at);
     for _ in 0..3 {
         client.append("INBOX", Flags::default(), "x").await;
     }
     let selected = client.select("INBOX").await;
-    let (_, mut scheduler) = fixture.start_migrations();
+    let (_, mut scheduler) = fixture.start_shard_moves();
     let (mut last, mut known, mut since) = (3, (*selected.uids).clone(), selected.highest_modseq);
     for to in [SHARDS[1], SHARDS[0], SHARDS[1]] {
         let from = fixture.shard_of(at);
-        fixture.change(Change::StartMigration { account: at.account, to }).await;
+        fixture.change(Change::StartShardMove { account: at.account, to }).await;
         let mut other = fixture.session_of(at);
         while fixture.shard_of(at) == from {
             last += 1;
@@ -132,27 +132,27 @@ async fn sessions_survive_repeated_migrations() {
     fixture.end().await;
 }
 
-/// If the migration job stops between two steps, the next request completes the pending cleanup.
+/// If the shard move job stops between two steps, the next request completes the pending cleanup.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_completes_a_decided_migration() {
+async fn a_request_completes_a_decided_shard_move() {
     let (fixture, at) = Fixture::with_two_shards().await;
     let target = in_shard(at, SHARDS[1]);
     let mut client = fixture.session_of(at);
     client.append("INBOX", Flags::default(), "x").await;
     client.select("INBOX").await;
-    fixture.change(Change::StartMigration { account: at.account, to: target.shard }).await;
-    let (migration, of) =
-        (fixture.migration_of(at), estafette_mailstore::migration_id(&fixture.migration_of(at)));
+    fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
+    let (shard_move, of) =
+        (fixture.shard_move_of(at), estafette_mailstore::shard_move_id(&fixture.shard_move_of(at)));
     let shards = fixture.mail.shards();
     let step = async |at, action| shards.mailbox(at, action, Vec::new()).await.unwrap();
     // Sealed, then postponed: the next command unseals the account.
     assert_eq!(step(at, Action::Seal { of }).await, ShardResponse::Done);
-    fixture.change(Change::RestartMigration(migration)).await;
+    fixture.change(Change::RestartShardMove(shard_move)).await;
     client.append("INBOX", Flags::default(), "y").await;
     assert_eq!(fixture.state(at), Some(AccountState::Live));
     // Sealed and committed, but the target has not adopted the account.
-    let (migration, of) =
-        (fixture.migration_of(at), estafette_mailstore::migration_id(&fixture.migration_of(at)));
+    let (shard_move, of) =
+        (fixture.shard_move_of(at), estafette_mailstore::shard_move_id(&fixture.shard_move_of(at)));
     assert_eq!(step(at, Action::Seal { of }).await, ShardResponse::Done);
     let view = fixture.mail.store().view();
     let source = read::account_row(&view, at).unwrap().unwrap();
@@ -166,7 +166,7 @@ async fn a_request_completes_a_decided_migration() {
     fixture.mail.locator().reconcile(at).await.unwrap();
     fixture.mail.locator().reconcile(target).await.unwrap();
     assert_eq!(fixture.state(at), Some(AccountState::Sealed));
-    fixture.change(Change::FinishMigration(migration)).await;
+    fixture.change(Change::FinishShardMove(shard_move)).await;
     assert_eq!(fixture.mail.read_barrier(at).await.unwrap(), target);
     assert_eq!(client.append("INBOX", Flags::default(), "z").await, uid(3));
     assert_eq!((fixture.state(target), fixture.shard_of(at)), (Some(AccountState::Live), SHARDS[1]));
@@ -182,14 +182,14 @@ async fn a_request_completes_a_decided_migration() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_aborted_migration_leaves_no_rows() {
+async fn an_aborted_shard_move_leaves_no_rows() {
     let (fixture, at) = Fixture::with_two_shards().await;
     let target = in_shard(at, SHARDS[1]);
     let mut client = fixture.session_of(at);
     for _ in 0..3 {
         client.append("INBOX", Flags::default(), "x").await;
     }
-    fixture.change(Change::SetMigrationRate { kib_per_second: 1 }).await;
+    fixture.change(Change::SetShardMoveRate { kib_per_second: 1 }).await;
     let fill = vec![Bytes::from_static(b"x")];
     let body = NewBlob::of(fill);
     let message = message_of(&body);
@@ -198,12 +198,12 @@ async fn an_aborted_migration_leaves_no_rows() {
         let action = Action::Append { mailbox: inbox, messages: vec![message.clone(); 2000], quota: None };
         fixture.mail.shards().mailbox(at, action, vec![body.clone()]).await.unwrap();
     }
-    let (_, mut scheduler) = fixture.start_migrations();
+    let (_, mut scheduler) = fixture.start_shard_moves();
     let arriving = |fixture: &Fixture| fixture.state(target) == Some(AccountState::Arriving);
-    fixture.change(Change::StartMigration { account: at.account, to: target.shard }).await;
+    fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
     fixture.until("rows arrive", arriving).await;
-    fixture.change(Change::AbortMigration(fixture.migration_of(at))).await;
-    fixture.change(Change::SetMigrationRate { kib_per_second: 100_000 }).await;
+    fixture.change(Change::AbortShardMove(fixture.shard_move_of(at))).await;
+    fixture.change(Change::SetShardMoveRate { kib_per_second: 100_000 }).await;
     fixture.until("they are removed", |fixture| fixture.state(target) == Some(AccountState::Moved)).await;
     fixture.assert_consistent();
     client.append("INBOX", Flags::default(), "y").await;
@@ -212,9 +212,9 @@ async fn an_aborted_migration_leaves_no_rows() {
     fixture.end().await;
 }
 
-/// Such a migration releases its slot and is retried later, so that it does not block others.
+/// Such a shard move releases its slot and is retried later, so that it does not block others.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_migration_with_a_lost_blob_backs_off_and_can_be_aborted() {
+async fn a_shard_move_with_a_lost_blob_backs_off_and_can_be_aborted() {
     let (fixture, at) = Fixture::with_two_shards().await;
     let target = in_shard(at, SHARDS[1]);
     let mut client = fixture.session_of(at);
@@ -223,16 +223,16 @@ async fn a_migration_with_a_lost_blob_backs_off_and_can_be_aborted() {
     let message = message_of(&body);
     let append = Action::Append { mailbox: inbox, messages: vec![message], quota: None };
     fixture.mail.shards().mailbox(at, append, vec![body]).await.unwrap();
-    let (cluster, mut scheduler) = fixture.start_migrations();
-    fixture.change(Change::StartMigration { account: at.account, to: target.shard }).await;
-    let error_of = |_: &Fixture| cluster.migration_error(at.account);
+    let (cluster, mut scheduler) = fixture.start_shard_moves();
+    fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
+    let error_of = |_: &Fixture| cluster.shard_move_error(at.account);
     fixture.until("the error is reported", |fixture| error_of(fixture).is_some()).await;
     let error = error_of(&fixture).unwrap();
     assert!(error.contains("lack blobs") && error.contains("failed 1 times"), "{error}");
     assert_eq!(fixture.state(target), Some(AccountState::Arriving));
     client.append("INBOX", Flags::default(), "not sealed").await;
-    // The migration is backing off, so no job is running to notice the abort.
-    fixture.change(Change::AbortMigration(fixture.migration_of(at))).await;
+    // The shard move is backing off, so no job is running to notice the abort.
+    fixture.change(Change::AbortShardMove(fixture.shard_move_of(at))).await;
     fixture.until("what came is removed", |fixture| fixture.state(target) == Some(AccountState::Moved)).await;
     fixture.until("the error is cleared", |fixture| error_of(fixture).is_none()).await;
     assert_eq!((fixture.state(at), fixture.shard_of(at)), (Some(AccountState::Live), SHARDS[0]));
@@ -241,27 +241,27 @@ async fn a_migration_with_a_lost_blob_backs_off_and_can_be_aborted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn delayed_steps_of_an_aborted_migration_are_rejected() {
+async fn delayed_steps_of_an_aborted_shard_move_are_rejected() {
     let (fixture, at) = Fixture::with_two_shards().await;
     let target = in_shard(at, SHARDS[1]);
-    fixture.change(Change::StartMigration { account: at.account, to: target.shard }).await;
-    let (migration, of) =
-        (fixture.migration_of(at), estafette_mailstore::migration_id(&fixture.migration_of(at)));
+    fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
+    let (shard_move, of) =
+        (fixture.shard_move_of(at), estafette_mailstore::shard_move_id(&fixture.shard_move_of(at)));
     let locator = fixture.mail.locator();
-    locator.clean_up_aborted(&migration).await.unwrap();
+    locator.clean_up_aborted(&shard_move).await.unwrap();
     assert_eq!(fixture.state(target), None, "it is under way");
-    fixture.change(Change::AbortMigration(migration)).await;
-    locator.clean_up_aborted(&migration).await.unwrap();
+    fixture.change(Change::AbortShardMove(shard_move)).await;
+    locator.clean_up_aborted(&shard_move).await.unwrap();
     assert_eq!(fixture.state(target), Some(AccountState::Moved), "where nothing has come yet too");
-    let refused = ShardResponse::Refused(estafette_mailbox::Refusal::NotMigrating);
+    let refused = ShardResponse::Refused(estafette_mailbox::Refusal::NoShardMove);
     let install = Action::Install { of, after: 0, rows: Vec::new(), whole: None };
     for (at, action) in [(target, install), (at, Action::Seal { of })] {
         assert_eq!(fixture.mail.shards().mailbox(at, action, Vec::new()).await.unwrap(), refused);
     }
     // The next one is not held up by it.
-    fixture.change(Change::StartMigration { account: at.account, to: target.shard }).await;
-    locator.clean_up_aborted(&migration).await.unwrap();
-    let (_, mut scheduler) = fixture.start_migrations();
+    fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
+    locator.clean_up_aborted(&shard_move).await.unwrap();
+    let (_, mut scheduler) = fixture.start_shard_moves();
     fixture.until("it has moved", |fixture| fixture.shard_of(at) == target.shard).await;
     scheduler.abort_all();
     fixture.end().await;
@@ -274,7 +274,7 @@ async fn a_purge_follows_its_account() {
     let target = in_shard(at, SHARDS[1]);
     let mut client = fixture.session_of(at);
     // The orphan cleanup finds nothing yet.
-    let (_, mut scheduler) = fixture.start_migrations();
+    let (_, mut scheduler) = fixture.start_shard_moves();
     tokio::time::sleep(Duration::from_secs(1)).await;
     let name = estafette_mailbox::MailboxName::parse("Old").unwrap();
     let create = Action::Create { name: name.clone(), special_use: None };
@@ -289,8 +289,8 @@ async fn a_purge_follows_its_account() {
     }
     let delete = fixture.mail.shards().mailbox(at, Action::Delete { name }, Vec::new()).await.unwrap();
     assert_eq!(delete, ShardResponse::Purged { more: true });
-    fixture.change(Change::SetMigrationRate { kib_per_second: 100_000 }).await;
-    fixture.change(Change::StartMigration { account: at.account, to: target.shard }).await;
+    fixture.change(Change::SetShardMoveRate { kib_per_second: 100_000 }).await;
+    fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
     fixture.until("it has moved", |fixture| fixture.shard_of(at) == target.shard).await;
     let unfinished = |fixture: &Fixture| {
         let found = read::next_account(fixture.mail.store(), target.shard, None).unwrap().unwrap();
@@ -318,12 +318,12 @@ async fn pop3_reports_a_rejected_deletion() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_position_in_the_log_survives_a_migration() {
+async fn a_position_in_the_log_survives_a_shard_move() {
     let (fixture, at) = Fixture::with_two_shards().await;
     let (mut client, mut other) = (fixture.session_of(at), fixture.session_of(at));
     let mut since = client.watch().await;
-    let (_, mut scheduler) = fixture.start_migrations();
-    fixture.change(Change::StartMigration { account: at.account, to: SHARDS[1] }).await;
+    let (_, mut scheduler) = fixture.start_shard_moves();
+    fixture.change(Change::StartShardMove { account: at.account, to: SHARDS[1] }).await;
     let mut is_last = false;
     while !is_last {
         is_last = fixture.shard_of(at) == SHARDS[1];

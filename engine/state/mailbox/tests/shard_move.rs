@@ -1,11 +1,11 @@
-//! Account migration loses and duplicates nothing, whatever commands run concurrently.
+//! A shard move loses and duplicates nothing, whatever commands run concurrently.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 use estafette_mailbox::{
     AccountRef, AccountState, Action, CHANGE_RETENTION_MS, Command, Context, DeliveryId, Edit, FlagChange,
-    Flags, HeldBlob, HistoryAction, Keyword, Listener, MailboxName, MigratedRow, MigrationId, NewMessage,
-    Notification, Object, ObjectKind, Patch, Refusal, RequestId, Response, Retention, SystemFlags, Target,
-    Topic, Transfer, Watchers, apply, check, read,
+    Flags, HeldBlob, HistoryAction, Keyword, Listener, MailboxName, NewMessage, Notification, Object,
+    ObjectKind, Patch, Refusal, RequestId, Response, Retention, ShardMoveId, SystemFlags, Target, Topic,
+    Transfer, TransferredRow, Watchers, apply, check, read,
 };
 use estafette_storage::{Batch, BlobHash, Direction, Family, Read, Settings, Store, View};
 use estafette_types::{AccountId, EmailId, MailboxId, ShardId, Uid, UidSet};
@@ -17,8 +17,8 @@ const ACCOUNT: AccountId = AccountId(7);
 const ONE: AccountRef = AccountRef { shard: ShardId(1), account: ACCOUNT };
 const TWO: AccountRef = AccountRef { shard: ShardId(2), account: ACCOUNT };
 const INBOX: MailboxId = MailboxId(1);
-const OF: MigrationId = MigrationId(10);
-/// Small enough that the history loses records during a migration.
+const OF: ShardMoveId = ShardMoveId(10);
+/// Small enough that the history loses records during a shard move.
 const RETENTION: Retention = Retention { keep_ms: 30_000, max_bytes: 1500, max_records: 40 };
 const DONE: Response = Response::Done;
 
@@ -112,14 +112,14 @@ impl Node {
         !batch.last
     }
 
-    fn pass(&self, of: MigrationId, from: AccountRef, to: AccountRef, rows_max: usize) -> Pass {
+    fn pass(&self, of: ShardMoveId, from: AccountRef, to: AccountRef, rows_max: usize) -> Pass {
         let view = self.store.view();
         let after = read::account_row(&view, to).unwrap().map_or(0, |row| row.installed);
         Pass { view, transfer: Transfer::new(from, to), of, to, after, rows_max }
     }
 
-    /// Completes a migration, from the seal to the last purge.
-    fn finish(&mut self, of: MigrationId, from: AccountRef, to: AccountRef, rows_max: usize) {
+    /// Completes a shard move, from the seal to the last purge.
+    fn finish(&mut self, of: ShardMoveId, from: AccountRef, to: AccountRef, rows_max: usize) {
         assert_eq!(self.run(from, Action::Seal { of }), DONE);
         let before = self.rows(from);
         let source = read::account_row(&self.store, from).unwrap().unwrap();
@@ -152,7 +152,7 @@ impl Node {
 struct Pass {
     view: View,
     transfer: Transfer,
-    of: MigrationId,
+    of: ShardMoveId,
     to: AccountRef,
     after: u64,
     rows_max: usize,
@@ -233,14 +233,14 @@ impl Rng {
     }
 }
 
-/// Random commands interleaved with small batches, over several migrations back and forth.
+/// Random commands interleaved with small batches, over several shard moves back and forth.
 #[test]
-fn migration_converges_under_concurrent_commands() {
+fn shard_move_converges_under_concurrent_commands() {
     for seed in 1..40 {
         let (mut node, mut rng) = (Node::new(), Rng(seed * 7919));
         let (mut from, mut to) = (ONE, TWO);
         for turn in 1..4 {
-            let of = MigrationId(turn);
+            let of = ShardMoveId(turn);
             let rows_max = 1 + usize::from(rng.below(if turn == 2 { 20 } else { 120 }));
             let mut pass = node.pass(of, from, to, rows_max);
             for _ in 0..60 {
@@ -251,7 +251,7 @@ fn migration_converges_under_concurrent_commands() {
                     node.time_ms += CHANGE_RETENTION_MS * 2 / 3;
                 }
                 node.named(from, request, action);
-                // The migration job reads each batch from a new snapshot.
+                // The shard move job reads each batch from a new snapshot.
                 if seed % 2 == 0 {
                     pass.view = node.store.view();
                 }
@@ -292,29 +292,29 @@ fn an_account_is_writable_in_only_one_shard() {
         assert_eq!(node.named(ONE, Some(1), action), moved, "it is sealed");
     }
     assert_eq!(read::account(&node.store, ONE).unwrap().unwrap().messages, 3, "it can be read");
-    // After an abort, delayed steps of that migration are rejected.
+    // After an abort, delayed steps of that shard move are rejected.
     assert_eq!(node.run(ONE, Action::Unseal { of: OF }), DONE);
     assert_eq!(node.run(ONE, Action::Unseal { of: OF }), DONE);
-    assert_eq!(node.run(ONE, Action::Seal { of: OF }), Response::Refused(Refusal::NotMigrating));
+    assert_eq!(node.run(ONE, Action::Seal { of: OF }), Response::Refused(Refusal::NoShardMove));
     assert!(matches!(node.append(ONE, 1), Response::Appended { .. }));
     assert_eq!(node.run(TWO, Action::Clear { of: OF }), Response::Purged { more: false });
     let late = Action::Install { of: OF, after: 0, rows: Vec::new(), whole: None };
-    assert_eq!(node.run(TWO, late), Response::Refused(Refusal::NotMigrating));
+    assert_eq!(node.run(TWO, late), Response::Refused(Refusal::NoShardMove));
     assert_eq!(node.state(TWO), Some(AccountState::Moved));
     node.assert_consistent();
     // The next one.
-    node.finish(MigrationId(11), ONE, TWO, 1000);
+    node.finish(ShardMoveId(11), ONE, TWO, 1000);
     for action in all(&node) {
         assert_eq!(node.run(ONE, action), moved, "a command that comes late");
     }
     assert!(matches!(node.append(TWO, 1), Response::Appended { .. }));
-    node.finish(MigrationId(12), TWO, ONE, 2);
+    node.finish(ShardMoveId(12), TWO, ONE, 2);
     assert!(matches!(node.append(ONE, 1), Response::Appended { .. }));
     node.assert_consistent();
 }
 
 #[test]
-fn deduplication_survives_a_migration() {
+fn deduplication_survives_a_shard_move() {
     let mut node = Node::new();
     let id = DeliveryId { message: [1; 16], recipient: 1 };
     let message = node.message(0);
@@ -333,14 +333,14 @@ fn stale_and_invalid_batches_are_rejected() {
     let mut node = Node::new();
     node.append(ONE, 3);
     let install = |of, after, rows| Action::Install { of, after, rows, whole: None };
-    let row = |tail: &[u8], value: &[u8]| MigratedRow { tail: tail.to_vec(), value: Some(value.to_vec()) };
-    let not_migrating = Response::Refused(Refusal::NotMigrating);
-    assert_eq!(node.run(TWO, install(OF, 1, Vec::new())), not_migrating);
+    let row = |tail: &[u8], value: &[u8]| TransferredRow { tail: tail.to_vec(), value: Some(value.to_vec()) };
+    let no_shard_move = Response::Refused(Refusal::NoShardMove);
+    assert_eq!(node.run(TWO, install(OF, 1, Vec::new())), no_shard_move);
     assert_eq!(node.run(TWO, install(OF, 0, Vec::new())), DONE);
-    assert_eq!(node.run(TWO, install(OF, 0, Vec::new())), not_migrating, "again");
-    // A later migration continues from the installed rows, and the earlier one is rejected.
-    assert_eq!(node.run(TWO, install(MigrationId(11), 1, Vec::new())), DONE);
-    assert_eq!(node.run(TWO, install(OF, 2, Vec::new())), not_migrating);
+    assert_eq!(node.run(TWO, install(OF, 0, Vec::new())), no_shard_move, "again");
+    // A later shard move continues from the installed rows, and the earlier one is rejected.
+    assert_eq!(node.run(TWO, install(ShardMoveId(11), 1, Vec::new())), DONE);
+    assert_eq!(node.run(TWO, install(OF, 2, Vec::new())), no_shard_move);
     let bad = Response::Refused(Refusal::BadRow);
     let rows = [
         row(&[0, 0, 0, 0, 1], b"an account's own"),
@@ -351,23 +351,23 @@ fn stale_and_invalid_batches_are_rejected() {
         row(&[0, 0], b"short"),
     ];
     for row in rows {
-        assert_eq!(node.run(TWO, install(MigrationId(11), 2, vec![row])), bad);
+        assert_eq!(node.run(TWO, install(ShardMoveId(11), 2, vec![row])), bad);
     }
     let many = vec![row(&[0, 0, 0, 0, 2, 65], b""); estafette_mailbox::INSTALL_ROWS_MAX + 1];
-    assert_eq!(node.run(TWO, install(MigrationId(11), 2, many)), Response::Refused(Refusal::TooMuch));
+    assert_eq!(node.run(TWO, install(ShardMoveId(11), 2, many)), Response::Refused(Refusal::TooMuch));
     let source = read::account_row(&node.store, ONE).unwrap().unwrap();
     let open =
-        Action::Install { of: MigrationId(11), after: 2, rows: Vec::new(), whole: Some(source.encode()) };
+        Action::Install { of: ShardMoveId(11), after: 2, rows: Vec::new(), whole: Some(source.encode()) };
     assert_eq!(node.run(TWO, open), bad, "the source is not sealed");
-    assert_eq!(node.run(ONE, install(MigrationId(11), 0, Vec::new())), not_migrating, "it lives here");
-    assert_eq!(node.run(TWO, Action::Adopt { of: MigrationId(11) }), not_migrating, "it is not all here");
-    assert_eq!(node.run(ONE, Action::Clear { of: MigrationId(11) }), not_migrating, "it lives here");
+    assert_eq!(node.run(ONE, install(ShardMoveId(11), 0, Vec::new())), no_shard_move, "it lives here");
+    assert_eq!(node.run(TWO, Action::Adopt { of: ShardMoveId(11) }), no_shard_move, "it is not all here");
+    assert_eq!(node.run(ONE, Action::Clear { of: ShardMoveId(11) }), no_shard_move, "it lives here");
     node.assert_consistent();
-    node.finish(MigrationId(12), ONE, TWO, 1000);
+    node.finish(ShardMoveId(12), ONE, TWO, 1000);
 }
 
 #[test]
-fn an_account_deleted_during_migration_is_purged_in_both_shards() {
+fn an_account_deleted_during_shard_move_is_purged_in_both_shards() {
     let mut node = Node::new();
     node.append(ONE, 2000);
     node.append(ONE, 2000);
@@ -391,14 +391,14 @@ fn an_account_deleted_during_migration_is_purged_in_both_shards() {
 }
 
 #[test]
-fn an_unused_account_migrates_with_its_default_mailboxes() {
+fn an_unused_account_moves_with_its_default_mailboxes() {
     let mut node = Node::new();
     node.finish(OF, ONE, TWO, 3);
     assert_eq!(read::account(&node.store, TWO).unwrap().unwrap().mailboxes, 5);
 }
 
 #[test]
-fn watches_follow_a_migration() {
+fn watches_follow_a_shard_move() {
     struct Recorder(AtomicU64);
     impl Listener for Recorder {
         fn changed(&self, _: u64, notification: Notification) {
@@ -441,7 +441,7 @@ fn a_second_pass_does_not_read_all_emails() {
     let mut pass = node.pass(OF, ONE, TWO, 500);
     while node.send(&mut pass, None) {}
     let tail = [&[0xFF, 0xFF, 0xFF, 0xFF, 32][..], &3_u64.to_be_bytes()].concat();
-    let rows = vec![MigratedRow { tail: tail.clone(), value: None }];
+    let rows = vec![TransferredRow { tail: tail.clone(), value: None }];
     assert_eq!(node.run(TWO, Action::Install { of: OF, after: pass.after, rows, whole: None }), DONE);
     let is_sent = |node: &Node| {
         let batch = Transfer::new(ONE, TWO).next(&node.store.view(), 500, 1 << 20).unwrap();
@@ -453,5 +453,5 @@ fn a_second_pass_does_not_read_all_emails() {
     node.time_ms += 2 * CHANGE_RETENTION_MS;
     node.append(ONE, 1);
     assert!(is_sent(&node));
-    node.finish(MigrationId(11), ONE, TWO, 3);
+    node.finish(ShardMoveId(11), ONE, TWO, 3);
 }

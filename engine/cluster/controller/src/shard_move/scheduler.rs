@@ -1,15 +1,15 @@
-//! Runs the migrations that the directory lists. It is active only on the leader of the control
+//! Runs the shard moves that the directory lists. It is active only on the leader of the control
 //! group.
 //!
-//! - Each migration is one [`Job`], and a few run concurrently. A failed job frees its slot and is
+//! - Each shard move is one [`Job`], and a few run concurrently. A failed job frees its slot and is
 //!   retried with exponential backoff. Its error appears in the log and in the cluster status.
-//! - Both shards are cleaned up after a migration has finished, was postponed or was aborted.
+//! - Both shards are cleaned up after a shard move has finished, was postponed or was aborted.
 //! - If the leader changes before that, [`crate::orphans`] does the cleanup.
-//! - This node holds replicas of both shards for as long as it works on a migration.
+//! - This node holds replicas of both shards for as long as it works on a shard move.
 
 use super::job::Job;
 use crate::ClusterController;
-use estafette_directory::Migration;
+use estafette_directory::ShardMove;
 use estafette_node::job::{self, JobResult, Jobs, Pause};
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
@@ -19,13 +19,13 @@ use tokio::task::{AbortHandle, Id, JoinError, JoinSet};
 use tokio::time::Instant;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// The most accounts that migrate concurrently.
-pub(crate) const CONCURRENT_MIGRATIONS: usize = 2;
-/// The first backoff of a failed migration. It doubles with each failure.
+/// The most accounts that move concurrently.
+pub(crate) const CONCURRENT_SHARD_MOVES: usize = 2;
+/// The first backoff of a failed shard move. It doubles with each failure.
 const BACKOFF: Duration = Duration::from_secs(3);
 const BACKOFF_MAX: Duration = Duration::from_secs(300);
 
-/// Schedules migrations whenever this node leads the control group.
+/// Schedules shard moves whenever this node leads the control group.
 pub(crate) fn start(cluster: &Arc<ClusterController>, jobs: &mut Jobs) {
     let job = job::Job::every("shard-moves", POLL_INTERVAL).on_control_leader();
     jobs.add_with_state(job, cluster, |cluster, scheduler: &mut Option<Scheduler>| {
@@ -33,10 +33,10 @@ pub(crate) fn start(cluster: &Arc<ClusterController>, jobs: &mut Jobs) {
     });
 }
 
-/// The error of a job; `None` if the migration finished or was aborted.
+/// The error of a job; `None` if the shard move finished or was aborted.
 type JobError = Option<String>;
 
-/// The retry state of one migration.
+/// The retry state of one shard move.
 struct Attempts {
     /// The running job, if any.
     job: Option<AbortHandle>,
@@ -56,17 +56,17 @@ struct Scheduler {
     cluster: Arc<ClusterController>,
     work: BTreeMap<AccountId, Attempts>,
     jobs: JoinSet<JobError>,
-    /// Migrations that the directory has listed and whose cleanup has not started.
-    seen: BTreeMap<AccountId, Migration>,
+    /// Shard moves that the directory has listed and whose cleanup has not started.
+    seen: BTreeMap<AccountId, ShardMove>,
     /// The cleanup tasks.
     cleanups: JoinSet<()>,
-    cleaning: Vec<(Migration, AbortHandle)>,
+    cleaning: Vec<(ShardMove, AbortHandle)>,
 }
 
 impl Drop for Scheduler {
     fn drop(&mut self) {
-        self.cluster.migration_errors.lock().clear();
-        self.cluster.migration_shards.lock().clear();
+        self.cluster.shard_move_errors.lock().clear();
+        self.cluster.shards_with_moves.lock().clear();
     }
 }
 
@@ -84,10 +84,10 @@ impl Scheduler {
 
     /// Starts the work that is due, and waits for the end of a job or for the next poll.
     async fn step(&mut self) -> JobResult {
-        let migrations = self.migrations();
-        self.start_cleanups(&migrations);
-        self.publish_shards(&migrations);
-        self.begin(&migrations);
+        let shard_moves = self.shard_moves();
+        self.start_cleanups(&shard_moves);
+        self.publish_shards(&shard_moves);
+        self.begin(&shard_moves);
         while self.cleanups.try_join_next().is_some() {}
         tokio::select! {
             () = tokio::time::sleep(POLL_INTERVAL) => {}
@@ -96,57 +96,58 @@ impl Scheduler {
         Ok(Pause(Duration::ZERO))
     }
 
-    /// The directory's migrations, oldest first.
-    fn migrations(&self) -> Vec<Migration> {
-        let mut migrations: Vec<Migration> =
-            self.cluster.peers.directory().read().migrations().copied().collect();
-        migrations.sort_by_key(|migration| migration.started_ms);
-        migrations
+    /// The directory's shard moves, oldest first.
+    fn shard_moves(&self) -> Vec<ShardMove> {
+        let mut shard_moves: Vec<ShardMove> =
+            self.cluster.peers.directory().read().shard_moves().copied().collect();
+        shard_moves.sort_by_key(|shard_move| shard_move.started_ms);
+        shard_moves
     }
 
     /// Publishes the shards of which this node needs replicas.
-    fn publish_shards(&mut self, migrations: &[Migration]) {
+    fn publish_shards(&mut self, shard_moves: &[ShardMove]) {
         self.cleaning.retain(|(_, job)| !job.is_finished());
-        let cleaning = self.cleaning.iter().map(|(migration, _)| migration);
-        let all = migrations.iter().chain(self.seen.values()).chain(cleaning);
-        *self.cluster.migration_shards.lock() =
-            all.flat_map(|migration| [migration.from, migration.to]).collect();
+        let cleaning = self.cleaning.iter().map(|(shard_move, _)| shard_move);
+        let all = shard_moves.iter().chain(self.seen.values()).chain(cleaning);
+        *self.cluster.shards_with_moves.lock() =
+            all.flat_map(|shard_move| [shard_move.from, shard_move.to]).collect();
     }
 
-    /// Starts the cleanup of migrations that the directory has removed or given a new id.
-    fn start_cleanups(&mut self, migrations: &[Migration]) {
+    /// Starts the cleanup of shard moves that the directory has removed or given a new id.
+    fn start_cleanups(&mut self, shard_moves: &[ShardMove]) {
         let (work, cluster, cleanups) = (&self.work, &self.cluster, &mut self.cleanups);
         let cleaning = &mut self.cleaning;
-        self.seen.retain(|account, migration| {
+        self.seen.retain(|account, shard_move| {
             let is_running = work.get(account).is_some_and(Attempts::is_running);
-            let stays = is_running || migrations.contains(migration);
+            let stays = is_running || shard_moves.contains(shard_move);
             if !stays {
-                let job = cleanups.spawn(Job::new(Arc::clone(cluster), *migration).clean_up());
-                cleaning.push((*migration, job));
+                let job = cleanups.spawn(Job::new(Arc::clone(cluster), *shard_move).clean_up());
+                cleaning.push((*shard_move, job));
             }
             stays
         });
         self.work.retain(|account, work| {
-            let stays = work.is_running() || migrations.iter().any(|migration| migration.account == *account);
+            let stays =
+                work.is_running() || shard_moves.iter().any(|shard_move| shard_move.account == *account);
             if !stays {
-                cluster.migration_errors.lock().remove(account);
+                cluster.shard_move_errors.lock().remove(account);
             }
             stays
         });
     }
 
-    fn begin(&mut self, migrations: &[Migration]) {
-        for migration in migrations {
-            self.seen.entry(migration.account).or_insert(*migration);
+    fn begin(&mut self, shard_moves: &[ShardMove]) {
+        for shard_move in shard_moves {
+            self.seen.entry(shard_move.account).or_insert(*shard_move);
             let running = self.work.values().filter(|work| work.is_running()).count();
             let now = Instant::now();
-            let work = self.work.entry(migration.account).or_insert(Attempts {
+            let work = self.work.entry(shard_move.account).or_insert(Attempts {
                 job: None,
                 failures: 0,
                 retry_at: now,
             });
-            if running < CONCURRENT_MIGRATIONS && !work.is_running() && work.retry_at <= now {
-                let job = Job::new(Arc::clone(&self.cluster), *migration);
+            if running < CONCURRENT_SHARD_MOVES && !work.is_running() && work.retry_at <= now {
+                let job = Job::new(Arc::clone(&self.cluster), *shard_move);
                 work.job = Some(self.jobs.spawn(job.run()));
             }
         }
@@ -166,7 +167,7 @@ impl Scheduler {
             return;
         };
         work.job = None;
-        let mut errors = self.cluster.migration_errors.lock();
+        let mut errors = self.cluster.shard_move_errors.lock();
         let Some(error) = error else {
             work.failures = 0;
             // The local directory may not show the result yet.

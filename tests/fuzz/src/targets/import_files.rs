@@ -1,4 +1,4 @@
-//! Checks the readers of the files that a migration brings: `dovecot-uidlist`, a UIDL format, a
+//! Checks the readers of the files that an import reads: `dovecot-uidlist`, a UIDL format, a
 //! passwd-file with its hashes, a table of Postfix, and a CSV file of logins. Their memory is
 //! proportional to the input.
 

@@ -1,4 +1,4 @@
-//! `estafette cluster migrate` and `rebalance`: migrate accounts between shards.
+//! `estafette cluster migrate` and `rebalance`: move accounts between shards.
 
 use crate::client::{Client, escape};
 use crate::output::{Column, bytes, optional, print_json, timestamp};

@@ -1,9 +1,9 @@
-//! The steps of an account migration between shards.
+//! The steps of an account's move between shards.
 //!
 //! The source goes through live → sealed → leaving → moved. The target goes through absent or moved
 //! → arriving → ready → live. The directory decides the outcome. Unseal, Adopt and Clear only apply
 //! its decision: they are idempotent, any node may send them, and a late one has no effect. For
-//! this purpose the account row keeps the ID of the shard's latest migration.
+//! this purpose the account row keeps the ID of the shard's latest move.
 //!
 //! Invariants:
 //! - A batch is installed only if it states the number of earlier batches, so the target is in the
@@ -11,19 +11,19 @@
 //! - Blob references are updated together with their rows, so they are exact at every step.
 
 use super::{Abort, purge};
-use crate::command::{Context, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, MigratedRow, Refusal, Response};
+use crate::command::{Context, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, Refusal, Response, TransferredRow};
 use crate::key::{AccountRef, Kind, Parsed};
 use crate::read::{self, damaged};
-use crate::rows::{AccountRow, AccountState, MigrationId};
+use crate::rows::{AccountRow, AccountState, ShardMoveId};
 use crate::tables::referenced_blob;
 use crate::watch::Notification;
 use estafette_storage::{Family, Read, Transaction};
 
 /// The arguments of [`crate::Action::Install`].
 pub(super) struct Rows<'a> {
-    pub(super) of: MigrationId,
+    pub(super) of: ShardMoveId,
     pub(super) after: u64,
-    pub(super) rows: &'a [MigratedRow],
+    pub(super) rows: &'a [TransferredRow],
     pub(super) whole: Option<&'a [u8]>,
 }
 
@@ -32,19 +32,19 @@ fn put(at: AccountRef, row: AccountRow, tx: &mut Transaction) -> Result<Response
     Ok(Response::Done)
 }
 
-/// Returns the account row on the target for a new or continuing migration.
-fn arriving(row: Option<AccountRow>, of: MigrationId, time_ms: u64) -> Result<AccountRow, Refusal> {
+/// Returns the account row on the target for a new or continuing shard move.
+fn arriving(row: Option<AccountRow>, of: ShardMoveId, time_ms: u64) -> Result<AccountRow, Refusal> {
     use AccountState::{Arriving, Gone, Moved, Purging, Ready};
-    let begun = AccountRow { last_migration: of, ..AccountRow::empty(Arriving, time_ms) };
+    let begun = AccountRow { last_shard_move: of, ..AccountRow::empty(Arriving, time_ms) };
     match row {
         None => Ok(begun),
-        Some(row) if row.state == Moved && row.last_migration < of => Ok(begun),
-        Some(row) if row.state == Arriving && row.last_migration == of => Ok(row),
-        Some(row) if matches!(row.state, Arriving | Ready) && row.last_migration < of => {
+        Some(row) if row.state == Moved && row.last_shard_move < of => Ok(begun),
+        Some(row) if row.state == Arriving && row.last_shard_move == of => Ok(row),
+        Some(row) if matches!(row.state, Arriving | Ready) && row.last_shard_move < of => {
             Ok(AccountRow { installed: row.installed, ..begun })
         }
         Some(AccountRow { state: Purging | Gone, .. }) => Err(Refusal::NoAccount),
-        Some(_) => Err(Refusal::NotMigrating),
+        Some(_) => Err(Refusal::NoShardMove),
     }
 }
 
@@ -55,14 +55,14 @@ pub(super) fn install(
     batch: &Rows<'_>,
     tx: &mut Transaction,
 ) -> Result<Response, Abort> {
-    let bytes = |row: &MigratedRow| row.tail.len().saturating_add(row.value.as_ref().map_or(0, Vec::len));
+    let bytes = |row: &TransferredRow| row.tail.len().saturating_add(row.value.as_ref().map_or(0, Vec::len));
     let total = batch.rows.iter().map(bytes).fold(0, usize::saturating_add);
     if batch.rows.len() > INSTALL_ROWS_MAX || total > INSTALL_BYTES_MAX {
         return Err(Refusal::TooMuch.into());
     }
     let row = arriving(row, batch.of, context.time_ms)?;
     if row.installed != batch.after {
-        return Err(Refusal::NotMigrating.into());
+        return Err(Refusal::NoShardMove.into());
     }
     for moved in batch.rows {
         install_one(at, moved, tx)?;
@@ -73,13 +73,13 @@ pub(super) fn install(
         Some(bytes) => {
             let source = AccountRow::decode(bytes).filter(|source| source.state == AccountState::Sealed);
             let source = source.ok_or(Refusal::BadRow)?;
-            AccountRow { state: AccountState::Ready, last_migration: batch.of, installed, ..source }
+            AccountRow { state: AccountState::Ready, last_shard_move: batch.of, installed, ..source }
         }
     };
     put(at, row, tx)
 }
 
-fn install_one(at: AccountRef, moved: &MigratedRow, tx: &mut Transaction) -> Result<(), Abort> {
+fn install_one(at: AccountRef, moved: &TransferredRow, tx: &mut Transaction) -> Result<(), Abort> {
     let key = at.full_key(&moved.tail);
     let parsed = Parsed::of(&key).ok_or(Refusal::BadRow)?;
     if parsed.kind == Kind::Account || !parsed.kind.belongs_in(parsed.at.mailbox) {
@@ -115,47 +115,47 @@ fn install_one(at: AccountRef, moved: &MigratedRow, tx: &mut Transaction) -> Res
 pub(super) fn seal(
     at: AccountRef,
     row: AccountRow,
-    of: MigrationId,
+    of: ShardMoveId,
     tx: &mut Transaction,
 ) -> Result<Response, Abort> {
     match row.state {
-        AccountState::Live if row.last_migration < of => {
-            put(at, AccountRow { state: AccountState::Sealed, last_migration: of, ..row }, tx)
+        AccountState::Live if row.last_shard_move < of => {
+            put(at, AccountRow { state: AccountState::Sealed, last_shard_move: of, ..row }, tx)
         }
-        AccountState::Sealed if row.last_migration == of => Ok(Response::Done),
+        AccountState::Sealed if row.last_shard_move == of => Ok(Response::Done),
         AccountState::Purging | AccountState::Gone => Err(Refusal::NoAccount.into()),
-        _ => Err(Refusal::NotMigrating.into()),
+        _ => Err(Refusal::NoShardMove.into()),
     }
 }
 
 pub(super) fn unseal(
     at: AccountRef,
     row: Option<AccountRow>,
-    of: MigrationId,
+    of: ShardMoveId,
     tx: &mut Transaction,
 ) -> Result<Response, Abort> {
-    let Some(row) = row else { return Err(Refusal::NotMigrating.into()) };
+    let Some(row) = row else { return Err(Refusal::NoShardMove.into()) };
     match row.state {
         // Recording the ID makes a delayed Seal fail.
-        AccountState::Live if row.last_migration < of => {
-            put(at, AccountRow { last_migration: of, ..row }, tx)
+        AccountState::Live if row.last_shard_move < of => {
+            put(at, AccountRow { last_shard_move: of, ..row }, tx)
         }
-        AccountState::Sealed if row.last_migration == of => {
+        AccountState::Sealed if row.last_shard_move == of => {
             put(at, AccountRow { state: AccountState::Live, ..row }, tx)
         }
         AccountState::Live => Ok(Response::Done),
-        _ => Err(Refusal::NotMigrating.into()),
+        _ => Err(Refusal::NoShardMove.into()),
     }
 }
 
 pub(super) fn adopt(
     at: AccountRef,
     row: Option<AccountRow>,
-    of: MigrationId,
+    of: ShardMoveId,
     tx: &mut Transaction,
     notifications: &mut Vec<Notification>,
 ) -> Result<Response, Abort> {
-    let row = row.filter(|row| row.last_migration == of).ok_or(Refusal::NotMigrating)?;
+    let row = row.filter(|row| row.last_shard_move == of).ok_or(Refusal::NoShardMove)?;
     match row.state {
         AccountState::Ready => {
             for mailbox in purge::named(at, tx)? {
@@ -168,7 +168,7 @@ pub(super) fn adopt(
             put(at, AccountRow { state: AccountState::Live, installed: 0, ..row }, tx)
         }
         AccountState::Live => Ok(Response::Done),
-        _ => Err(Refusal::NotMigrating.into()),
+        _ => Err(Refusal::NoShardMove.into()),
     }
 }
 
@@ -177,17 +177,17 @@ pub(super) fn adopt(
 pub(super) fn clear(
     at: AccountRef,
     row: Option<AccountRow>,
-    of: MigrationId,
+    of: ShardMoveId,
     time_ms: u64,
     tx: &mut Transaction,
 ) -> Result<Response, Abort> {
     use AccountState::{Arriving, Gone, Leaving, Live, Moved, Purging, Ready, Sealed};
     let row = row.unwrap_or(AccountRow::empty(Moved, time_ms));
-    let is_of_it = row.last_migration == of;
-    let newest = AccountRow { last_migration: row.last_migration.max(of), ..row };
+    let is_of_it = row.last_shard_move == of;
+    let newest = AccountRow { last_shard_move: row.last_shard_move.max(of), ..row };
     match row.state {
-        Sealed if !is_of_it => Err(Refusal::NotMigrating.into()),
-        Arriving | Ready if row.last_migration > of => Err(Refusal::NotMigrating.into()),
+        Sealed if !is_of_it => Err(Refusal::NoShardMove.into()),
+        Arriving | Ready if row.last_shard_move > of => Err(Refusal::NoShardMove.into()),
         Sealed | Arriving | Ready => {
             for mailbox in purge::named(at, tx)? {
                 tx.delete(Family::Row, mailbox.key(Kind::Mailbox, &[]));
@@ -198,6 +198,6 @@ pub(super) fn clear(
         Leaving | Moved => purge::account(at, AccountRow { state: Leaving, ..newest }, tx),
         Purging => purge::account(at, row, tx),
         Gone => Ok(Response::Purged { more: false }),
-        Live => Err(Refusal::NotMigrating.into()),
+        Live => Err(Refusal::NoShardMove.into()),
     }
 }

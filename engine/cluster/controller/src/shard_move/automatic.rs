@@ -1,8 +1,8 @@
-//! Starts the migrations that fill new shards and empty draining ones. It is active only on the leader
+//! Starts the shard moves that fill new shards and empty draining ones. It is active only on the leader
 //! of the control group.
 //!
 //! - It compares numbers of accounts, which the directory knows without a scan.
-//! - It works on one pair of shards at a time, and keeps migrations waiting between them, because the
+//! - It works on one pair of shards at a time, and keeps shard moves waiting between them, because the
 //!   leader needs replicas of both and would otherwise fetch them again.
 //! - It pauses while a node is down, and never moves mail to a shard with fewer replicas.
 //!
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The most migrations that wait or run.
+/// The most shard moves that wait or run.
 const WAITING_MAX: usize = 16;
 /// The most accounts that one round examines for their shard.
 const EXAMINED_MAX: usize = 4096;
@@ -30,13 +30,13 @@ const GAP_PERCENT: u64 = 10;
 /// The source and the target.
 type Pair = (ShardId, ShardId);
 
-/// The accounts of each shard once the current migrations have finished.
+/// The accounts of each shard once the current shard moves have finished.
 fn loads(directory: &Directory) -> BTreeMap<ShardId, u64> {
     let mut loads: BTreeMap<_, _> =
         directory.shards().iter().map(|shard| (*shard, directory.shard_load(*shard))).collect();
-    for migration in directory.migrations() {
-        loads.entry(migration.from).and_modify(|load| *load = load.saturating_sub(1));
-        loads.entry(migration.to).and_modify(|load| *load += 1);
+    for shard_move in directory.shard_moves() {
+        loads.entry(shard_move.from).and_modify(|load| *load = load.saturating_sub(1));
+        loads.entry(shard_move.to).and_modify(|load| *load += 1);
     }
     loads
 }
@@ -85,7 +85,7 @@ impl Rebalancer {
             return None;
         }
         let (settings, free) =
-            (directory.rebalancing(), WAITING_MAX.saturating_sub(directory.migrations().count()));
+            (directory.rebalancing(), WAITING_MAX.saturating_sub(directory.shard_moves().count()));
         let automatic = settings.automatic && directory.cluster().is_some();
         let chosen = choose(&loads(&directory), &settings.draining, automatic, self.pair);
         self.pair = chosen.map(|(pair, _)| pair);
@@ -95,7 +95,7 @@ impl Rebalancer {
         for _ in 0..EXAMINED_MAX {
             let Some(id) = ids.next_if(|_| accounts.len() < wanted) else { break };
             let is_there = directory.peek_account(id).is_some_and(|account| account.shard == Some(pair.0));
-            accounts.extend(Some(id).filter(|_| is_there && directory.migration_of(id).is_none()));
+            accounts.extend(Some(id).filter(|_| is_there && directory.shard_move_of(id).is_none()));
         }
         self.next = ids.peek().map_or(0, |id| id.0);
         Some((pair, accounts)).filter(|(_, accounts)| !accounts.is_empty())
@@ -113,7 +113,7 @@ async fn run(peers: Arc<Peers>, rebalancer: &mut Rebalancer) -> JobResult {
     let Some(((from, to), accounts)) = rebalancer.plan(&peers) else { return Ok(Done) };
     let Some((had, gets)) = voters(from).await.zip(voters(to).await) else { return Ok(Done) };
     for account in accounts.into_iter().filter(|_| gets >= had) {
-        let started = peers.system_change(Change::StartMigration { account, to }).await;
+        let started = peers.system_change(Change::StartShardMove { account, to }).await;
         started.map_err(|error| format!("cannot start to move account {account}: {error}"))?;
     }
     Ok(Done)
@@ -123,7 +123,7 @@ async fn run(peers: Arc<Peers>, rebalancer: &mut Rebalancer) -> JobResult {
 mod tests {
     use super::*;
 
-    /// The loads after all migrations that are chosen.
+    /// The loads after all shard moves that are chosen.
     fn settled(loads: &[u64], draining: &[u32], automatic: bool) -> Vec<u64> {
         let mut loads: BTreeMap<ShardId, u64> = (1..).map(ShardId).zip(loads.iter().copied()).collect();
         let (draining, mut pair): (Vec<_>, _) = (draining.iter().copied().map(ShardId).collect(), None);

@@ -1,4 +1,4 @@
-//! Migration from and to other servers, and between domains.
+//! Imports from other servers, exports, and moves between domains.
 
 use crate::account_import::ROWS_MAX;
 use crate::{ErrorBody, ExportFormat, FolderProgress, ImapImportState, ImapSecurity};

@@ -1,9 +1,0 @@
-//! Live migration of accounts between shards (decision 016).
-//!
-//! `rebalance` plans migrations, `scheduler` runs those that the directory lists, and `job` carries
-//! out one.
-
-pub(crate) mod automatic;
-mod job;
-pub(crate) mod rebalance;
-pub(crate) mod scheduler;
