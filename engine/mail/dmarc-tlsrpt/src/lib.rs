@@ -46,7 +46,7 @@ use estafette_delivery::Acceptor;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::job::Jobs;
-use estafette_node::{BlockingPool, Permit, Service};
+use estafette_node::{BlockingPool, Permit};
 use estafette_raft::{Group, GroupClient, Proposal, Retry, Timeouts};
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -44,7 +44,7 @@ use estafette_egress::Net;
 use estafette_jmap::Pool;
 use estafette_mailstore::MailStore;
 use estafette_node::job::Jobs;
-use estafette_node::{BlockingPool, StreamService};
+use estafette_node::BlockingPool;
 use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
