@@ -16,7 +16,7 @@ impl Fixture {
     /// Waits for all abandoned checks, and returns the results in the sign-in history.
     async fn settle(&self) -> Vec<SignInResult> {
         drop(self.auth.abandoned.acquire_many(ABANDONED_MAX_BYTES.try_into().unwrap()).await);
-        let entries = self.auth.attempts.take_now(None).into_iter().flat_map(|(_, entries)| entries);
+        let entries = self.auth.attempts.take_now(None).into_values().flatten();
         entries.map(|entry| entry.attempt.result).collect()
     }
 }
