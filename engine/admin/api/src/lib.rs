@@ -90,10 +90,14 @@ pub(crate) enum ListenerKind {
 
 /// Builds the router of all endpoints. A request from the network must carry the client's address
 /// as [`axum::extract::ConnectInfo`], which the listeners add.
-pub(crate) fn router(server: &Arc<Server>, access: ListenerKind, protocols: Option<&WebProtocols>) -> Router {
+pub(crate) fn router(
+    server: &Arc<Server>,
+    listener: ListenerKind,
+    protocols: Option<&WebProtocols>,
+) -> Router {
     let documents =
         estafette_domain_setup::autoconfig::router(&server.public).merge(server.challenge_router());
-    let api = Api { server: Arc::clone(server), access };
+    let api = Api { server: Arc::clone(server), listener };
     let Routes { directory, mailbox, node, root, .. } = ROUTES.clone();
     let mailbox = mailbox
         .route_layer(middleware::from_fn_with_state(api.clone(), http::proxy::to_shard_host))

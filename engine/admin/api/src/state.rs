@@ -155,7 +155,7 @@ impl Deref for Server {
 #[derive(Clone)]
 pub(crate) struct Api {
     pub(crate) server: Arc<Server>,
-    pub(crate) access: ListenerKind,
+    pub(crate) listener: ListenerKind,
 }
 
 impl Deref for Api {

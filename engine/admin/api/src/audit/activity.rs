@@ -91,7 +91,7 @@ pub(crate) async fn record(
     let uri = parts.extensions.get::<OriginalUri>().map_or(&parts.uri, |original| &original.0).clone();
     let path = uri.path().strip_prefix(wire::BASE_PATH).unwrap_or_default();
     let segments: Vec<&str> = path.split('/').skip(1).collect();
-    let is_first_node = !matches!(api.access, ListenerKind::LocalSocket | ListenerKind::OtherNode);
+    let is_first_node = !matches!(api.listener, ListenerKind::LocalSocket | ListenerKind::OtherNode);
     let is_read = matches!(parts.method, Method::GET | Method::HEAD);
     let Some(kind) = kind(is_read, &segments).filter(|_| is_first_node) else {
         return Ok(next.run(Request::from_parts(parts, body)).await);

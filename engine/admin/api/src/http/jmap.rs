@@ -80,10 +80,10 @@ async fn serve(
     let is_forwarded = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
     let login = Login {
         user: User { account, client: caller.client(), is_read_only: verified.is_read_only() },
-        is_secure: api.access == ListenerKind::Internet || is_forwarded,
+        is_secure: api.listener == ListenerKind::Internet || is_forwarded,
         is_valid: Arc::new(move || verified.confirm().is_ok()),
     };
-    if api.access == ListenerKind::Internet || !request.uri().path().starts_with(EVENTS_PATH) {
+    if api.listener == ListenerKind::Internet || !request.uri().path().starts_with(EVENTS_PATH) {
         return Ok(jmap.serve(login, request).await);
     }
     let Ok(permit) = streams.try_acquire_owned() else {

@@ -12,7 +12,7 @@ pub(crate) async fn serve(
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    match api.access {
+    match api.listener {
         ListenerKind::Network | ListenerKind::Internet => estafette_web::page(&method, &uri, &headers),
         ListenerKind::LocalSocket | ListenerKind::OtherNode => None,
     }

@@ -74,7 +74,7 @@ pub(crate) async fn to_shard_host(
 
 /// Returns the location of the account's mailboxes if the request must be proxied.
 pub(crate) fn remote_location(api: &Api, account: AccountId) -> Option<AccountRef> {
-    let at = api.mail.account_ref(account).filter(|_| api.access != ListenerKind::OtherNode)?;
+    let at = api.mail.account_ref(account).filter(|_| api.listener != ListenerKind::OtherNode)?;
     api.mail.remote_location(at)
 }
 

@@ -118,7 +118,7 @@ pub(crate) async fn metrics(
     State(api): State<ClusterApi>,
     mut parts: Parts,
 ) -> Result<impl IntoResponse, ApiError> {
-    if api.access == ListenerKind::Internet {
+    if api.listener == ListenerKind::Internet {
         let caller = Caller::from_request_parts(&mut parts, &*api).await?;
         caller.require_operator(&api.directory())?;
     }

@@ -56,7 +56,7 @@ pub(crate) fn is_present(headers: &HeaderMap) -> bool {
 /// The hash of the request's session token. The `https` listener ignores the cookie without the
 /// prefix, which a network attacker or a sibling host could have set.
 pub(crate) fn token_hash(api: &Api, headers: &HeaderMap) -> Option<TokenHash> {
-    let plain = || value(headers, PLAIN_NAME).filter(|_| api.access != ListenerKind::Internet);
+    let plain = || value(headers, PLAIN_NAME).filter(|_| api.listener != ListenerKind::Internet);
     value(headers, SECURE_NAME).or_else(plain).map(|token| *blake3::hash(token).as_bytes())
 }
 
@@ -64,7 +64,7 @@ pub(crate) fn token_hash(api: &Api, headers: &HeaderMap) -> Option<TokenHash> {
 /// browser is closed.
 pub(crate) fn set(api: &Api, request: &HeaderMap, token: &str, max_age: Option<u64>) -> HeaderMap {
     // Behind a proxy that terminates TLS, only the browser knows the scheme.
-    let is_secure = api.access == ListenerKind::Internet
+    let is_secure = api.listener == ListenerKind::Internet
         || request.get(header::ORIGIN).is_some_and(|origin| origin.as_bytes().starts_with(b"https://"));
     let (name, secure) = if is_secure { (SECURE_NAME, "; Secure") } else { (PLAIN_NAME, "") };
     let age = max_age.map(|seconds| format!("; Max-Age={seconds}")).unwrap_or_default();

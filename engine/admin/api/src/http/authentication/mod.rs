@@ -115,7 +115,7 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
         if let Some(caller) = parts.extensions.get::<Caller>() {
             return Ok(*caller);
         }
-        if api.access == ListenerKind::LocalSocket {
+        if api.listener == ListenerKind::LocalSocket {
             let credential = Credential::Console;
             return Ok(Caller { actor: Actor::Console, origin: Origin::LocalSocket, credential });
         }

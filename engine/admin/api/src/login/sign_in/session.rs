@@ -203,7 +203,8 @@ async fn sign_in(
     browser: Browser,
     JsonBody(input): JsonBody<wire::SignInRequest>,
 ) -> Signed {
-    if api.access != ListenerKind::Internet && !browser.client.is_loopback() && !api.auth.allows_plaintext() {
+    if api.listener != ListenerKind::Internet && !browser.client.is_loopback() && !api.auth.allows_plaintext()
+    {
         let message = "signing in requires HTTPS; use the https listener, or set login.allow_plaintext";
         return Err(ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "https-required", message)));
     }
