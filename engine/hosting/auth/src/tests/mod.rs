@@ -219,20 +219,20 @@ async fn a_failure_counts_while_pending_and_is_replicated_once() {
     logins.propose(&batch).await.unwrap();
     assert_eq!(fixture.failures(), 3, "it counts once between the apply and the response");
     assert_eq!(logins.unreplicated(), vec![(pair, 1)]);
-    logins.flush().await;
+    logins.flush().await.unwrap();
     assert_eq!(fixture.failures(), 3, "a batch whose response was lost is not repeated");
     assert!(logins.unreplicated().is_empty());
 
     logins.record_failure(Some(pair));
     logins.next_batch().unwrap();
-    tokio::join!(logins.flush(), logins.flush());
+    tokio::try_join!(logins.flush(), logins.flush()).unwrap();
     assert_eq!(fixture.failures(), 4, "a batch that was rejected is repeated once");
     assert_eq!(logins.next_batch(), None);
 
     logins.record_failure(Some(pair));
     logins.next_batch().unwrap();
     logins.reset_failures(Some(from()), None).await.unwrap();
-    logins.flush().await;
+    logins.flush().await.unwrap();
     assert_eq!(fixture.failures(), 0, "a reset covers a rejected batch");
     fixture.end().await;
 }
