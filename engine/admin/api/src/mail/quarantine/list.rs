@@ -75,7 +75,7 @@ async fn of_account(
     responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
 )]
 async fn of_domain(
-    State(api): State<Api>,
+    State(api): State<MailApi>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
