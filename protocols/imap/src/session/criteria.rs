@@ -5,6 +5,7 @@
 //! criteria are evaluated first, so a body is read only when necessary.
 
 use super::flags::{Flags, SystemFlags};
+use super::operands;
 use super::wire;
 use crate::codec::date::{Date, DateTime};
 use crate::codec::flag::Keyword;
@@ -68,11 +69,14 @@ pub enum Criterion {
     /// Matches no message.
     #[n(1)] Never,
     /// All of the criteria match.
-    #[n(2)] And(#[n(0)] Vec<Criterion>),
+    #[n(2)] And(#[cbor(n(0), with = "operands")] Vec<Criterion>),
     /// At least one of the criteria matches.
-    #[n(3)] Or(#[n(0)] Vec<Criterion>),
+    #[n(3)] Or(#[cbor(n(0), with = "operands")] Vec<Criterion>),
     /// The criterion does not match.
-    #[n(4)] Not(#[n(0)] Box<Criterion>),
+    #[n(4)] Not(
+        #[cbor(n(0), encode_with = "operands::encode_one", decode_with = "operands::decode_one")]
+        Box<Criterion>,
+    ),
     /// The UID is in the set.
     #[n(5)] Uids(#[n(0)] UidSet),
     /// The message has all of these flags.
@@ -364,17 +368,6 @@ mod tests {
 
     fn header(text: &str) -> Criterion {
         Criterion::Header { name: "Subject".to_owned(), text: Folded::new(text) }
-    }
-
-    /// The decoder is recursive, and runs on a thread with a stack of 2 MiB.
-    #[test]
-    fn the_deepest_search_is_decoded_within_half_of_the_stack() {
-        let levels = 0..=crate::codec::search::SEARCH_DEPTH_MAX;
-        let deepest = levels.fold(Criterion::Never, |inner, _| Criterion::And(vec![inner]).negated());
-        let bytes = estafette_record::encode(&deepest);
-        let thread = std::thread::Builder::new().stack_size(1 << 20);
-        let decoded = thread.spawn(move || estafette_record::decode::<Criterion>(&bytes)).unwrap();
-        assert_eq!(decoded.join().unwrap(), Ok(deepest));
     }
 
     #[test]

@@ -18,6 +18,7 @@ pub mod criteria;
 mod excerpt;
 mod flags;
 mod names;
+mod operands;
 pub mod order;
 mod progress;
 pub mod request;
