@@ -648,6 +648,11 @@ pub struct Removed {
 pub type Applied = Result<Reply, Refusal>;
 
 impl Change {
+    /// Whether the change is part of using the webmail, and not of managing the account.
+    pub(crate) fn is_webmail_preference(&self) -> bool {
+        matches!(self, Change::Owner { change: OwnerChange::ChangeWebmail(_), .. })
+    }
+
     /// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {

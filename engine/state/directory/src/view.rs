@@ -75,7 +75,8 @@ impl View {
     }
 
     /// A local counter that grows with every change. A result computed from [`View::read`] is current
-    /// as long as the revision that was taken before the read is.
+    /// as long as the revision that was taken before the read is. Webmail preferences are exempt,
+    /// because they change often and nothing is derived from them.
     pub fn revision(&self) -> u64 {
         self.0.revision.load(Ordering::Acquire)
     }
@@ -122,9 +123,16 @@ impl View {
 
     /// Changes the directory under the write lock, for the state machine.
     pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Directory) -> T) -> T {
+        self.change_without_revision(|directory| {
+            // Raised under the lock, so that a reader who sees the new revision also sees the change.
+            self.0.revision.fetch_add(1, Ordering::Release);
+            change(directory)
+        })
+    }
+
+    /// Makes a change that invalidates no result computed from the directory.
+    pub(crate) fn change_without_revision<T>(&self, change: impl FnOnce(&mut Directory) -> T) -> T {
         let (mut directory, since) = (self.0.directory.write(), Instant::now());
-        // Raised under the lock, so that a reader who sees the new revision also sees the change.
-        self.0.revision.fetch_add(1, Ordering::Release);
         let result = change(&mut directory);
         let held_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
         // Waiting readers go first, even if the next slice of writes follows at once.

@@ -4,7 +4,6 @@
 //! Deciding only reads the directory and writes to a [`Draft`], so a refused command has no effect.
 //! The result may depend only on the directory, the log time and the command.
 
-use crate::account::owner::OwnerChange;
 use crate::audit::{AuditDraft, AuditEntry, AuditScope, audit_row, expired_index, index_key};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
 use crate::error::Error;
@@ -64,11 +63,16 @@ impl View {
         if writes.len() > SLICE_WRITES {
             self.write_in_slices(std::mem::take(&mut writes), &command.change, rows)?;
         }
-        self.change(|directory| {
+        let write = |directory: &mut Directory| {
             directory.changing.clear();
             directory.write_all(writes.into_iter(), rows)?;
             directory.conclude(at, command, conclusion, rows)
-        })
+        };
+        if command.change.is_webmail_preference() {
+            self.change_without_revision(write)
+        } else {
+            self.change(write)
+        }
     }
 
     pub(crate) fn write_in_slices(
@@ -171,7 +175,7 @@ impl Directory {
         if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
-        if matches!(command.change, Change::Owner { change: OwnerChange::ChangeWebmail(_), .. }) {
+        if command.change.is_webmail_preference() {
             return Ok(Ok(reply));
         }
         let entry = AuditEntry {

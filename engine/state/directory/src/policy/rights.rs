@@ -129,6 +129,9 @@ impl Directory {
         if matches!(change, Change::SetPassword { .. }) && self.must_change_password(account.id) {
             return Ok(());
         }
+        if change.is_webmail_preference() {
+            return Ok(());
+        }
         permit(Permission::Manager)?;
         match change {
             Change::SetPassword { .. } => permit(Permission::ChangePassword),

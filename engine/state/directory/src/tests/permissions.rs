@@ -253,6 +253,21 @@ fn permissions_are_inherited_and_restrict_the_owner() {
 }
 
 #[test]
+fn webmail_preferences_need_no_permission_and_keep_the_revision() {
+    let mut bench = Bench::new();
+    let (domain, _) = bench.domain("example.org");
+    let account = bench.account(domain, "owner");
+    bench.done(permit(PermissionScope::Domain(domain), Permission::Manager, Some(false)));
+    let wanted = crate::WebmailPreferences::from([("shortcuts".to_owned(), "false".to_owned())]);
+    let change = Change::Owner { account, change: crate::OwnerChange::ChangeWebmail(wanted.clone()) };
+    let command = Command { actor: Actor::Account(account), origin: Origin::LocalSocket, change };
+    let view = crate::View::new(bench.reloaded());
+    view.apply(&At::default(), &command, &mut bench.rows).unwrap().unwrap();
+    assert_eq!(view.read().webmail_preferences(account), Some(&wanted));
+    assert_eq!(view.revision(), 0);
+}
+
+#[test]
 fn mail_that_may_not_go_outside_stays() {
     let mut bench = Bench::new();
     let (domain, _) = bench.domain("example.org");

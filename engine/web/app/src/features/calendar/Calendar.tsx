@@ -3,7 +3,7 @@
 import { useSearchParams } from '@/app';
 import type { Collection } from '@/dav/client';
 import { Frame } from '@/dav/Frame';
-import { saveMailSettings, useMailSettings } from '@/features/compose/settings';
+import { saveMailSettingsSoon, useMailSettings } from '@/features/compose/settings';
 import { useT } from '@/i18n';
 import {
   Alert,
@@ -96,7 +96,7 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
             aria-pressed={!text && each === view}
             onClick={() => {
               change({ view: each, q: '' });
-              void attempt(() => saveMailSettings({ calendarView: each }));
+              void attempt(() => saveMailSettingsSoon({ calendarView: each }));
             }}
           >
             {t(`calendar-view-${each}`)}
@@ -114,7 +114,7 @@ function useHidden() {
   const hidden = useMailSettings().hiddenCalendars;
   const toggle = (href: string) => {
     const next = hidden.includes(href) ? hidden.filter((each) => each !== href) : [...hidden, href];
-    void attempt(() => saveMailSettings({ hiddenCalendars: next }));
+    void attempt(() => saveMailSettingsSoon({ hiddenCalendars: next }));
   };
   return [hidden, toggle] as const;
 }

@@ -111,6 +111,23 @@ export function saveMailSettings(change: Partial<MailSettings>): Promise<void> {
   });
 }
 
+/** The pause after which a series of clicks is saved. */
+const PAUSE_MS = 1000;
+let unsent: Partial<MailSettings> = {};
+
+/** Shows a change at once, and saves it together with those that follow within a moment. */
+export async function saveMailSettingsSoon(change: Partial<MailSettings>): Promise<void> {
+  pending.delete(unsent);
+  const patch = (unsent = { ...unsent, ...change });
+  pending.add(patch);
+  publish();
+  await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+  if (patch !== unsent) return;
+  pending.delete(patch);
+  unsent = {};
+  await saveMailSettings(patch);
+}
+
 const reload = () => void reloadMailSettings().catch(() => undefined);
 let users = 0;
 let unsubscribe: (() => void) | undefined;

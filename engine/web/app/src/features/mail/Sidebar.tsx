@@ -1,7 +1,7 @@
 // The folders, the labels and the quota.
 
 import { path, useAccess } from '@/app';
-import { compose, saveMailSettings, useMailSettings } from '@/features/compose';
+import { compose, saveMailSettingsSoon, useMailSettings } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
 import { jmap, onChange, type GetResponse, type Mailbox } from '@/jmap';
 import { ActionMenu, Button, IconButton, Link, Meter, type MenuAction } from '@/ui';
@@ -141,7 +141,7 @@ function Folders() {
     const next = closed.includes(id) ? closed.filter((other) => other !== id) : [...closed, id];
     // Deleted folders leave the list, so that it does not grow for ever.
     const closedFolders = next.filter((each) => tree.some(({ folder }) => folder.id === each));
-    start(() => saveMailSettings({ closedFolders }));
+    start(() => saveMailSettingsSoon({ closedFolders }));
   };
   return (
     <>
