@@ -124,7 +124,7 @@ async fn list(
 /// Returns what others changed or opened in an account, newest first. `domain` is ignored.
 #[utoipa::path(
     get, path = "/accounts/{account}/history", operation_id = "list_account_history", tag = "audit",
-    params(("account" = String, Path, description = "The username or an address of the account."), wire::AuditQuery),
+    params(wire::AuditQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::AuditEntry>)),
 )]
 async fn history(

@@ -66,7 +66,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 /// tickets of that order.
 #[utoipa::path(
     get, path = "/accounts/{account}/tickets", operation_id = "list_account_tickets", tag = "support",
-    params(("account" = String, Path, description = "The username or an address of the account."), wire::ListQuery),
+    params(wire::ListQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::TicketSummary>)),
 )]
 async fn list_of_account(
@@ -159,7 +159,6 @@ async fn list_indexed(api: &Api, caller: Caller, scope: Scope, query: &wire::Lis
 /// Opens a ticket. It goes to the domain's administrators, or to the provider if the account is one.
 #[utoipa::path(
     post, path = "/accounts/{account}/tickets", operation_id = "open_ticket", tag = "support",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewTicket,
     responses((status = 201, description = "Created.", body = wire::Ticket)),
 )]

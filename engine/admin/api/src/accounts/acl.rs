@@ -22,7 +22,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// Lists the rights that other accounts have on the mailboxes of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/mailboxes/acl", operation_id = "list_mailbox_grants", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::MailboxGrant>)),
 )]
 pub(crate) async fn list(
@@ -41,7 +40,6 @@ pub(crate) async fn list(
     put, path = "/accounts/{account}/mailboxes/acl/{grantee}", operation_id = "grant_mailbox_rights",
     tag = "mailboxes",
     params(
-        ("account" = String, Path, description = "The username or an address of the account."),
         ("grantee" = String, Path, description = "The username or an address of an account, or `anyone`."),
     ),
     request_body = wire::NewMailboxGrant,
@@ -66,7 +64,6 @@ pub(crate) async fn grant(
     delete, path = "/accounts/{account}/mailboxes/acl/{grantee}", operation_id = "revoke_mailbox_rights",
     tag = "mailboxes",
     params(
-        ("account" = String, Path, description = "The username or an address of the account."),
         ("grantee" = String, Path, description = "The username or an address of an account, or `anyone`."),
         wire::MailboxGrantQuery,
     ),

@@ -38,10 +38,7 @@ pub(crate) fn find(
 /// Adds an address to an account. The domain may be omitted.
 #[utoipa::path(
     put, path = "/accounts/{account}/addresses/{address}", operation_id = "add_address", tag = "accounts",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("address" = String, Path, description = "The address. Its domain may be omitted."),
-    ),
+    params(("address" = String, Path, description = "The address. Its domain may be omitted.")),
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
 pub(crate) async fn add(
@@ -58,10 +55,7 @@ pub(crate) async fn add(
 #[utoipa::path(
     patch, path = "/accounts/{account}/addresses/{address}",
     operation_id = "enable_address", tag = "accounts",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("address" = String, Path, description = "The address. Its domain may be omitted."),
-    ),
+    params(("address" = String, Path, description = "The address. Its domain may be omitted.")),
     request_body = wire::AddressUpdate,
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
@@ -81,10 +75,7 @@ pub(crate) async fn enable(
 #[utoipa::path(
     delete, path = "/accounts/{account}/addresses/{address}",
     operation_id = "remove_address", tag = "accounts",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("address" = String, Path, description = "The address. Its domain may be omitted."),
-    ),
+    params(("address" = String, Path, description = "The address. Its domain may be omitted.")),
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
 pub(crate) async fn remove(

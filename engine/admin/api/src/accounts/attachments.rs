@@ -43,7 +43,6 @@ async fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Atta
 /// Lists the files that auto-replies can attach.
 #[utoipa::path(
     get, path = "/accounts/{account}/files", operation_id = "list_files", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
 )]
 pub(crate) async fn list(
@@ -58,10 +57,7 @@ pub(crate) async fn list(
 /// Stores the body as a file of at most 10 MiB, replacing any file of the same name.
 #[utoipa::path(
     put, path = "/accounts/{account}/files/{name}", operation_id = "put_file", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("name" = String, Path, description = "The name of the file."),
-    ),
+    params(("name" = String, Path, description = "The name of the file.")),
     request_body(content = String, content_type = "application/octet-stream"),
     responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
 )]
@@ -112,10 +108,7 @@ pub(crate) async fn put(
 /// Deletes a file.
 #[utoipa::path(
     delete, path = "/accounts/{account}/files/{name}", operation_id = "delete_file", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("name" = String, Path, description = "The name of the file."),
-    ),
+    params(("name" = String, Path, description = "The name of the file.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
 )]
 pub(crate) async fn delete(

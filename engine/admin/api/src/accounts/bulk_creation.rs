@@ -178,7 +178,6 @@ fn judge(
 #[utoipa::path(
     post, path = "/domains/{domain}/account-imports/preview", operation_id = "preview_account_import",
     tag = "accounts",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::AccountImport,
     responses((status = 200, description = "Success, even if rows are bad.", body = wire::AccountImportResult)),
 )]
@@ -196,7 +195,6 @@ pub(crate) async fn preview(
 /// other `lines`.
 #[utoipa::path(
     post, path = "/domains/{domain}/account-imports", operation_id = "import_accounts", tag = "accounts",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::AccountImport,
     responses((status = 200, description = "Success, even if rows failed.", body = wire::AccountImportResult)),
 )]

@@ -31,7 +31,6 @@ pub(crate) async fn locate_named(api: &Api, caller: Caller, name: &str) -> Resul
 /// Lists the mailboxes of an account with their counters.
 #[utoipa::path(
     get, path = "/accounts/{account}/mailboxes", operation_id = "list_mailboxes", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::MailboxList)),
 )]
 pub(crate) async fn list(
@@ -57,7 +56,6 @@ pub(crate) async fn list(
 /// Creates a mailbox and its missing parents. A mailbox that exists already is no error.
 #[utoipa::path(
     post, path = "/accounts/{account}/mailboxes", operation_id = "create_mailbox", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewMailbox,
     responses((status = 200, description = "Success.", body = wire::CreatedMailbox)),
 )]

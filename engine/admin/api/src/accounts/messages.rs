@@ -43,10 +43,7 @@ pub(crate) fn batch_max_bytes(api: &Api) -> u64 {
 /// the account has seen before adds nothing, even if that message was deleted.
 #[utoipa::path(
     post, path = "/accounts/{account}/messages", operation_id = "import_message", tag = "mailboxes",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::ImportQuery,
-    ),
+    params(wire::ImportQuery),
     request_body(content = String, content_type = "message/rfc822"),
     responses((status = 200, description = "Success.", body = wire::ImportedMessage)),
 )]
@@ -72,10 +69,7 @@ pub(crate) async fn one(
 /// message, a `BatchHeader` as one line of JSON, a line feed, and `size` bytes.
 #[utoipa::path(
     post, path = "/accounts/{account}/messages/batch", operation_id = "import_batch", tag = "mailboxes",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::BatchQuery,
-    ),
+    params(wire::BatchQuery),
     request_body(content = String, content_type = "application/x-estafette-messages"),
     responses((status = 200, description = "Success.", body = wire::ImportedBatch)),
 )]

@@ -81,7 +81,6 @@ pub(super) async fn me(
 /// Returns an account with its storage use.
 #[utoipa::path(
     get, path = "/accounts/{account}", operation_id = "show_account", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
 pub(super) async fn show(
@@ -147,7 +146,6 @@ pub(super) async fn ensure_mailboxes(api: &Api, account: AccountId) {
 /// Changes an account.
 #[utoipa::path(
     patch, path = "/accounts/{account}", operation_id = "change_account", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::AccountUpdate,
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
@@ -177,10 +175,7 @@ pub(super) async fn change(
 /// Deletes an account. Unless `purge` is given, its mail and settings are kept for a restore.
 #[utoipa::path(
     delete, path = "/accounts/{account}", operation_id = "delete_account", tag = "accounts",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::DeleteQuery,
-    ),
+    params(wire::DeleteQuery),
     responses((status = 200, description = "Success.", body = wire::Deletion)),
 )]
 pub(super) async fn delete(

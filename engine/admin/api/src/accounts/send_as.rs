@@ -19,7 +19,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// Lists the senders that an account may use besides its own addresses.
 #[utoipa::path(
     get, path = "/accounts/{account}/send-as", operation_id = "list_send_as_grants", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
 )]
 pub(crate) async fn list(
@@ -35,10 +34,7 @@ pub(crate) async fn list(
 /// addresses of its own domains.
 #[utoipa::path(
     put, path = "/accounts/{account}/send-as/{sender}", operation_id = "grant_send_as", tag = "accounts",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("sender" = String, Path, description = "An address, `@domain` or `*`."),
-    ),
+    params(("sender" = String, Path, description = "An address, `@domain` or `*`.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
 )]
 pub(crate) async fn grant(
@@ -52,10 +48,7 @@ pub(crate) async fn grant(
 /// Revokes a grant.
 #[utoipa::path(
     delete, path = "/accounts/{account}/send-as/{sender}", operation_id = "revoke_send_as", tag = "accounts",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("sender" = String, Path, description = "An address, `@domain` or `*`."),
-    ),
+    params(("sender" = String, Path, description = "An address, `@domain` or `*`.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
 )]
 pub(crate) async fn revoke(

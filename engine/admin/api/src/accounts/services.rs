@@ -20,7 +20,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// Enables or disables the services of an account.
 #[utoipa::path(
     patch, path = "/accounts/{account}/services", operation_id = "change_services", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::ServicesUpdate,
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
@@ -40,7 +39,6 @@ pub(crate) async fn change(
 /// Forwards the mail of an account, or switches forwarding off and keeps the list.
 #[utoipa::path(
     put, path = "/accounts/{account}/forward", operation_id = "set_forward", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::Forward,
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
@@ -66,7 +64,6 @@ pub(crate) async fn set_forward(
 /// Stops forwarding.
 #[utoipa::path(
     delete, path = "/accounts/{account}/forward", operation_id = "remove_forward", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
 pub(crate) async fn remove_forward(
@@ -83,7 +80,6 @@ pub(crate) async fn remove_forward(
 /// Changes the members of a group account.
 #[utoipa::path(
     patch, path = "/accounts/{account}/members", operation_id = "change_members", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::MembersUpdate,
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]

@@ -77,10 +77,7 @@ fn auto_replies(api: &Api, account: AccountId) -> wire::Page<wire::AutoReply> {
 /// Sets the recipients of a Bcc of the address's incoming mail.
 #[utoipa::path(
     put, path = "/accounts/{account}/addresses/{address}/bcc", operation_id = "set_bcc", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("address" = String, Path, description = "The address. Its domain may be omitted."),
-    ),
+    params(("address" = String, Path, description = "The address. Its domain may be omitted.")),
     request_body = wire::Bcc,
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
@@ -99,7 +96,6 @@ pub(crate) async fn set_bcc(
 /// Lists the auto-replies of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/auto-replies", operation_id = "list_auto_replies", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::AutoReply>)),
 )]
 pub(crate) async fn list_auto_replies(
@@ -115,10 +111,7 @@ pub(crate) async fn list_auto_replies(
 #[utoipa::path(
     put, path = "/accounts/{account}/auto-replies/{name}",
     operation_id = "set_auto_reply", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("name" = String, Path, description = "The name of the auto-reply."),
-    ),
+    params(("name" = String, Path, description = "The name of the auto-reply.")),
     request_body = wire::NewAutoReply,
     responses((status = 200, description = "Success.", body = wire::Page<wire::AutoReply>)),
 )]
@@ -140,7 +133,6 @@ pub(crate) async fn set_auto_reply(
 /// Shows what a correspondent would receive from an auto-reply. Nothing is saved or sent.
 #[utoipa::path(
     post, path = "/accounts/{account}/auto-reply-preview", operation_id = "preview_auto_reply", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewAutoReply,
     responses((status = 200, description = "Success.", body = wire::AutoReplyPreview)),
 )]
@@ -170,10 +162,7 @@ pub(crate) async fn preview_auto_reply(
 #[utoipa::path(
     delete, path = "/accounts/{account}/auto-replies/{name}",
     operation_id = "remove_auto_reply", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("name" = String, Path, description = "The name of the auto-reply."),
-    ),
+    params(("name" = String, Path, description = "The name of the auto-reply.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::AutoReply>)),
 )]
 pub(crate) async fn remove_auto_reply(
@@ -190,7 +179,6 @@ pub(crate) async fn remove_auto_reply(
 /// Returns the active Sieve script of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/sieve", operation_id = "show_sieve", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::SieveScript)),
 )]
 pub(crate) async fn show_sieve(
@@ -208,7 +196,6 @@ pub(crate) async fn show_sieve(
 /// none is active, it is stored as `rules` and activated.
 #[utoipa::path(
     put, path = "/accounts/{account}/sieve", operation_id = "set_sieve", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body(content = String, content_type = "application/sieve"),
     responses((status = 200, description = "Success.", body = wire::SieveScript)),
 )]
@@ -228,7 +215,6 @@ pub(crate) async fn set_sieve(
 /// Removes the active Sieve script.
 #[utoipa::path(
     delete, path = "/accounts/{account}/sieve", operation_id = "remove_sieve", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::SieveScript)),
 )]
 pub(crate) async fn remove_sieve(

@@ -195,7 +195,6 @@ async fn job(State(api): State<ClusterApi>, caller: Caller, PathParams(id): Path
 /// Lists the backups from which an account can be restored, and its latest restores.
 #[utoipa::path(
     get, path = "/accounts/{account}/storage/backups", operation_id = "list_account_backups", tag = "backups",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::BackupList)),
 )]
 async fn list_own(
@@ -214,7 +213,6 @@ async fn list_own(
 /// Starts restoring an account's own mail, within its quota.
 #[utoipa::path(
     post, path = "/accounts/{account}/storage/backups/restore", operation_id = "restore_account_backup", tag = "backups",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::BackupRestore,
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
@@ -230,7 +228,6 @@ async fn restore_own(
 /// Starts listing an account's own folders and messages in a backup.
 #[utoipa::path(
     post, path = "/accounts/{account}/storage/backups/browse", operation_id = "browse_account_backup", tag = "backups",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::BackupBrowse,
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
@@ -246,10 +243,7 @@ async fn browse_own(
 /// Returns the state and the results of a job of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/storage/backups/jobs/{job}", operation_id = "get_account_backup_job", tag = "backups",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("job" = String, Path, description = "The ID of the job."),
-    ),
+    params(("job" = String, Path, description = "The ID of the job.")),
     responses((status = 200, description = "Success.", body = wire::BackupJob)),
 )]
 async fn own_job(

@@ -54,7 +54,6 @@ fn emptiest_other(directory: &Directory, account: AccountId, from: ShardId) -> O
 /// Aborts a migration in progress.
 #[utoipa::path(
     delete, path = "/cluster/migrations/{account}", operation_id = "abort_migration", tag = "cluster",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::AbortedMigration)),
 )]
 pub(crate) async fn abort(

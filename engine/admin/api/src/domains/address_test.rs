@@ -21,10 +21,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// Shows every final recipient of an address, and why. No mail is sent.
 #[utoipa::path(
     get, path = "/domains/{domain}/address-test", operation_id = "test_address", tag = "aliases",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        wire::AddressTestQuery,
-    ),
+    params(wire::AddressTestQuery),
     responses((status = 200, description = "Success.", body = wire::AddressTest)),
 )]
 async fn test(

@@ -24,7 +24,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// Returns the DNS records that a domain or domain alias should publish.
 #[utoipa::path(
     get, path = "/domains/{domain}/dns", operation_id = "show_domain_dns", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainDns)),
 )]
 pub(crate) async fn show(
@@ -41,7 +40,6 @@ pub(crate) async fn show(
 /// record is found becomes active.
 #[utoipa::path(
     post, path = "/domains/{domain}/dns/check", operation_id = "check_domain_dns", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainDns)),
 )]
 pub(crate) async fn check(

@@ -61,7 +61,6 @@ fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> 
 /// Returns a domain with its use of the plan.
 #[utoipa::path(
     get, path = "/domains/{domain}", operation_id = "show_domain", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainDetails)),
 )]
 pub(super) async fn show(
@@ -193,7 +192,6 @@ fn manager_host(api: &Api, domain: DomainId, text: Option<String>) -> Result<Opt
 /// Changes a domain.
 #[utoipa::path(
     patch, path = "/domains/{domain}", operation_id = "change_domain", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::DomainUpdate,
     responses((status = 200, description = "Success.", body = wire::DomainDetails)),
 )]
@@ -242,10 +240,7 @@ pub(super) async fn change(
 /// Deletes a domain with its accounts. Unless `purge` is given, all is kept for a restore.
 #[utoipa::path(
     delete, path = "/domains/{domain}", operation_id = "delete_domain", tag = "domains",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        wire::DeleteQuery,
-    ),
+    params(wire::DeleteQuery),
     responses((status = 200, description = "Success.", body = wire::Deletion)),
 )]
 pub(super) async fn delete(
@@ -268,10 +263,7 @@ pub(super) async fn delete(
 /// Adds a domain alias.
 #[utoipa::path(
     put, path = "/domains/{domain}/aliases/{alias}", operation_id = "add_domain_alias", tag = "domains",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        ("alias" = String, Path, description = "The name of the domain alias."),
-    ),
+    params(("alias" = String, Path, description = "The name of the domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainDetails)),
 )]
 pub(super) async fn add_alias(
@@ -289,10 +281,7 @@ pub(super) async fn add_alias(
 #[utoipa::path(
     delete, path = "/domains/{domain}/aliases/{alias}",
     operation_id = "remove_domain_alias", tag = "domains",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        ("alias" = String, Path, description = "The name of the domain alias."),
-    ),
+    params(("alias" = String, Path, description = "The name of the domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainDetails)),
 )]
 pub(super) async fn remove_alias(
@@ -332,7 +321,6 @@ fn catch_all(
 /// Sets the recipient of mail to unknown addresses.
 #[utoipa::path(
     put, path = "/domains/{domain}/catch-all", operation_id = "set_catch_all", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::CatchAll,
     responses((status = 200, description = "Success.", body = wire::DomainDetails)),
 )]
@@ -354,7 +342,6 @@ pub(super) async fn set_catch_all(
 /// Removes the catch-all, so that mail to unknown addresses is rejected.
 #[utoipa::path(
     delete, path = "/domains/{domain}/catch-all", operation_id = "remove_catch_all", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainDetails)),
 )]
 pub(super) async fn remove_catch_all(

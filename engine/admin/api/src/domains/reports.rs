@@ -22,10 +22,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// Lists the DMARC and TLS reports that a domain has received, the newest first.
 #[utoipa::path(
     get, path = "/domains/{domain}/reports", operation_id = "list_reports", tag = "reports",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        wire::ReportQuery,
-    ),
+    params(wire::ReportQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::ReportInfo>)),
 )]
 pub(crate) async fn list(
@@ -41,10 +38,7 @@ pub(crate) async fn list(
 /// Shows a received report with all its records.
 #[utoipa::path(
     get, path = "/domains/{domain}/reports/{id}", operation_id = "show_report", tag = "reports",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        ("id" = String, Path, description = "The ID of the report."),
-    ),
+    params(("id" = String, Path, description = "The ID of the report.")),
     responses((status = 200, description = "Success.", body = wire::ReportDetails)),
 )]
 pub(crate) async fn show(
@@ -59,10 +53,7 @@ pub(crate) async fn show(
 /// Sums the reports of a domain: who sends as the domain, and which TLS sessions with it fail.
 #[utoipa::path(
     get, path = "/domains/{domain}/reports/summary", operation_id = "summarize_reports", tag = "reports",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        wire::ReportQuery,
-    ),
+    params(wire::ReportQuery),
     responses((status = 200, description = "Success.", body = wire::ReportSummary)),
 )]
 pub(crate) async fn summary(

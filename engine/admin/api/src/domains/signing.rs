@@ -43,7 +43,6 @@ impl From<Error> for ApiError {
 /// Lists the DKIM keys of a domain or domain alias, and makes the first one if there is none.
 #[utoipa::path(
     get, path = "/domains/{domain}/dkim", operation_id = "list_dkim_keys", tag = "signing",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn list(
@@ -57,7 +56,6 @@ pub(crate) async fn list(
 /// Looks up the records, and activates the pending keys that they show.
 #[utoipa::path(
     post, path = "/domains/{domain}/dkim/check", operation_id = "check_dkim_keys", tag = "signing",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn check(
@@ -71,7 +69,6 @@ pub(crate) async fn check(
 /// Generates a pending key.
 #[utoipa::path(
     post, path = "/domains/{domain}/dkim/rotate", operation_id = "rotate_dkim_key", tag = "signing",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::DkimRotation,
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
@@ -89,7 +86,6 @@ pub(crate) async fn rotate(
 /// Imports a key. Its record usually exists, so a pending key is checked at once.
 #[utoipa::path(
     post, path = "/domains/{domain}/dkim/import", operation_id = "import_dkim_key", tag = "signing",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::DkimImport,
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
@@ -114,10 +110,7 @@ pub(crate) async fn import(
 #[utoipa::path(
     post, path = "/domains/{domain}/dkim/keys/{selector}/activate",
     operation_id = "activate_dkim_key", tag = "signing",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        ("selector" = String, Path, description = "The selector of the DKIM key."),
-    ),
+    params(("selector" = String, Path, description = "The selector of the DKIM key.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn activate(
@@ -132,10 +125,7 @@ pub(crate) async fn activate(
 #[utoipa::path(
     delete, path = "/domains/{domain}/dkim/keys/{selector}",
     operation_id = "remove_dkim_key", tag = "signing",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        ("selector" = String, Path, description = "The selector of the DKIM key."),
-    ),
+    params(("selector" = String, Path, description = "The selector of the DKIM key.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
 )]
 pub(crate) async fn remove(

@@ -83,7 +83,6 @@ impl Findings {
 /// Returns what needs attention in a domain. If `dns` is `null`, ask again in a moment.
 #[utoipa::path(
     get, path = "/domains/{domain}/warnings", operation_id = "show_domain_warnings", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainWarnings)),
 )]
 async fn show(

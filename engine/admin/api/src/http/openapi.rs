@@ -16,6 +16,12 @@ use utoipa_axum::router::OpenApiRouter;
 
 const SCHEMA_PREFIX: &str = "#/components/schemas/";
 
+/// The names and descriptions of the path parameters that annotations need not declare.
+const COMMON_PARAMETERS: [(&str, &str); 2] = [
+    ("account", "The username or an address of the account."),
+    ("domain", "The name of the domain, or a domain alias."),
+];
+
 /// The schemas that no annotation refers to.
 #[derive(OpenApi)]
 #[openapi(components(schemas(wire::ErrorBody, wire::BatchHeader)))]
@@ -57,6 +63,7 @@ fn document() -> Value {
     for (path, item) in &mut paths {
         let Value::Object(item) = item else { continue };
         for operation in item.values_mut().filter_map(Value::as_object_mut) {
+            add_path_parameters(path, operation);
             complete_operation(operation);
             if let Some(body) = operation.get("requestBody") {
                 collect_references(body, &schemas, &mut in_requests);
@@ -111,6 +118,24 @@ fn name_page_entries(schemas: &mut Map<String, Value>) {
     }
     for (name, schema) in entries {
         schemas.entry(name).or_insert(schema);
+    }
+}
+
+/// Adds the [`COMMON_PARAMETERS`] that the path has and the operation does not declare.
+fn add_path_parameters(path: &str, operation: &mut Map<String, Value>) {
+    let names = path.split('/').filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'));
+    for (position, name) in names.enumerate() {
+        let Some((_, text)) = COMMON_PARAMETERS.into_iter().find(|(common, _)| *common == name) else {
+            continue;
+        };
+        let Value::Array(all) = operation.entry("parameters").or_insert_with(|| json!([])) else { continue };
+        let has = |one: &Value, key: &str, value: &str| one.get(key).and_then(Value::as_str) == Some(value);
+        if !all.iter().any(|one| has(one, "name", name) && has(one, "in", "path")) {
+            let parameter = json!({
+                "name": name, "in": "path", "description": text, "required": true, "schema": {"type": "string"},
+            });
+            all.insert(position.min(all.len()), parameter);
+        }
     }
 }
 

@@ -208,7 +208,6 @@ pub(super) async fn list_domains(
 /// Returns the storage that the mail of a domain occupies.
 #[utoipa::path(
     get, path = "/domains/{domain}/usage", operation_id = "show_domain_usage", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainUsage)),
 )]
 pub(super) async fn usage(

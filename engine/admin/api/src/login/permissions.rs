@@ -88,7 +88,6 @@ async fn own_access(State(api): State<Api>, caller: Caller) -> Result<Json<wire:
 /// Returns what an account may do.
 #[utoipa::path(
     get, path = "/accounts/{account}/access", operation_id = "show_account_access", tag = "access",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Access)),
 )]
 async fn account_access(
@@ -160,7 +159,6 @@ async fn change_permissions(
 /// Returns the permissions of an account's owner.
 #[utoipa::path(
     get, path = "/accounts/{account}/permissions", operation_id = "show_account_permissions", tag = "access",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
 )]
 async fn account_permissions(
@@ -175,7 +173,6 @@ async fn account_permissions(
 /// Changes the permissions of an account's owner. Delegates may not.
 #[utoipa::path(
     patch, path = "/accounts/{account}/permissions", operation_id = "change_account_permissions", tag = "access",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::PermissionsUpdate,
     responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
 )]

@@ -153,7 +153,6 @@ pub(crate) async fn change(
 /// Returns the filter policy of a domain.
 #[utoipa::path(
     get, path = "/domains/{domain}/filter", operation_id = "show_domain_filter", tag = "filter",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn show_domain(
@@ -168,7 +167,6 @@ pub(crate) async fn show_domain(
 /// Changes the filter policy of a domain.
 #[utoipa::path(
     patch, path = "/domains/{domain}/filter", operation_id = "change_domain_filter", tag = "filter",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::FilterPolicyUpdate,
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
@@ -185,7 +183,6 @@ pub(crate) async fn change_domain(
 /// Returns the filter policy of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/filter", operation_id = "show_account_filter", tag = "filter",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
 pub(crate) async fn show_account(
@@ -200,7 +197,6 @@ pub(crate) async fn show_account(
 /// Changes the filter policy of an account.
 #[utoipa::path(
     patch, path = "/accounts/{account}/filter", operation_id = "change_account_filter", tag = "filter",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::FilterPolicyUpdate,
     responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
 )]
@@ -218,7 +214,6 @@ pub(crate) async fn change_account(
 #[utoipa::path(
     delete, path = "/accounts/{account}/filter/training",
     operation_id = "reset_account_training", tag = "filter",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 pub(crate) async fn reset_account_training(

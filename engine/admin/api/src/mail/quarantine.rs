@@ -94,10 +94,7 @@ async fn find(api: &Api, caller: Caller, name: &str, id: u32) -> Result<Found, A
 #[utoipa::path(
     get, path = "/accounts/{account}/quarantine/{id}",
     operation_id = "preview_quarantined_message", tag = "quarantine",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("id" = u32, Path, description = "The ID of the quarantined message."),
-    ),
+    params(("id" = u32, Path, description = "The ID of the quarantined message.")),
     responses((status = 200, description = "Success.", body = wire::QuarantinePreview)),
 )]
 async fn preview(
@@ -121,10 +118,7 @@ async fn preview(
 #[utoipa::path(
     delete, path = "/accounts/{account}/quarantine/{id}",
     operation_id = "delete_quarantined_message", tag = "quarantine",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("id" = u32, Path, description = "The ID of the quarantined message."),
-    ),
+    params(("id" = u32, Path, description = "The ID of the quarantined message.")),
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 async fn delete(
@@ -144,11 +138,7 @@ async fn delete(
 #[utoipa::path(
     post, path = "/accounts/{account}/quarantine/{id}/release",
     operation_id = "release_quarantined_message", tag = "quarantine",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("id" = u32, Path, description = "The ID of the quarantined message."),
-        wire::ReleaseQuery,
-    ),
+    params(("id" = u32, Path, description = "The ID of the quarantined message."), wire::ReleaseQuery),
     responses((status = 200, description = "Success.", body = wire::ListedSender)),
 )]
 async fn release(
@@ -173,10 +163,7 @@ async fn release(
 #[utoipa::path(
     post, path = "/accounts/{account}/quarantine/{id}/block",
     operation_id = "block_quarantined_sender", tag = "quarantine",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("id" = u32, Path, description = "The ID of the quarantined message."),
-    ),
+    params(("id" = u32, Path, description = "The ID of the quarantined message.")),
     responses((status = 200, description = "Success.", body = wire::ListedSender)),
 )]
 async fn block(

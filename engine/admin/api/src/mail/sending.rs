@@ -142,7 +142,6 @@ fn domain_details(api: &MailApi, domain: DomainId, name: String) -> wire::Domain
 /// Returns the sending settings of a domain, and its use of the limits.
 #[utoipa::path(
     get, path = "/domains/{domain}/sending", operation_id = "show_domain_sending", tag = "sending",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     responses((status = 200, description = "Success.", body = wire::DomainSending)),
 )]
 pub(crate) async fn show_domain(
@@ -158,7 +157,6 @@ pub(crate) async fn show_domain(
 /// MTA-STS policy, and lower the limits.
 #[utoipa::path(
     patch, path = "/domains/{domain}/sending", operation_id = "change_domain_sending", tag = "sending",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::DomainSendingUpdate,
     responses((status = 200, description = "Success.", body = wire::DomainSending)),
 )]
@@ -254,7 +252,6 @@ pub(crate) async fn list(
 /// hold nor the evidence of hijack detection.
 #[utoipa::path(
     get, path = "/senders/{account}", operation_id = "show_sender", tag = "sending",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Sender)),
 )]
 pub(crate) async fn show(
@@ -275,7 +272,6 @@ pub(crate) async fn show(
 /// Changes the limits of an account. A domain administrator may only lower them.
 #[utoipa::path(
     patch, path = "/senders/{account}", operation_id = "change_sender", tag = "sending",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::SenderUpdate,
     responses((status = 200, description = "Success.", body = wire::Sender)),
 )]
@@ -300,7 +296,6 @@ fn queue_change(swept: QueueUpdate) -> Json<wire::SenderQueueChange> {
 /// Holds the outgoing mail of an account, including the mail that is queued already.
 #[utoipa::path(
     put, path = "/senders/{account}/hold", operation_id = "hold_sender", tag = "sending",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewHold,
     responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
 )]
@@ -320,7 +315,6 @@ pub(crate) async fn hold(
 /// Ends the hold on an account, and sends its held mail.
 #[utoipa::path(
     delete, path = "/senders/{account}/hold", operation_id = "release_sender", tag = "sending",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
 )]
 pub(crate) async fn release(
@@ -336,10 +330,7 @@ pub(crate) async fn release(
 /// Deletes the queued mail of a held account without DSNs, and resets its counts. The hold stays.
 #[utoipa::path(
     post, path = "/senders/{account}/purge", operation_id = "purge_sender", tag = "sending",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::ConfirmQuery,
-    ),
+    params(wire::ConfirmQuery),
     responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
 )]
 pub(crate) async fn purge(

@@ -57,10 +57,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 /// message cannot be read, the connection is closed before the end of the response.
 #[utoipa::path(
     get, path = "/accounts/{account}/messages/export", operation_id = "export_account", tag = "mailboxes",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::ExportQuery,
-    ),
+    params(wire::ExportQuery),
     responses((status = 200, description = "Success.", body = String, content_type = "application/x-tar")),
 )]
 async fn export(

@@ -183,7 +183,6 @@ async fn start(
 /// Shows the progress or the result of an account's IMAP import, for each folder.
 #[utoipa::path(
     get, path = "/accounts/{account}/imap-import", operation_id = "show_imap_import", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::ImapImport)),
 )]
 async fn show(
@@ -206,7 +205,6 @@ async fn change(api: &Api, caller: Caller, name: &str, change: ImapImportChange)
 /// Pauses or resumes an account's IMAP import. One that has ended stays as it is.
 #[utoipa::path(
     patch, path = "/accounts/{account}/imap-import", operation_id = "pause_imap_import", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::ImapImportUpdate,
     responses((status = 200, description = "Success.", body = wire::ImapImport)),
 )]
@@ -223,7 +221,6 @@ async fn update(
 /// Stops an account's IMAP import, and removes the job with its password. The mail stays.
 #[utoipa::path(
     delete, path = "/accounts/{account}/imap-import", operation_id = "cancel_imap_import", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 async fn cancel(

@@ -44,7 +44,6 @@ fn to_wire(done: Mirrored) -> Json<wire::MirrorResult> {
 /// message whose UID was taken, and optionally `sweep`. A new `open` ends an unfinished pass.
 #[utoipa::path(
     post, path = "/accounts/{account}/messages/mirror", operation_id = "mirror_step", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::MirrorRequest,
     responses((status = 200, description = "Success.", body = wire::MirrorResult)),
 )]
@@ -88,10 +87,7 @@ async fn step(
 /// the UIDs. A message whose UID is taken is not added, but returned as pending.
 #[utoipa::path(
     post, path = "/accounts/{account}/messages/mirror/batch", operation_id = "mirror_batch", tag = "mailboxes",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::MirrorBatchQuery,
-    ),
+    params(wire::MirrorBatchQuery),
     request_body(content = String, content_type = "application/x-estafette-messages"),
     responses((status = 200, description = "Success.", body = wire::MirrorResult)),
 )]

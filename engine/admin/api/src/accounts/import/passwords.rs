@@ -26,7 +26,6 @@ fn check_hash(hash: &str) -> Result<(), ApiError> {
 /// replaces it by Argon2id. An account that has an Argon2id hash keeps it, unless `replace` is set.
 #[utoipa::path(
     put, path = "/accounts/{account}/password/hash", operation_id = "import_password", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::PasswordImport,
     responses((status = 200, description = "Success.", body = wire::ImportedPassword)),
 )]

@@ -17,7 +17,6 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 /// Renames a domain. The old name becomes a domain alias, so mail and logins with it go on working.
 #[utoipa::path(
     post, path = "/domains/{domain}/rename", operation_id = "rename_domain", tag = "domains",
-    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
     request_body = wire::DomainRename,
     responses((status = 200, description = "Success.", body = wire::DomainDetails)),
 )]
@@ -37,7 +36,6 @@ async fn rename(
 /// aliases, and its folders are no longer shared.
 #[utoipa::path(
     post, path = "/accounts/{account}/move", operation_id = "move_account", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::AccountMove,
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]

@@ -105,7 +105,7 @@ fn generated_name() -> Result<String, ApiError> {
 /// `expires`.
 #[utoipa::path(
     get, path = "/accounts/{account}/disposable-aliases", operation_id = "list_disposable_aliases", tag = "aliases",
-    params(("account" = String, Path, description = "The username or an address of the account."), wire::ListQuery),
+    params(wire::ListQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::DisposableAlias>)),
 )]
 async fn list(
@@ -123,7 +123,6 @@ async fn list(
 /// Creates a disposable alias, within the account's permissions and the domain's plan.
 #[utoipa::path(
     post, path = "/accounts/{account}/disposable-aliases", operation_id = "create_disposable_alias", tag = "aliases",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewDisposableAlias,
     responses((status = 201, description = "Created.", body = wire::DisposableAlias)),
 )]
@@ -149,10 +148,7 @@ async fn create(
 #[utoipa::path(
     patch, path = "/accounts/{account}/disposable-aliases/{alias}", operation_id = "change_disposable_alias",
     tag = "aliases",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("alias" = String, Path, description = "The address of the alias, or its local part."),
-    ),
+    params(("alias" = String, Path, description = "The address of the alias, or its local part.")),
     request_body = wire::DisposableAliasUpdate,
     responses((status = 200, description = "Success.", body = wire::DisposableAlias)),
 )]
@@ -179,10 +175,7 @@ async fn change(
 #[utoipa::path(
     delete, path = "/accounts/{account}/disposable-aliases/{alias}", operation_id = "delete_disposable_alias",
     tag = "aliases",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("alias" = String, Path, description = "The address of the alias, or its local part."),
-    ),
+    params(("alias" = String, Path, description = "The address of the alias, or its local part.")),
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 async fn delete(

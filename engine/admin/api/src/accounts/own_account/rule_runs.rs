@@ -172,7 +172,6 @@ async fn carry_out(api: &Api, actions: &Actions, from: MailboxRef, uids: UidSet)
 /// request with `after` to examine older messages.
 #[utoipa::path(
     post, path = "/accounts/{account}/rules/preview", operation_id = "preview_rule", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::RuleRun,
     responses((status = 200, description = "Success.", body = wire::RuleRunResult)),
 )]
@@ -190,7 +189,6 @@ async fn preview(
 /// a message to Trash. Repeat the request with `after` until `next` is `null`.
 #[utoipa::path(
     post, path = "/accounts/{account}/rules/apply", operation_id = "apply_rule", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::RuleRun,
     responses((status = 200, description = "Success.", body = wire::RuleRunResult)),
 )]

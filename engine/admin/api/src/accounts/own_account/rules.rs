@@ -219,7 +219,6 @@ fn current(api: &Api, account: AccountId) -> wire::Rules {
 /// Returns the rules of an account as a list and as source, and the previous script.
 #[utoipa::path(
     get, path = "/accounts/{account}/rules", operation_id = "show_rules", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Rules)),
 )]
 async fn show(
@@ -235,7 +234,6 @@ async fn show(
 /// `hand-written-script` if a list cannot represent the current script.
 #[utoipa::path(
     put, path = "/accounts/{account}/rules", operation_id = "replace_rules", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::RulesUpdate,
     responses((status = 200, description = "Success.", body = wire::Rules)),
 )]
@@ -270,7 +268,6 @@ async fn replace(
 /// `rules-changed` if the revision is out of date.
 #[utoipa::path(
     put, path = "/accounts/{account}/rules/script", operation_id = "replace_rules_script", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::RulesScriptUpdate,
     responses((status = 200, description = "Success.", body = wire::Rules)),
 )]

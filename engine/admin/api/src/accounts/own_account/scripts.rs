@@ -39,7 +39,6 @@ fn current(api: &Api, account: AccountId) -> Json<wire::Page<wire::SieveScriptIn
 /// Lists the Sieve scripts of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/sieve-scripts", operation_id = "list_sieve_scripts", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::SieveScriptInfo>)),
 )]
 async fn list(
@@ -54,10 +53,7 @@ async fn list(
 /// Returns a named Sieve script.
 #[utoipa::path(
     get, path = "/accounts/{account}/sieve-scripts/{name}", operation_id = "show_sieve_script", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("name" = String, Path, description = "The name of the script."),
-    ),
+    params(("name" = String, Path, description = "The name of the script.")),
     responses((status = 200, description = "Success.", body = wire::SieveScript)),
 )]
 async fn show(
@@ -75,10 +71,7 @@ async fn show(
 /// change which script is active.
 #[utoipa::path(
     put, path = "/accounts/{account}/sieve-scripts/{name}", operation_id = "store_sieve_script", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("name" = String, Path, description = "The name of the script, of at most 128 characters."),
-    ),
+    params(("name" = String, Path, description = "The name of the script, of at most 128 characters.")),
     request_body(content = String, content_type = "application/sieve"),
     responses((status = 200, description = "Success.", body = wire::Page<wire::SieveScriptInfo>)),
 )]
@@ -98,10 +91,7 @@ async fn store(
 #[utoipa::path(
     delete, path = "/accounts/{account}/sieve-scripts/{name}",
     operation_id = "delete_sieve_script", tag = "user-rules",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("name" = String, Path, description = "The name of the script."),
-    ),
+    params(("name" = String, Path, description = "The name of the script.")),
     responses((status = 200, description = "Success.", body = wire::Page<wire::SieveScriptInfo>)),
 )]
 async fn delete(
@@ -117,7 +107,6 @@ async fn delete(
 /// Chooses the Sieve script that runs at delivery.
 #[utoipa::path(
     put, path = "/accounts/{account}/sieve/active", operation_id = "activate_sieve_script", tag = "user-rules",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::ActiveSieveScript,
     responses((status = 200, description = "Success.", body = wire::Page<wire::SieveScriptInfo>)),
 )]

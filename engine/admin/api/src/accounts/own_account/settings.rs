@@ -56,7 +56,6 @@ fn check_time_zone(name: &str) -> Result<(), Coded> {
 /// Returns the language, the time zone and the theme of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/preferences", operation_id = "show_preferences", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::Preferences)),
 )]
 async fn show_preferences(
@@ -71,7 +70,6 @@ async fn show_preferences(
 /// Changes the language, the time zone or the theme of an account.
 #[utoipa::path(
     patch, path = "/accounts/{account}/preferences", operation_id = "change_preferences", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::PreferencesUpdate,
     responses((status = 200, description = "Success.", body = wire::Preferences)),
 )]
@@ -95,7 +93,6 @@ async fn change_preferences(
 /// that the account is in.
 #[utoipa::path(
     get, path = "/accounts/{account}/delivery", operation_id = "show_delivery", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::AccountDelivery)),
 )]
 async fn show_delivery(
@@ -124,7 +121,6 @@ async fn show_delivery(
 /// Returns the host names, ports and limits with which a mail client uses an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/client-settings", operation_id = "show_client_settings", tag = "accounts",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::ClientSettings)),
 )]
 async fn show_client_settings(

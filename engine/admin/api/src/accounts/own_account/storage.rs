@@ -58,7 +58,6 @@ fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMe
 /// Lists the largest messages of an account. `…/mailboxes` gives the use per mailbox.
 #[utoipa::path(
     get, path = "/accounts/{account}/storage/largest", operation_id = "list_largest_messages", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::LargestMessages)),
 )]
 async fn largest(
@@ -84,7 +83,6 @@ fn confirm_all(api: &Api, caller: Caller, name: &str, confirm: String) -> Result
 /// The mailboxes stay, and `…/mail-history` keeps the messages. Repeat the request while `more` is true.
 #[utoipa::path(
     post, path = "/accounts/{account}/storage/empty", operation_id = "empty_mailboxes", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::EmptyMailboxes,
     responses((status = 200, description = "Success.", body = wire::EmptiedMailboxes)),
 )]

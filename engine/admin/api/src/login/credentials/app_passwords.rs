@@ -45,10 +45,7 @@ fn describe(password: &AppPassword) -> wire::AppPassword {
 /// The sort keys are `name`, `created` and `last_used`.
 #[utoipa::path(
     get, path = "/accounts/{account}/app-passwords", operation_id = "list_app_passwords", tag = "credentials",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::ListQuery,
-    ),
+    params(wire::ListQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::AppPassword>)),
 )]
 async fn list(
@@ -65,7 +62,6 @@ async fn list(
 /// Creates an app password for the caller's own account.
 #[utoipa::path(
     post, path = "/accounts/{account}/app-passwords", operation_id = "create_app_password", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewAppPassword,
     responses((status = 201, description = "Created.", body = wire::CreatedAppPassword)),
 )]
@@ -92,10 +88,7 @@ async fn create(
 /// Revokes an app password, and ends the sessions that began with it.
 #[utoipa::path(
     delete, path = "/accounts/{account}/app-passwords/{id}", operation_id = "revoke_app_password", tag = "credentials",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("id" = u32, Path, description = "The ID of the app password."),
-    ),
+    params(("id" = u32, Path, description = "The ID of the app password.")),
     responses((status = 200, description = "Success.", body = wire::Empty)),
 )]
 async fn revoke(

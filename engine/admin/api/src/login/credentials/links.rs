@@ -179,7 +179,6 @@ async fn check_code(api: &Api, account: &Arc<Account>, code: &str, origin: Origi
 /// The old address stays in use until the new one is confirmed. An administrator can only remove it.
 #[utoipa::path(
     put, path = "/accounts/{account}/recovery-address", operation_id = "set_recovery_address", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::RecoveryAddressUpdate,
     responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
 )]

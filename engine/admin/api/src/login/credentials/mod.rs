@@ -47,7 +47,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// Returns the state of an account's credentials.
 #[utoipa::path(
     get, path = "/accounts/{account}/credentials", operation_id = "show_credentials", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
 )]
 async fn show(

@@ -38,7 +38,6 @@ impl Api {
 /// account itself, its app passwords are revoked too.
 #[utoipa::path(
     put, path = "/accounts/{account}/password", operation_id = "set_password", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewPassword,
     responses((status = 200, description = "Success.", body = wire::Credentials)),
 )]
@@ -91,7 +90,6 @@ async fn set(
 /// Sets whether the next sign-in must replace the password.
 #[utoipa::path(
     patch, path = "/accounts/{account}/password", operation_id = "require_password_change", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::PasswordUpdate,
     responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
 )]
@@ -109,7 +107,6 @@ async fn change(
 /// Removes the password and the app passwords, which prevents logins.
 #[utoipa::path(
     delete, path = "/accounts/{account}/password", operation_id = "remove_password", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),
 )]
 async fn remove(

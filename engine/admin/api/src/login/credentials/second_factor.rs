@@ -28,7 +28,6 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 #[utoipa::path(
     post, path = "/accounts/{account}/second-factor/secret", operation_id = "generate_second_factor_secret",
     tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::SecondFactorSecret)),
 )]
 async fn new_secret(
@@ -48,7 +47,6 @@ async fn new_secret(
 /// sessions that began with the account's password end.
 #[utoipa::path(
     put, path = "/accounts/{account}/second-factor", operation_id = "enable_second_factor", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NewSecondFactor,
     responses((status = 200, description = "Success.", body = wire::RecoveryCodes)),
 )]
@@ -81,7 +79,6 @@ async fn enable(
 /// Switches the second factor off, and deletes the recovery codes.
 #[utoipa::path(
     post, path = "/accounts/{account}/second-factor/reset", operation_id = "reset_second_factor", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::PasswordConfirmation,
     responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
 )]
@@ -108,7 +105,6 @@ async fn reset(
 #[utoipa::path(
     post, path = "/accounts/{account}/second-factor/recovery-codes", operation_id = "replace_recovery_codes",
     tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::PasswordConfirmation,
     responses((status = 200, description = "Success.", body = wire::RecoveryCodes)),
 )]

@@ -139,7 +139,6 @@ impl Api {
 /// until the link is used.
 #[utoipa::path(
     post, path = "/accounts/{account}/invitation", operation_id = "create_invitation", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NoticeRecipient,
     responses((status = 201, description = "Created.", body = wire::CreatedSingleUseLink)),
 )]
@@ -157,7 +156,6 @@ async fn invite(
 /// Revokes the invitation of an account, if it has one.
 #[utoipa::path(
     delete, path = "/accounts/{account}/invitation", operation_id = "revoke_invitation", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
 )]
 async fn revoke_invitation(
@@ -173,7 +171,6 @@ async fn revoke_invitation(
 /// Sends the welcome mail: the login, the servers and ports, and the address of the pages.
 #[utoipa::path(
     post, path = "/accounts/{account}/welcome", operation_id = "send_welcome_mail", tag = "credentials",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::NoticeRecipient,
     responses((status = 202, description = "Queued.", body = wire::NoticeRecipient)),
 )]

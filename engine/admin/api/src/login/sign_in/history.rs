@@ -23,7 +23,6 @@ fn to_wire(SignIn { attempt, first_ms, last_ms, count }: SignIn) -> wire::SignIn
 /// Lists the last 50 entries of successful sign-ins and the last 50 of failed ones, latest first.
 #[utoipa::path(
     get, path = "/accounts/{account}/sign-ins", operation_id = "list_sign_ins", tag = "sign-in",
-    params(("account" = String, Path, description = "A username or an address.")),
     responses((status = 200, description = "The history.", body = wire::Page<wire::SignInEntry>)),
 )]
 async fn list(

@@ -63,7 +63,6 @@ fn own_account(api: &Api, caller: Caller, name: &str) -> Result<Arc<Account>, Ap
 /// Lists the links from and to an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/links", operation_id = "list_linked_accounts", tag = "sign-in",
-    params(("account" = String, Path, description = "A username or an address.")),
     responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
 )]
 async fn list(State(api): State<Api>, caller: Caller, PathParams(name): PathParams<String>) -> Links {
@@ -74,7 +73,6 @@ async fn list(State(api): State<Api>, caller: Caller, PathParams(name): PathPara
 /// Lets the caller's account switch to another one, whose password and second factor it proves.
 #[utoipa::path(
     post, path = "/accounts/{account}/links", operation_id = "link_account", tag = "sign-in",
-    params(("account" = String, Path, description = "A username or an address.")),
     request_body = wire::NewLink,
     responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
 )]
@@ -148,7 +146,6 @@ async fn remove(
 /// links to. The second factor of the chosen account is still required.
 #[utoipa::path(
     put, path = "/accounts/{account}/shared-sign-in", operation_id = "set_shared_sign_in", tag = "sign-in",
-    params(("account" = String, Path, description = "A username or an address.")),
     request_body = wire::NewSharedSignIn,
     responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
 )]

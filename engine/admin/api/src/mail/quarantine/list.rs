@@ -48,10 +48,7 @@ fn complete<T>(gathered: Gathered<T>) -> Result<T, Error> {
 #[utoipa::path(
     get, path = "/accounts/{account}/quarantine",
     operation_id = "list_quarantined_messages", tag = "quarantine",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        wire::QuarantineQuery,
-    ),
+    params(wire::QuarantineQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
 )]
 async fn of_account(
@@ -68,10 +65,7 @@ async fn of_account(
 #[utoipa::path(
     get, path = "/domains/{domain}/quarantine",
     operation_id = "list_domain_quarantine", tag = "quarantine",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        wire::QuarantineQuery,
-    ),
+    params(wire::QuarantineQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
 )]
 async fn of_domain(
@@ -93,10 +87,7 @@ async fn of_domain(
 #[utoipa::path(
     get, path = "/domains/{domain}/quarantine/accounts",
     operation_id = "count_domain_quarantine", tag = "quarantine",
-    params(
-        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
-        wire::QuarantineCountQuery,
-    ),
+    params(wire::QuarantineCountQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantineCount>)),
 )]
 async fn counts(

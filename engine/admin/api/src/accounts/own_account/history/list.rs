@@ -50,7 +50,7 @@ fn describe(selection: &Selection, past: &PastMessage, message: &Message<'_>) ->
 /// Lists the mailboxes as they were at a moment. Only the owner may do this.
 #[utoipa::path(
     get, path = "/accounts/{account}/mail-history/mailboxes", operation_id = "list_past_mailboxes", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account."), wire::MomentQuery),
+    params(wire::MomentQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::PastMailbox>)),
 )]
 async fn mailboxes(
@@ -111,7 +111,7 @@ fn page(
 /// messages, the last deleted first. Only the owner may do this.
 #[utoipa::path(
     get, path = "/accounts/{account}/mail-history/messages", operation_id = "list_past_messages", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account."), wire::PastMessageQuery),
+    params(wire::PastMessageQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::PastMessage>)),
 )]
 async fn list(
@@ -127,11 +127,7 @@ async fn list(
 /// Returns the text of a past message, without markup, images or attachments. Only the owner may do this.
 #[utoipa::path(
     get, path = "/accounts/{account}/mail-history/messages/{id}", operation_id = "preview_past_message", tag = "mailboxes",
-    params(
-        ("account" = String, Path, description = "The username or an address of the account."),
-        ("id" = String, Path, description = "The ID of a listed message."),
-        wire::MomentQuery,
-    ),
+    params(("id" = String, Path, description = "The ID of a listed message."), wire::MomentQuery),
     responses((status = 200, description = "Success.", body = wire::PastMessagePreview)),
 )]
 async fn preview(

@@ -161,7 +161,6 @@ async fn commit(api: &Api, at: AccountRef, action: HistoryAction) -> Result<Hist
 /// Shows how far back the mail history of an account reaches, and how much deleted mail it holds.
 #[utoipa::path(
     get, path = "/accounts/{account}/mail-history", operation_id = "show_mail_history", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     responses((status = 200, description = "Success.", body = wire::MailHistory)),
 )]
 async fn show(
@@ -187,7 +186,6 @@ async fn show(
 /// with an app password. Repeat the request while `more` is true.
 #[utoipa::path(
     post, path = "/accounts/{account}/mail-history/erase", operation_id = "erase_mail_history", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::HistoryErasure,
     responses((status = 200, description = "Success.", body = wire::HistoryErased)),
 )]

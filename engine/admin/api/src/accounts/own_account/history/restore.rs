@@ -82,7 +82,6 @@ fn plan(
 /// do this. Repeat the request while `next` is set. If the quota is reached, what was restored stays.
 #[utoipa::path(
     post, path = "/accounts/{account}/mail-history/restore", operation_id = "restore_past_messages", tag = "mailboxes",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
     request_body = wire::HistoryRestore,
     responses((status = 200, description = "Success.", body = wire::HistoryRestored)),
 )]
