@@ -119,11 +119,11 @@ impl Limiter {
     /// # Errors
     /// The limit that the message would exceed.
     #[crate::boxed]
-    pub async fn admit(
-        &self,
+    pub async fn admit<'a>(
+        &'a self,
         account: AccountId,
         remote: &[&Address],
-    ) -> Result<Option<Admission<'_>>, Exceeded> {
+    ) -> Result<Option<Admission<'a>>, Exceeded> {
         if remote.is_empty() || !self.settings.load().enabled {
             return Ok(None);
         }
