@@ -5,6 +5,7 @@ import json
 import pathlib
 import shutil
 import signal
+import socket
 import time
 
 import pytest
@@ -20,16 +21,16 @@ def jobs(node):
 
 
 @contextlib.contextmanager
-def with_failpoints(node, actions):
+def with_failpoints(node, actions, prefix="job", status=0):
     """Runs a node with a failpoint action for each named job. Unlike `Node.stop`, it allows panics."""
     if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
         pytest.skip("the program was built without failpoints")
-    node.environment = {"FAILPOINTS": ";".join(f"job::{name}={action}" for name, action in actions.items()),
+    node.environment = {"FAILPOINTS": ";".join(f"{prefix}::{name}={action}" for name, action in actions.items()),
                         "RUST_BACKTRACE": "0"}
     try:
         yield node.start()
         node.terminate()
-        assert node.process.wait(STOP_SECONDS_MAX) == 0, node.log()
+        assert node.process.wait(STOP_SECONDS_MAX) == status, node.log()
     finally:
         if node.runs:
             node.kill()
@@ -73,6 +74,37 @@ def test_a_job_that_keeps_failing_is_shown_and_does_not_flood_the_log(tmp_path):
         row, = (line for line in node.command("job", "list").stdout.splitlines() if "disk-check" in line)
         assert "failpoint" in row
         assert node.whole_log().count("disk-check") == 1
+
+
+def test_a_failed_mail_listener_stops_the_node(tmp_path):
+    with with_failpoints(Node(tmp_path), {"accept": "1*panic"}, prefix="reactor", status=1) as node:
+        socket.create_connection(node.address("smtp")).close()
+        wait_for(lambda: not node.runs, "the end of the node")
+        assert "a listener failed" in node.log()
+
+
+def test_broken_rules_and_a_failed_backup_stay_failing_until_they_are_repaired(tmp_path):
+    rules, obstacle = tmp_path / "rules.toml", tmp_path / "disk"
+    valid = '[[rule]]\nname = "FRUIT"\ndescription = "fruit"\nscore = 1.0\nany = ["apples"]\n'
+    rules.write_text(valid)
+    obstacle.touch()
+    config = f'[filter]\nrules = "{rules}"\n[backup]\nrepository = "{obstacle}/backups"\nencrypt = false\n'
+    node = Node(tmp_path, config=config).start()
+
+    def failures(name):
+        return jobs(node)[name]["consecutive_failures"]
+    try:
+        rules.write_text("[[")
+        assert node.command("backup", "create", check=False).returncode != 0
+        wait_for(lambda: failures("filter-rules-reload") >= 2, "repeated failures")
+        assert failures("backup") >= 1
+        rules.write_text(valid)
+        obstacle.unlink()
+        obstacle.mkdir()
+        node.command("backup", "create")
+        wait_for(lambda: failures("filter-rules-reload") == failures("backup") == 0, "the recovery")
+    finally:
+        node.stop()
 
 
 def test_a_job_follows_the_leader(tmp_path):

@@ -154,6 +154,7 @@ TESTS = {
     "test_large_domain.py": "full any_driver",
     "test_large.py": "full serial",
     "test_jobs.py": "default any_driver",
+    "test_jobs.py::test_broken_rules_and_a_failed_backup_stay_failing_until_they_are_repaired": "full any_driver",
     "test_jobs.py::test_a_job_follows_the_leader": "full cluster",
     "test_limits.py": "default three_nodes any_driver",
     "test_limits.py::test_counts_and_holds_survive_a_restart": "full three_nodes any_driver",

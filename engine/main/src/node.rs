@@ -85,6 +85,9 @@ pub(crate) enum StartError {
     NoAddress,
     #[error("a startup task failed: {0}")]
     Task(#[from] tokio::task::JoinError),
+    /// An accept loop has ended. Its socket is closed, so it cannot be restarted like a job.
+    #[error("the node stopped because a listener failed; see the log, and start the node again")]
+    ListenerFailed,
     /// A write or an fsync failed, after which the store accepts no writes.
     #[error(
         "the node stopped because its disk failed a write or an fsync, which is never retried; see the log"
@@ -218,8 +221,8 @@ impl Node {
         Ok((Node { services, network, shutdown, data, drain_timeout, bound, stop, jobs, reloader }, ready))
     }
 
-    /// Runs until a signal arrives, the node is removed from the cluster, or its store fails while
-    /// other nodes can take over. Then shuts down.
+    /// Runs until a signal arrives, the node is removed from the cluster, a listener fails, or its store
+    /// fails while other nodes can take over. Then shuts down.
     pub(crate) async fn run(mut self, mut signals: Signals, source: Source) -> Result<(), StartError> {
         if let Some((reloader, hangup)) = self.reloader.take().zip(signals.hangup.take()) {
             reloader.start(source, hangup, &mut self.jobs);
@@ -243,15 +246,11 @@ impl Node {
         self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;
         self.network.shutdown().await;
         self.services.peers.raft().shutdown().await;
-        match failure {
-            Some(StoreFailure::Damaged(reason)) => Err(StartError::Damaged(reason)),
-            Some(StoreFailure::Disk) => Err(StartError::DiskFailed),
-            None => Ok(()),
-        }
+        failure.map_or(Ok(()), Err)
     }
 
-    /// Waits for a reason to shut down, and returns the store failure if that is the reason.
-    async fn wait_for_stop(&self, signals: &mut Signals) -> Option<StoreFailure> {
+    /// Waits for a reason to shut down, and returns it if it is a failure.
+    async fn wait_for_stop(&mut self, signals: &mut Signals) -> Option<StartError> {
         let mut poll = tokio::time::interval(Duration::from_secs(1));
         let (Services { peers, mail, cluster, .. }, mut reported) = (&*self.services, None);
         loop {
@@ -265,13 +264,19 @@ impl Node {
                         }
                         return None;
                     }
+                    if self.bound.has_failed() {
+                        return Some(StartError::ListenerFailed);
+                    }
                     let failure = StoreFailure::of(mail.store());
                     if let Some(failure) = failure.as_ref().filter(|failure| reported.as_ref() != Some(*failure)) {
                         failure.log(peers.id(), peers.is_joined());
                     }
                     if failure.is_some() && is_dispensable(mail).await {
                         tracing::error!("shutting down after a store failure; the other nodes keep serving");
-                        return failure;
+                        return failure.map(|failure| match failure {
+                            StoreFailure::Damaged(reason) => StartError::Damaged(reason),
+                            StoreFailure::Disk => StartError::DiskFailed,
+                        });
                     }
                     reported = failure;
                 }

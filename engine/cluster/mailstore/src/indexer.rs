@@ -7,7 +7,7 @@
 use crate::session::blocking;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Topic, read};
-use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
+use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue, Pause};
 use estafette_raft::GroupId;
 use estafette_search_index::{Limits, Reader, Review, Writer, next_indexed};
 use estafette_storage::now_ms;
@@ -135,7 +135,7 @@ impl MailStore {
     async fn index_turn(self: Arc<Self>, pause_ratio: f64) -> JobResult {
         let (indexer, began) = (Arc::clone(&self.indexer), Instant::now());
         if indexer.pending() == 0 {
-            return Ok(Done);
+            return Ok(NotDue);
         }
         indexer.has_changes.store(false, Ordering::Relaxed);
         let turn = spawn_blocking(move || self.index_until(began + TURN)).await;

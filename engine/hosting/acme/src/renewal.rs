@@ -9,7 +9,7 @@ use crate::schedule::{Budget, MINUTE_MS, Problem, RESERVED_ORDERS, dns_interval_
 use crate::survey::{Host, Survey, record_metrics};
 use crate::{CertificateService, now_ms};
 use estafette_directory::{CertificateChange, Change, IssuanceCause, NodeNames, StoredCertificate};
-use estafette_node::job::{Job, JobResult, Jobs, NotDue, Pause};
+use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
 use futures_util::future::join_all;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -68,20 +68,27 @@ async fn run(service: Arc<CertificateService>, state: &mut State) -> JobResult {
         return Ok(NotDue);
     }
     (state.seen, state.next_ms) = (current, now_ms() + SURVEY_INTERVAL_MS);
-    record_names(&service).await;
+    let recorded = record_names(&service).await;
     service.source.evict();
     let (started, surveyor) = (Instant::now(), Arc::clone(&service));
     let survey = tokio::task::spawn_blocking(move || surveyor.survey()).await?;
-    let rest = TICK.max(started.elapsed() * REST_FACTOR);
+    let rest = (started.elapsed() * REST_FACTOR).saturating_sub(TICK);
     record_metrics(&survey, now_ms());
     if leads {
         state.next_ms = state.next_ms.min(Box::pin(state.renewer.round(&service, &survey)).await);
     }
-    Ok(Pause(rest))
+    // The rest is part of the run, because it must follow an error too.
+    tokio::time::sleep(rest).await;
+    recorded.map_err(|error| format!("cannot record the host names of this node: {error}"))?;
+    let now = now_ms();
+    match survey.iter().find_map(|(name, host)| Some((name, host.failure(now)?))) {
+        Some((name, reason)) if leads => Err(format!("no new certificate for {name}: {reason}").into()),
+        _ => Ok(Done),
+    }
 }
 
 /// Tells the leader which certificates this node needs, and the other nodes its host name.
-async fn record_names(service: &CertificateService) {
+async fn record_names(service: &CertificateService) -> Result<(), estafette_node::Error> {
     let CertificateService { peers, settings, hostname, server_names, .. } = service;
     let needed = server_names.iter().filter(|name| settings.enabled && !service.has_file_for(name));
     let names = NodeNames { hostname: hostname.clone(), certificate_names: needed.cloned().collect() };
@@ -92,10 +99,9 @@ async fn record_names(service: &CertificateService) {
     };
     if !is_current {
         let change = Change::Certificate(CertificateChange::SetNodeNames { node, names });
-        if let Err(error) = peers.system_change(change).await {
-            tracing::debug!(%error, "cannot record the host names of this node; trying again later");
-        }
+        peers.system_change(change).await?;
     }
+    Ok(())
 }
 
 impl Renewer {

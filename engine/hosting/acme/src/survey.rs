@@ -47,6 +47,13 @@ impl Host {
         self.certificate().is_none_or(|certificate| renewal_ms(certificate) <= now_ms)
     }
 
+    /// The reason why ACME has not supplied a certificate that is due.
+    pub(crate) fn failure(&self, now_ms: u64) -> Option<&str> {
+        let failure = self.record.as_ref()?.failure.as_ref()?;
+        (self.is_managed && !self.is_elsewhere() && self.needs_order(now_ms))
+            .then_some(failure.message.as_str())
+    }
+
     /// Whether the name is that of a customer's domain which points elsewhere. That is no fault.
     pub(crate) fn is_elsewhere(&self) -> bool {
         !self.is_server && self.cause() == Some(IssuanceCause::Dns)
@@ -112,7 +119,6 @@ pub(crate) fn record_metrics(survey: &Survey, now_ms: u64) {
     earliest("server", &|host| renewed(host) && host.is_server);
     earliest("domain", &|host| renewed(host) && !host.is_server);
     earliest("imported", &Host::is_imported);
-    let failing =
-        survey.values().filter(|host| renewed(host) && host.needs_order(now_ms) && host.cause().is_some());
+    let failing = survey.values().filter(|host| host.failure(now_ms).is_some());
     metrics::gauge!("estafette_acme_failing_names").set(failing.count() as f64);
 }

@@ -13,7 +13,7 @@ use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as
 use estafette_directory::{Actor, Origin};
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
-use estafette_node::job::{self, Done, JobResult, Jobs};
+use estafette_node::job::{self, Done, JobResult, Jobs, NotDue};
 use estafette_node::{AsJson, BlockingPool, Channel, PeerCall};
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode};
@@ -25,6 +25,7 @@ use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
@@ -200,7 +201,9 @@ impl Backups {
     /// Starts running jobs and the schedule.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         jobs.keep(Arc::new(Cancel(Arc::clone(&self.environment.cancelled))));
-        jobs.add(job::Job::on_wakeup("backup", &self.submitted), self, Backups::run_next);
+        // A failed backup must not delay the next request.
+        let worker = job::Job::on_wakeup("backup", &self.submitted).backoff(Duration::ZERO, Duration::ZERO);
+        jobs.add(worker, self, Backups::run_next);
         if self.is_configured() {
             schedule::start(self, jobs);
         }
@@ -369,10 +372,11 @@ impl Backups {
         Ok(status)
     }
 
-    /// Runs the oldest waiting job. Its error goes to its requester; only a panic fails the run.
+    /// Runs the oldest waiting job. Only a backup to the configured repository counts as a run, because
+    /// the other jobs can fail by the fault of their requesters.
     async fn run_next(self: Arc<Self>) -> JobResult {
         let Some(job) = self.jobs.lock().iter().find(|job| !job.is_finished()).cloned() else {
-            return Ok(Done);
+            return Ok(NotDue);
         };
         // The next run finds out whether more jobs are waiting.
         self.submitted.notify_one();
@@ -394,6 +398,10 @@ impl Backups {
             }
         }
         end_job(&mut job.status.lock(), &result);
+        if location.repository.is_some() || !matches!(kind, Kind::Create | Kind::Scheduled) {
+            return Ok(NotDue);
+        }
+        result?;
         Ok(Done)
     }
 

@@ -16,7 +16,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio_rustls::TlsAcceptor;
 use tracing::field::Empty;
 use tracing::{Instrument, debug, info_span, warn};
@@ -99,8 +99,17 @@ pub(crate) struct Serving<P> {
     pub(crate) limiter: ConnectionLimiter,
 }
 
+/// Signals the end of an accept loop, also after a panic.
+struct Accepting(Arc<Notify>);
+
+impl Drop for Accepting {
+    fn drop(&mut self) {
+        self.0.notify_one();
+    }
+}
+
 /// Serves a listener. Completes after `stopping` has become true and either all sessions have ended
-/// or the drain timeout has expired.
+/// or the drain timeout has expired. It completes before that only if an accept loop has failed.
 pub async fn serve<P: Protocol>(
     threads: Arc<Threads>,
     protocol: Arc<P>,
@@ -115,12 +124,25 @@ pub async fn serve<P: Protocol>(
         Arc::new(Serving { protocol, acceptor, implicit_tls, limits, proxy_from, metrics, limiter });
     // Every task holds a clone, so the channel closes when the last session ends.
     let (alive, mut ended) = mpsc::channel::<()>(1);
+    let loop_ended = Arc::new(Notify::new());
     for (thread, socket) in sockets.into_iter().enumerate() {
         let (serving, alive) = (Arc::clone(&serving), alive.clone());
-        threads.spawn(thread, move || accept(serving, socket, alive));
+        let accepting = Accepting(Arc::clone(&loop_ended));
+        threads.spawn(thread, move || async move {
+            accept(serving, socket, alive).await;
+            drop(accepting);
+        });
     }
     drop(alive);
-    let _ = stopping.wait_for(|stop| *stop).await;
+    tokio::select! {
+        () = async { drop(stopping.wait_for(|stop| *stop).await) } => {}
+        () = loop_ended.notified() => {}
+    }
+    // At shutdown, another listener may have ended all accept loops already.
+    if stopping.has_changed().is_ok() && !*stopping.borrow() {
+        tracing::error!(listener = name, "the listener no longer accepts connections");
+        return;
+    }
     threads.notify_stopping();
     if tokio::time::timeout(limits.drain_timeout, ended.recv()).await.is_err() {
         warn!(listener = name, "drain timeout expired; closing the remaining sessions");
@@ -138,6 +160,7 @@ async fn accept<P: Protocol>(serving: Arc<Serving<P>>, socket: TcpListener, aliv
     };
     let (core, mut count) = (Core::current(), 0_u64);
     while let Some(accepted) = listening.accept().await {
+        fail::fail_point!("reactor::accept");
         match accepted {
             Ok((socket, remote)) => {
                 let (serving, alive) = (Arc::clone(&serving), alive.clone());

@@ -69,7 +69,7 @@ use async_recursion::async_recursion as boxed;
 use estafette_delivery::{Acceptor, SentObserver};
 use estafette_directory::View;
 use estafette_mailstore::MailStore;
-use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_spam_checks::network::Network;
 use estafette_spam_checks::ocr::Ocr;
 use estafette_spam_checks::phishing::{Phishing, PhishingError};
@@ -288,8 +288,8 @@ struct WatchedFile {
     spam_filter: Arc<SpamFilter>,
     path: PathBuf,
     load: Load,
-    /// The modification time at the last look.
-    modified: Mutex<SystemTime>,
+    /// The modification time of the rules in use; `None` after a failure, so that each run tries again.
+    modified: Mutex<Option<SystemTime>>,
 }
 
 fn modified(path: &Path) -> SystemTime {
@@ -300,7 +300,7 @@ impl SpamFilter {
     /// Starts the job that watches a file, unless `path` is empty.
     fn watch(self: &Arc<Self>, name: &'static str, path: &Path, jobs: &mut Jobs, load: Load) {
         if !path.as_os_str().is_empty() {
-            let (spam_filter, modified) = (Arc::clone(self), Mutex::new(modified(path)));
+            let (spam_filter, modified) = (Arc::clone(self), Mutex::new(Some(modified(path))));
             let file = Arc::new(WatchedFile { spam_filter, path: path.to_owned(), load, modified });
             jobs.add(Job::every(name, RULES_POLL_INTERVAL), &file, WatchedFile::reload);
         }
@@ -310,14 +310,16 @@ impl SpamFilter {
 impl WatchedFile {
     async fn reload(self: Arc<Self>) -> JobResult {
         let now = modified(&self.path);
-        if std::mem::replace(&mut *self.modified.lock(), now) == now {
-            return Ok(NotDue);
+        if *self.modified.lock() == Some(now) {
+            return Ok(Done);
         }
-        let file = self.path.display().to_string();
-        let loaded = tokio::task::spawn_blocking(move || (self.load)(&self.spam_filter, &self.path)).await?;
+        *self.modified.lock() = None;
+        let (file, this) = (self.path.display().to_string(), Arc::clone(&self));
+        let loaded = tokio::task::spawn_blocking(move || (this.load)(&this.spam_filter, &this.path)).await?;
         loaded.map_err(|error| {
             format!("cannot reload the filter rules, keeping the previous rules: {file}: {error}")
         })?;
+        *self.modified.lock() = Some(now);
         tracing::info!(%file, "filter rules reloaded");
         Ok(Done)
     }

@@ -41,6 +41,11 @@ impl Bound {
         self.addresses.iter().map(|(name, address)| (name.clone(), address.to_string())).collect()
     }
 
+    /// Whether a mail listener has ended, which before the shutdown means that it has failed.
+    pub(crate) fn has_failed(&mut self) -> bool {
+        self.tasks.try_join_next().is_some()
+    }
+
     /// Waits until all sessions have ended. Shutdown must already have been signalled.
     pub(crate) async fn drained(&mut self) {
         while self.tasks.join_next().await.is_some() {}

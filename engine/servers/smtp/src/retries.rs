@@ -15,7 +15,7 @@ use bytes::Bytes;
 use estafette_mailstore::{DEFERRED_PREFIX as PREFIX, MailStore};
 use estafette_message_log::Message;
 use estafette_node::PeerCall;
-use estafette_node::job::{Done, Job, Jobs};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Channel, NewBlob, NodeId};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Batch, CHUNK_BYTES, Direction, Family, Read, now_ms, prefix_range};
@@ -117,10 +117,7 @@ impl Retries {
 
     /// Starts sending records to the other nodes, and expiring them.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
-        jobs.add(Job::every("partial-delivery-flush", SEND_INTERVAL), self, |retries| async move {
-            retries.send().await;
-            Ok(Done)
-        });
+        jobs.add(Job::every("partial-delivery-flush", SEND_INTERVAL), self, Retries::send);
         jobs.add(Job::every("partial-delivery-expiry", EXPIRY_INTERVAL), self, |retries| async move {
             tokio::task::spawn_blocking(move || retries.expire()).await??;
             Ok(Done)
@@ -197,13 +194,15 @@ impl Retries {
         }
     }
 
-    async fn send(&self) {
+    async fn send(self: Arc<Self>) -> JobResult {
+        let mut result = Ok(Done);
         let (peers, nodes) = (self.mail.peers(), self.mail.peers().network().nodes());
         self.unsent.lock().retain(|node, waiting| nodes.contains(node) && !waiting.is_empty());
         for node in nodes.into_iter().filter(|node| peers.reaches(*node)) {
             let oldest = || self.unsent.lock().get(&node)?.front().cloned();
             for record in std::iter::from_fn(oldest).take(UNSENT_MAX) {
-                if peers.call(PUBLISH, node, &record.to_vec().into()).await.is_err() {
+                if let Err(error) = peers.call(PUBLISH, node, &record.to_vec().into()).await {
+                    result = Err(format!("node {node}: {error}").into());
                     break;
                 }
                 self.unsent
@@ -212,6 +211,7 @@ impl Retries {
                     .and_then(|waiting| waiting.pop_front_if(|first| *first == record));
             }
         }
+        result
     }
 
     fn expire(&self) -> Result<(), estafette_storage::Error> {

@@ -42,6 +42,8 @@ struct Instance {
     worker: Option<Box<dyn Worker>>,
     /// The number of consecutive failures.
     failures: u32,
+    /// Whether the latest call failed. Unlike `failures`, this ends with [`NotDue`].
+    needs_retry: bool,
 }
 
 pub(super) struct Runner {
@@ -55,9 +57,10 @@ pub(super) struct Runner {
 impl Runner {
     pub(super) async fn run(mut self) {
         let mut instances = BTreeMap::<ShardId, Instance>::new();
-        let (mut pause, mut failures, mut hour) = (self.job.first_pause, 0, now_ms() / HOUR_MS);
+        let (mut pause, mut hour) = (self.job.first_pause, now_ms() / HOUR_MS);
         loop {
-            wait(&self.job, pause, failures > 0, &mut hour).await;
+            let is_retry = instances.values().any(|instance| instance.needs_retry);
+            wait(&self.job, pause, is_retry, &mut hour).await;
             let keys = self.keys_in_scope();
             instances.retain(|key, _| keys.contains(key));
             let mut longest = None;
@@ -66,7 +69,7 @@ impl Runner {
             }
             let standby = if self.job.interval.is_zero() { STANDBY_INTERVAL } else { self.job.interval };
             pause = longest.unwrap_or(standby);
-            failures = instances.values().map(|instance| instance.failures).max().unwrap_or(0);
+            let failures = instances.values().map(|instance| instance.failures).max().unwrap_or(0);
             let state = match failures {
                 _ if instances.is_empty() => JobState::Standby,
                 0 if self.job.schedule == JobSchedule::Continuous => break,
@@ -94,7 +97,9 @@ impl Runner {
     async fn run_once(&mut self, key: ShardId, instance: &mut Instance) -> Duration {
         let began = Instant::now();
         self.reporter.begin();
-        match self.call(key, instance).await {
+        let result = self.call(key, instance).await;
+        instance.needs_retry = result.is_err();
+        match result {
             Ok(NotDue) => self.job.interval,
             Ok(outcome @ (Done | Pause(_))) => {
                 instance.failures = 0;

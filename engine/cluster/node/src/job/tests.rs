@@ -129,3 +129,19 @@ async fn a_continuous_job_is_restarted_recovers_and_can_be_awaited() {
     assert_eq!(node.after(100).await.state, JobState::Finished);
     assert_eq!(*node.notes.lock(), [0, 1, 3]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_failure_stands_while_the_job_waits_for_its_next_wakeup() {
+    let ((node, mut jobs), wakeup) = (Node::start(), Arc::new(tokio::sync::Notify::new()));
+    jobs.add(Job::on_wakeup("a", &wakeup), &node, |node| async move {
+        match node.note(0) {
+            1 => Err("full".into()),
+            2 => Ok(NotDue),
+            _ => Ok(Done),
+        }
+    });
+    for state in [JobState::Failing, JobState::Idle] {
+        wakeup.notify_one();
+        assert_eq!(node.after(10).await.state, state);
+    }
+}

@@ -45,14 +45,15 @@ impl Notifier {
         let (accounts, limits): (Vec<AccountRef>, Vec<(u64, u64)>) =
             due.filter_map(|account| Some((self.mail.account_ref(account)?, self.limits(account)?))).unzip();
         let usage = self.mail.usage(&accounts).await;
+        let mut result = Ok(Done);
         for ((at, (threshold, quota)), usage) in accounts.into_iter().zip(limits).zip(usage) {
-            if let Some((used, _)) = usage.filter(|(used, _)| *used >= threshold)
-                && self.warn(at, used, quota).await
-            {
-                asked.insert(at.account, Instant::now());
+            let Some((used, _)) = usage.filter(|(used, _)| *used >= threshold) else { continue };
+            match self.warn(at, used, quota).await {
+                Ok(()) => _ = asked.insert(at.account, Instant::now()),
+                Err(error) => result = Err(format!("cannot warn account {}: {error}", at.account).into()),
             }
         }
-        Ok(Done)
+        result
     }
 
     /// Returns the warning threshold and the quota in bytes; `None` if the account gets no warnings.
@@ -64,21 +65,19 @@ impl Notifier {
         (percent > 0).then_some((threshold, quota))
     }
 
-    /// Sends a warning unless one was sent within 24 hours. Returns false if the shard did not answer.
-    async fn warn(&self, at: AccountRef, used: u64, quota: u64) -> bool {
-        let Ok(reply_id) = queue_id() else { return false };
+    /// Sends a warning unless one was sent within 24 hours.
+    async fn warn(&self, at: AccountRef, used: u64, quota: u64) -> Result<(), String> {
+        let reply_id = queue_id().map_err(|error| error.to_string())?;
         let name = AutoReplyKey { by: RESPONDER, to: [0; 16], reply_id };
         match self.mail.execute(at, Action::AutoReply { name, limits: LIMITS }, Vec::new()).await {
             Ok((_, Response::Done)) => {}
-            Ok(_) => return true,
-            Err(_) => return false,
+            Ok(_) => return Ok(()),
+            Err(error) => return Err(error.to_string()),
         }
-        if let Some(notice) = self.warning(at.account, used, quota)
-            && let Err(error) = self.send(notice).await
-        {
-            tracing::warn!(account = %at.account, %error, "cannot send the quota warning");
+        if let Some(notice) = self.warning(at.account, used, quota) {
+            self.send(notice).await.map_err(|error| error.to_string())?;
         }
-        true
+        Ok(())
     }
 
     fn warning(&self, id: AccountId, used: u64, quota: u64) -> Option<Notice> {

@@ -27,6 +27,8 @@ const TICK: Duration = Duration::from_millis(500);
 const RESCAN_INTERVAL: Duration = Duration::from_secs(3600);
 /// How long an account is left alone after a failure, in ms.
 const BACKOFF_MS: u64 = 10_000;
+/// A failure is forgotten if no attempt is due within this many ms, as after a cancellation.
+const RETRY_MAX_MS: u64 = 10 * 60 * 1000;
 /// The most accounts whose messages are sent at once.
 const SENDERS_MAX: usize = 8;
 
@@ -54,6 +56,8 @@ struct Times {
     states: BTreeMap<AccountRef, u64>,
     /// The earliest time at which one is due, in ms since 1970.
     due: BTreeMap<AccountRef, u64>,
+    /// The error of the last attempt, for the accounts that wait for another one.
+    failed: BTreeMap<AccountRef, String>,
 }
 
 impl Times {
@@ -103,7 +107,8 @@ async fn send_for(jmap: &Arc<Jmap>, at: AccountRef) -> Result<(), Error> {
     // The client's address comes from each submission.
     let user = User { account: at.account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false };
     if jmap.mail.directory().read().account(at.account).is_none() {
-        return Err(Error::new("accountNotFound", "the account is deleted"));
+        // The messages of a deleted account wait, in case it is restored.
+        return Ok(());
     }
     let at = jmap.mail.read_barrier(at).await.or_fail()?;
     let woken = jmap.work(user, at, snooze::wake_due).await?;
@@ -150,12 +155,19 @@ async fn run(
     times.due.extend(due.iter().map(|at| (*at, now_ms + BACKOFF_MS)));
     let attempt = |at: AccountRef| {
         let jmap = Arc::clone(&jmap);
-        async move {
-            if let Err(error) = send_for(&jmap, at).await {
-                tracing::debug!(%error, account = %at.account, "delayed messages postponed");
-            }
-        }
+        async move { (at, send_for(&jmap, at).await) }
     };
-    futures_util::stream::iter(due).for_each_concurrent(SENDERS_MAX, attempt).await;
-    Ok(Done)
+    let attempts: Vec<_> =
+        futures_util::stream::iter(due).map(attempt).buffer_unordered(SENDERS_MAX).collect().await;
+    for (at, result) in attempts {
+        match result {
+            Ok(()) => times.failed.remove(&at),
+            Err(error) => times.failed.insert(at, error.to_string()),
+        };
+    }
+    times.failed.retain(|at, _| times.due.get(at).is_some_and(|due| *due <= now_ms + RETRY_MAX_MS));
+    match times.failed.first_key_value() {
+        Some((at, error)) => Err(format!("account {}: {error}", at.account).into()),
+        None => Ok(Done),
+    }
 }
