@@ -205,11 +205,14 @@ def test_a_purged_domain_returns_but_not_to_the_new_holder_of_an_address(start, 
     ann, bob = ({**who, "username": who["address"]} for who in (tenant.ann, tenant.bob))
     console(node, "POST", "/aliases", {"address": f"team@{tenant.name}", "destinations": [ann["username"], tenant.bob["username"]]})
     before = [contents(node, who) for who in (ann, bob)]
+    node.command("domain", "permissions", tenant.name, "--forward-outside", "no")
+    permissions = console(node, "GET", f"/domains/{tenant.name}/permissions")
     repository(node, "create")
     node.command("domain", "delete", tenant.name, "--confirm", tenant.name)
     assert "deleted restore" in repository(node, "restore", "--domain", tenant.name, code="invalid-argument")["error"]
     node.command("deleted", "purge", "domain", tenant.name, "--yes")
     assert repository(node, "restore", "--domain", tenant.name)["messages"] == 45
+    assert console(node, "GET", f"/domains/{tenant.name}/permissions") == permissions
     assert [contents(node, who) for who in (ann, bob)] == before
     assert repository(node, "restore", "--domain", tenant.name)["messages"] == 0
     with mail.lmtp(node) as client:

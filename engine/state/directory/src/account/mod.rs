@@ -1,7 +1,6 @@
 //! The records that belong to one account, apart from its credentials.
 
 pub(crate) mod acl;
-pub(crate) mod closed;
 pub(crate) mod decide;
 pub(crate) mod imap_import;
 pub(crate) mod owner;

@@ -7,14 +7,10 @@
 
 use crate::account::owner::{OwnerRefusal, SieveHistory};
 use crate::account::user_rules::{SieveScript, UserRules};
-use crate::model::Destination;
-use crate::policy::permissions::Denial;
-use crate::refusal::Refusal;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
-use estafette_sieve::Script;
-use estafette_types::{AccountId, Address};
-use std::collections::{BTreeMap, BTreeSet};
+use estafette_types::AccountId;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The name of the script that holds the list of rules.
@@ -138,26 +134,5 @@ impl Directory {
     pub fn sieve_scripts(&self, account: AccountId) -> SieveScripts {
         let library = self.libraries.get(&account).cloned();
         SieveScripts { user_rules: self.shared_user_rules(account), library }
-    }
-
-    /// Checks a script before it is proposed, so that its author learns of a redirect that delivery
-    /// would skip. An address that a stored script already has may stay.
-    ///
-    /// # Errors
-    /// [`Denial::ForwardOutside`] for a new address to which the account may not pass mail on.
-    pub fn check_redirects(&self, id: AccountId, script: &Script) -> Result<(), Refusal> {
-        let account = self.account(id).ok_or(Refusal::UnknownAccount)?;
-        let mut forbidden = script.redirects();
-        forbidden.retain(|to| {
-            Address::parse(to).is_ok_and(|to| !self.may_forward_to(account, &Destination::Address(to)))
-        });
-        if forbidden.is_empty() {
-            return Ok(());
-        }
-        let stored = self.sieve_scripts(id);
-        let known: BTreeSet<String> =
-            stored.all().into_values().filter_map(SieveScript::script).flat_map(Script::redirects).collect();
-        let new = forbidden.into_iter().find(|to| !known.contains(to));
-        new.map_or(Ok(()), |to| Err(Denial::ForwardOutside(to).into()))
     }
 }

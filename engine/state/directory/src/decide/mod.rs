@@ -4,6 +4,8 @@
 //! Deciding only reads the directory and writes to a [`Draft`], so a refused command has no effect.
 //! The result may depend only on the directory, the log time and the command.
 
+pub(crate) mod limits;
+
 use crate::audit::{AuditDraft, AuditEntry, AuditScope, audit_row, expired_index, index_key};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
 use crate::error::Error;
@@ -165,6 +167,11 @@ impl Directory {
         let Conclusion { mut counters, actor, audit, reply } = conclusion;
         if matches!(command.change, Change::Hosting(_)) {
             self.reattach(rows)?;
+        }
+        if let Reply::Removed(purged) = &reply {
+            for one in purged {
+                self.drop_references(one.account, rows)?;
+            }
         }
         if matches!(&command.change, Change::Certificate(change) if change.is_bookkeeping()) {
             return Ok(Ok(reply));

@@ -9,7 +9,7 @@
 use crate::login::password::PasswordHash;
 use crate::model::{Account, Role};
 use crate::store::references::{IdMap, References, required};
-use crate::store::tables::Directory;
+use crate::store::tables::{Directory, RecordName};
 pub use estafette_model::TokenArea;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, DomainId};
@@ -168,8 +168,9 @@ impl Directory {
 
     /// The accounts that hold a link to this one, with that link, by ID.
     pub fn links_to(&self, to: AccountId) -> impl Iterator<Item = (AccountId, &AccountLink)> {
-        let links = self.account_links.range((to, AccountId(0))..=(to, AccountId(u64::MAX)));
-        links.filter_map(move |(_, holder)| {
+        let [first, last] = [0, u64::MAX].map(|id| (to, RecordName::SignIn(AccountId(id))));
+        self.references.range(first..=last).filter_map(move |(_, name)| {
+            let RecordName::SignIn(holder) = name else { return None };
             Some((*holder, self.sign_in(*holder)?.links.iter().find(|link| link.to == to)?))
         })
     }

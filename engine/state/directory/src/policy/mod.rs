@@ -1,5 +1,6 @@
 //! The records that permit or limit actions: permissions, filter policies and sending limits.
 
+pub(crate) mod closed;
 pub(crate) mod decide;
 pub(crate) mod filter;
 pub(crate) mod filter_options;

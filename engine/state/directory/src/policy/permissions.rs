@@ -7,12 +7,14 @@
 //! - A permission is a property of the account. It is inherited from the account's domain, then
 //!   from the parent domain, then from [`Permissions::default`].
 
+use crate::account::user_rules::SieveScript;
 use crate::model::{Account, Destination, Role};
 use crate::refusal::Refusal;
-use crate::store::tables::Directory;
+use crate::store::tables::{Directory, RecordName};
 pub use estafette_model::{Permissions, Right};
 use estafette_record::{Decode, Encode, nested_option};
-use estafette_types::{AccountId, DomainId};
+use estafette_sieve::Script;
+use estafette_types::{AccountId, Address, DomainId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -175,19 +177,12 @@ impl Denial {
     }
 }
 
-/// The assigned administrators, the delegates and the default permissions of one domain.
+/// The assigned administrators and the delegates of one domain.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DomainAccess {
     #[n(0)] pub(crate) administrators: BTreeSet<AccountId>,
     #[n(1)] pub(crate) delegates: BTreeMap<AccountId, Delegation>,
-    #[n(2)] pub(crate) defaults: PermissionChoices,
-}
-
-impl DomainAccess {
-    pub(crate) fn accounts(&self) -> impl Iterator<Item = AccountId> {
-        self.administrators.iter().chain(self.delegates.keys()).copied()
-    }
 }
 
 /// What delegates have set for an account, and nobody has replaced since. Closing the account revokes it.
@@ -202,7 +197,11 @@ pub(crate) struct Delegated {
 impl Directory {
     /// The domains that have an account as assigned administrator or as delegate.
     pub(crate) fn domains_naming(&self, account: AccountId) -> impl Iterator<Item = DomainId> {
-        self.staff.range((account, DomainId(0))..=(account, DomainId(u64::MAX))).map(|(_, domain)| *domain)
+        let [first, last] = [0, u64::MAX].map(|id| (account, RecordName::DomainAccess(DomainId(id))));
+        self.references.range(first..=last).filter_map(|(_, name)| match name {
+            RecordName::DomainAccess(domain) => Some(*domain),
+            _ => None,
+        })
     }
 
     /// A domain and, if it is a subdomain, its parent.
@@ -356,7 +355,7 @@ impl Directory {
     /// The permissions that are set at exactly this scope.
     pub fn permission_choices(&self, scope: PermissionScope) -> Option<&PermissionChoices> {
         match scope {
-            PermissionScope::Domain(domain) => self.domain_access.get(&domain).map(|access| &access.defaults),
+            PermissionScope::Domain(domain) => self.permission_defaults.get(&domain),
             PermissionScope::Account(account) => self.permissions.get(&account),
         }
     }
@@ -402,6 +401,27 @@ impl Directory {
         } else {
             Err(Denial::NotPermitted(permission).into())
         }
+    }
+
+    /// Checks a script before it is proposed, so that its author learns of a redirect that delivery
+    /// would skip. An address that a stored script already has may stay.
+    ///
+    /// # Errors
+    /// [`Denial::ForwardOutside`] for a new address to which the account may not pass mail on.
+    pub fn check_redirects(&self, id: AccountId, script: &Script) -> Result<(), Refusal> {
+        let account = self.account(id).ok_or(Refusal::UnknownAccount)?;
+        let mut forbidden = script.redirects();
+        forbidden.retain(|to| {
+            Address::parse(to).is_ok_and(|to| !self.may_forward_to(account, &Destination::Address(to)))
+        });
+        if forbidden.is_empty() {
+            return Ok(());
+        }
+        let stored = self.sieve_scripts(id);
+        let known: BTreeSet<String> =
+            stored.all().into_values().filter_map(SieveScript::script).flat_map(Script::redirects).collect();
+        let new = forbidden.into_iter().find(|to| !known.contains(to));
+        new.map_or(Ok(()), |to| Err(Denial::ForwardOutside(to).into()))
     }
 
     /// Whether an account may pass mail on to a destination, by any means. A destination is outside

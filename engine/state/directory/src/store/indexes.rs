@@ -6,7 +6,6 @@ use crate::account::user_rules::UserRules;
 use crate::hosting::DeletedAccount;
 use crate::login::sign_in::SignInRecord;
 use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, PlanSource, Role};
-use crate::policy::permissions::DomainAccess;
 use crate::store::compact::{IdSet, NameIndex};
 use crate::store::table::{Indexing, Slot};
 use crate::store::tables::Directory;
@@ -213,16 +212,11 @@ pub(super) fn user_rules(directory: &mut Directory, &id: &AccountId, rules: &Use
     step.destinations(directory, rules.destinations(), Referrer::UserRules(id));
 }
 
-pub(super) fn domain_access(directory: &mut Directory, &id: &DomainId, all: &DomainAccess, step: Indexing) {
-    step.apply(&mut directory.staff, all.accounts().map(|account| (account, id)));
-}
-
 pub(super) fn acl(directory: &mut Directory, &id: &AccountId, acl: &AclRecord, step: Indexing) {
     step.apply(&mut directory.acl_owners, acl.grants.keys().map(|(_, grantee)| (acl.domain, *grantee, id)));
 }
 
 pub(super) fn sign_in(directory: &mut Directory, &id: &AccountId, record: &SignInRecord, step: Indexing) {
-    step.apply(&mut directory.account_links, record.links.iter().map(|link| (link.to, id)));
     step.apply(&mut directory.token_holders, (!record.tokens.is_empty()).then_some(id));
 }
 

@@ -15,6 +15,8 @@ pub(crate) mod tables;
 use crate::error::Error;
 use crate::model::{Account, Alias, HostedDomain, PlanSource};
 use compact::NameIndex;
+use estafette_types::AccountId;
+use references::Without;
 use rows::{RowSource, Rows, record_range, table_of};
 use table::Restore;
 use tables::{Directory, RESTORES, Record, RecordName};
@@ -72,6 +74,22 @@ impl Directory {
         }
         self.note_set(&record);
         self.insert(record, row);
+        Ok(())
+    }
+
+    /// Takes a purged account out of every record that still names it, in whichever table.
+    pub(crate) fn drop_references(&mut self, purged: AccountId, rows: &mut impl Rows) -> Result<(), Error> {
+        // The cluster is the first table, so its name is the lowest.
+        let all =
+            self.references.range((purged, RecordName::Cluster(()))..).take_while(|(id, _)| *id == purged);
+        let names: Vec<RecordName> = all.map(|(_, name)| name.clone()).collect();
+        let is_purged = |id: AccountId| id == purged;
+        for name in names {
+            match self.record(name.clone()).and_then(|record| record.translated(&Without(&is_purged))) {
+                Some(record) => self.put(record, rows)?,
+                None => self.remove(&name, rows)?,
+            }
+        }
         Ok(())
     }
 

@@ -43,8 +43,7 @@ pub(crate) trait References {
 
 /// The `references` of a table: the fields of its value that contain IDs.
 macro_rules! fields {
-    () => { |_, _| true };
-    ($($field:ident),+) => { |value, ids| $(value.$field.translate(ids))&&+ };
+    ($($field:ident),+) => { Some(|value, ids| $(value.$field.translate(ids))&&+) };
 }
 
 pub(crate) use fields;

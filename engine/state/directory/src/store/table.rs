@@ -3,9 +3,10 @@
 //! This module knows no particular record. [`super::tables`] lists them.
 
 use crate::store::compact::Packed;
-use crate::store::references::IdMap;
+use crate::store::references::{IdMap, Without};
 use estafette_record::{Decode, Encode, Record};
 use estafette_types::{AccountId, DomainId};
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -81,6 +82,8 @@ impl Indexing {
 /// Updates the indexes that are derived from a record. It runs before the table itself changes.
 type Index<D, K, V> = fn(&mut D, &K, &V, Indexing);
 
+type Translate<V> = fn(&mut V, &dyn IdMap) -> bool;
+
 /// The declaration of a table of the directory `D`, with keys `K` and values `V`.
 pub(crate) struct Table<D, K, V> {
     /// Returns the keys under which an owner can have records.
@@ -88,21 +91,37 @@ pub(crate) struct Table<D, K, V> {
     pub(crate) lifetime: Lifetime,
     pub(crate) restore: Restore,
     /// Translates the IDs in a value; see [`super::references::References::translate`].
-    pub(crate) references: fn(&mut V, &dyn IdMap) -> bool,
+    pub(crate) references: Option<Translate<V>>,
     pub(crate) index: Option<Index<D, K, V>>,
 }
 
-impl<D, K, V> Table<D, K, V> {
+impl<D, K, V: Clone> Table<D, K, V> {
     /// A table of the server.
     pub(crate) const SERVER: Self = Table {
         owner: |_, _| Vec::new(),
         lifetime: Lifetime::UntilPurge,
         restore: Restore::WithServer,
-        references: |_, _| true,
+        references: None,
         index: None,
     };
     /// A table of the server that describes its nodes.
     pub(crate) const MEMBERSHIP: Self = Table { restore: Restore::Never, ..Self::SERVER };
+
+    /// The accounts that a value names. Domains, accounts and aliases yield none: they route mail, so
+    /// the deletion itself repairs them, and nothing is left for the purge.
+    pub(crate) fn named_accounts(&self, value: &V) -> Vec<AccountId> {
+        let named = RefCell::new(Vec::new());
+        if let Some(translate) = self.references
+            && self.restore != Restore::Recreated
+        {
+            let note = |id: AccountId| {
+                named.borrow_mut().push(id);
+                false
+            };
+            translate(&mut value.clone(), &Without(&note));
+        }
+        named.into_inner()
+    }
 }
 
 /// The records of a table in memory.
@@ -218,7 +237,7 @@ macro_rules! tables {
         }
 
         /// Identifies a record of a table.
-        #[derive(Clone, Debug, PartialEq, Eq)]
+        #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub(crate) enum RecordName {
             $($Name($Key),)*
         }
@@ -229,6 +248,22 @@ macro_rules! tables {
         impl Declared {$(
             const fn $field() -> Table<Directory, $Key, $Value> {
                 Table::<Directory, $Key, $Value> { $($declaration)* }
+            }
+        )*}
+
+        /// Updates the index of references and the own indexes of each table.
+        struct Indexed;
+
+        #[allow(clippy::ptr_arg, reason = "the types are those of the declaration")]
+        impl Indexed {$(
+            fn $field(directory: &mut Directory, key: &$Key, value: &$Value, step: Indexing) {
+                let table = Declared::$field();
+                for id in table.named_accounts(value) {
+                    step.apply(&mut directory.references, [(id, RecordName::$Name(Clone::clone(key)))]);
+                }
+                if let Some(index) = table.index {
+                    index(directory, key, value, step);
+                }
             }
         )*}
 
@@ -281,7 +316,8 @@ macro_rules! tables {
                 let stays = match &mut self {
                     $(Record::$One(_))|* => true,
                     $(Record::$Name(key, value) => {
-                        key.translate(ids) && (Declared::$field().references)(value, ids)
+                        let references = Declared::$field().references;
+                        key.translate(ids) && references.is_none_or(|translate| translate(value, ids))
                     })*
                 };
                 stays.then_some(self)
@@ -316,12 +352,10 @@ macro_rules! tables {
                 match record {
                     $(Record::$One(value) => self.$one = value,)*
                     $(Record::$Name(key, value) => {
-                        if let Some(index) = Declared::$field().index {
-                            if let Some(old) = Memory::<$Key, $Value>::read(&self.$field, &key) {
-                                index(self, &key, &old, Indexing::Remove);
-                            }
-                            index(self, &key, &value, Indexing::Add);
+                        if let Some(old) = Memory::<$Key, $Value>::read(&self.$field, &key) {
+                            Indexed::$field(self, &key, &old, Indexing::Remove);
                         }
+                        Indexed::$field(self, &key, &value, Indexing::Add);
                         Memory::<$Key, $Value>::write(&mut self.$field, key, value, row);
                     })*
                 }
@@ -330,10 +364,8 @@ macro_rules! tables {
             /// Takes a record out of memory and out of the indexes.
             pub(super) fn erase(&mut self, name: &RecordName) {
                 match name {$(RecordName::$Name(key) => {
-                    if let Some(index) = Declared::$field().index
-                        && let Some(old) = Memory::<$Key, $Value>::read(&self.$field, key)
-                    {
-                        index(self, key, &old, Indexing::Remove);
+                    if let Some(old) = Memory::<$Key, $Value>::read(&self.$field, key) {
+                        Indexed::$field(self, key, &old, Indexing::Remove);
                     }
                     Memory::<$Key, $Value>::erase(&mut self.$field, key);
                 })*}

@@ -67,10 +67,8 @@ tables! {
         /// For each domain name, the records that have an address in it as a destination.
         pub(crate) domain_referrers: BTreeMap<Domain, BTreeSet<Referrer>>,
         pub(crate) shard_load: BTreeMap<ShardId, u64>,
-        /// Each account with the domains whose [`DomainAccess`] names it.
-        pub(crate) staff: BTreeSet<(AccountId, DomainId)>,
-        /// The target and the holder of each link between accounts.
-        pub(crate) account_links: BTreeSet<(AccountId, AccountId)>,
+        /// Each account with the records whose declared `references` name it.
+        pub(crate) references: BTreeSet<(AccountId, RecordName)>,
         /// The accounts that have API tokens.
         pub(crate) token_holders: BTreeSet<AccountId>,
         /// Each account that shares mailboxes, under its domain and each of its grantees.
@@ -123,12 +121,12 @@ tables! {
         }
         61 DomainAlias(Domain => DomainId) in domain_aliases: BTreeMap<Domain, DomainId> {
             owner: domain_by_name, lifetime: SetAside, restore: WithServer,
-            references: DomainId::translate, index: Some(index::domain_alias),
+            references: Some(DomainId::translate), index: Some(index::domain_alias),
         }
         /// The keys of each domain and domain alias, oldest first.
         62 Dkim(Domain => Vec<DkimKey>) in dkim: BTreeMap<Domain, Vec<DkimKey>> {
             owner: domain_by_name, lifetime: SetAside, restore: WithServer,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         63 Alias(AliasId => Alias) by id in aliases: Packed<Alias> {
             owner: domain_by_alias, lifetime: SetAside, restore: Recreated,
@@ -136,28 +134,34 @@ tables! {
         }
         64 DomainAccess(DomainId => DomainAccess) in domain_access: BTreeMap<DomainId, DomainAccess> {
             owner: domain, lifetime: UntilPurge, restore: WithServer,
-            references: fields!(administrators, delegates), index: Some(index::domain_access),
+            references: fields!(administrators, delegates), index: None,
         }
         65 DomainSending(DomainId => DomainSending) in domain_sending: BTreeMap<DomainId, DomainSending> {
             owner: domain, lifetime: UntilPurge, restore: Copied,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         /// The references of a deleted object are examined when the deletion is undone.
         66 DeletedDomain(DomainId => DeletedDomain) by domain.id
         in deleted_domains: Shared<DomainId, DeletedDomain> {
             owner: domain, lifetime: UntilPurge, restore: WithServer,
-            references: fields!(), index: None,
+            references: None, index: None,
+        }
+        /// The permissions of the accounts that set none of their own.
+        67 PermissionDefaults(DomainId => PermissionChoices)
+        in permission_defaults: BTreeMap<DomainId, PermissionChoices> {
+            owner: domain, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None,
         }
 
         /// An undo takes the record from [`DeletedAccount::account`].
         100 Account(AccountId => Account) by id in accounts: Packed<Account> {
             owner: account, lifetime: UntilDeletion, restore: Recreated,
-            references: Account::translate, index: Some(index::account),
+            references: Some(Account::translate), index: Some(index::account),
         }
         /// The server, each domain and each account can have a policy.
         101 Filter(FilterScope => FilterPolicy) in filters: Shared<FilterScope, FilterPolicy> {
             owner: filter_scope, lifetime: UntilPurge, restore: Copied,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         102 OwnerSettings(AccountId => OwnerSettings) in owner_settings: BTreeMap<AccountId, OwnerSettings> {
             owner: account, lifetime: UntilPurge, restore: Copied,
@@ -165,21 +169,21 @@ tables! {
         }
         103 UserRules(AccountId => UserRules) in user_rules: Shared<AccountId, UserRules> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: UserRules::translate, index: Some(index::user_rules),
+            references: Some(UserRules::translate), index: Some(index::user_rules),
         }
         104 ScriptLibrary(AccountId => ScriptLibrary) in libraries: Shared<AccountId, ScriptLibrary> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         105 Permissions(AccountId => PermissionChoices)
         in permissions: BTreeMap<AccountId, PermissionChoices> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         106 AccountSending(AccountId => AccountSending)
         in account_sending: BTreeMap<AccountId, AccountSending> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         107 Delegated(AccountId => Delegated) in delegated: BTreeMap<AccountId, Delegated> {
             owner: account, lifetime: UntilPurge, restore: Copied,
@@ -188,7 +192,7 @@ tables! {
         /// Grants and credentials are not copied from a backup, because they may have been revoked since.
         108 SendAs(AccountId => Grants) in send_as: BTreeMap<AccountId, Grants> {
             owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: translate_grants, index: None,
+            references: Some(translate_grants), index: None,
         }
         /// Folders are shared only within a domain, and a grant to `anyone` would reach a new one.
         109 Acl(AccountId => AclRecord) by owner in acls: BTreeMap<AccountId, AclRecord> {
@@ -198,16 +202,16 @@ tables! {
         110 Credentials(AccountId => AccountCredentials)
         in credentials: BTreeMap<AccountId, AccountCredentials> {
             owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         /// Most accounts have verifiers but no other credentials, so a table of their own saves memory.
         111 Scram(AccountId => ScramVerifiers) in scram: BTreeMap<AccountId, ScramVerifiers> {
             owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
         112 SignIn(AccountId => SignInRecord) in sign_ins: Shared<AccountId, SignInRecord> {
             owner: account, lifetime: UntilDeletion, restore: WithServer,
-            references: SignInRecord::translate, index: Some(index::sign_in),
+            references: Some(SignInRecord::translate), index: Some(index::sign_in),
         }
         113 Disposable(AliasId => Disposable) by alias in disposables: BTreeMap<AliasId, Disposable> {
             owner: account_by_disposable, lifetime: UntilPurge, restore: WithServer,
@@ -224,12 +228,12 @@ tables! {
         116 DeletedAccount(AccountId => DeletedAccount) by account.id
         in deleted_accounts: Shared<AccountId, DeletedAccount> {
             owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: fields!(), index: Some(index::deleted_account),
+            references: None, index: Some(index::deleted_account),
         }
         /// The places from which a deletion has taken an account.
         117 Detached(AccountId => Vec<Reference>) in detached: BTreeMap<AccountId, Vec<Reference>> {
             owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: fields!(), index: None,
+            references: None, index: None,
         }
     }
 }

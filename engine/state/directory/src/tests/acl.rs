@@ -116,3 +116,17 @@ fn children_inherit_up_to_the_limit() {
     bench.done(change(ann, AclChange::Forget(children)));
     assert_eq!(bench.directory.mailbox_grants(ann).count(), 1);
 }
+
+#[test]
+fn a_purge_follows_the_declared_references() {
+    let mut bench = Bench::new();
+    let (domain, _) = bench.domain("example.org");
+    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    bench.done(set(ann, Grantee::Account(bob), "rs"));
+    bench.done(set(ann, Grantee::Anyone, "l"));
+    bench.done(Change::Hosting(HostingChange::DeleteAccount(bob)));
+    assert_eq!(bench.directory.mailbox_grants(ann).count(), 2);
+    bench.done(Change::Hosting(HostingChange::PurgeAccount(bob)));
+    assert!(bench.directory.mailbox_grants(ann).map(|(_, grantee, _)| grantee).eq([Grantee::Anyone]));
+    assert_eq!(bench.reloaded(), bench.directory);
+}

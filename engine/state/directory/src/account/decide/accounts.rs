@@ -1,10 +1,10 @@
 //! Decides commands on accounts: creation, updates, addresses, passwords and services.
 
 use crate::command::{AccountChange, NewAccount, Reply};
+use crate::decide::limits::quota_bytes;
 use crate::decide::{Draft, at, check_text};
 use crate::login::password::PasswordHash;
 use crate::model::{Account, AccountAddress, HostedDomain, Prefix, Role, Services, is_default_name};
-use crate::policy::decide::limits::quota_bytes;
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{DomainEntry, Usage};

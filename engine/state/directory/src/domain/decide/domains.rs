@@ -1,11 +1,11 @@
 //! Decides commands on domains: creation, updates, domain aliases and the catch-all.
 
 use crate::command::{Administrator, DomainChange, NewDomain, Reply};
+use crate::decide::limits::{check_subdomains, check_usage};
 use crate::decide::{Draft, check_text};
 use crate::model::{
     Account, Alias, CatchAll, DEFAULT_ADDRESSES, Destination, HostedDomain, Plan, PlanId, PlanSource, Prefix,
 };
-use crate::policy::decide::limits::{check_subdomains, check_usage};
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{Referrer, Usage};

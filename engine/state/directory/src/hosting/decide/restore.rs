@@ -4,10 +4,10 @@
 //! destinations that no longer exist are taken out.
 
 use crate::command::Reply;
+use crate::decide::limits::{check_subdomains, check_usage};
 use crate::decide::{Draft, at};
 use crate::hosting::{DeletedAccount, Reference, in_account, in_alias};
 use crate::model::{Alias, AliasOptions, CatchAll, Destination, HostedDomain, PlanId, PlanSource, Prefix};
-use crate::policy::decide::limits::{check_subdomains, check_usage};
 use crate::refusal::Refusal;
 use crate::store::image::Image;
 use crate::store::indexes::Usage;

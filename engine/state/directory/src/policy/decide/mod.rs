@@ -2,6 +2,5 @@
 
 pub(crate) mod delegated;
 pub(crate) mod filters;
-pub(crate) mod limits;
 pub(crate) mod permissions;
 pub(crate) mod sending;

@@ -102,10 +102,10 @@ impl Draft<'_> {
         match scope {
             PermissionScope::Domain(domain) => {
                 self.directory.need_domain(domain)?;
-                self.put_domain_access(
-                    domain,
-                    DomainAccess { defaults: choices, ..self.domain_access(domain) },
-                );
+                match choices == PermissionChoices::default() {
+                    true => self.remove(RecordName::PermissionDefaults(domain)),
+                    false => self.put(Record::PermissionDefaults(domain, choices)),
+                }
             }
             PermissionScope::Account(account) => {
                 self.directory.need_mailbox(account)?;
