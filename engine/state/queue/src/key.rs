@@ -169,7 +169,7 @@ mod tests {
         assert_eq!(counters(shard), [0, 0, 1, 2, 1]);
         let lane = crate::samples::entry(vec![]).local_lane();
         let key = due(shard, &lane, 0x0A0B, id);
-        assert_eq!(key.get(..17), Some(&[0, 0, 1, 2, 6, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x0A, 0x0B][..]));
+        assert!(key.starts_with(b"\0\0\x01\x02\x06\x60\x84\xf6\xf6\xf6\xf4\0\0\0\0\0\0\x0a\x0b"));
         assert_eq!(Parsed::of(&key), Some(Parsed::Due { lane: lane.clone(), time_ms: 0x0A0B, id }));
         assert_eq!(Parsed::of(&entry(shard, id)), Some(Parsed::Entry(id)));
         assert_eq!(Parsed::of(&lease(shard, id)), Some(Parsed::Lease(id)));

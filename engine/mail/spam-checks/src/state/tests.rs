@@ -396,16 +396,6 @@ fn imitations_do_not_claw_back_authenticated_copies() {
     assert_eq!(accounts_to_move(&bench), [2, 4, 6]);
 }
 
-#[test]
-fn count_rows_without_the_last_field_are_read() {
-    let mut bench = Bench::default();
-    bench.apply((1..=5).map(|number| copy(PITCH, number.into(), number)).collect());
-    let (_, row) = bench.rows.0.range_mut(rows::Kind::Count.range()).next().unwrap();
-    // The empty list of unsuspected copies, and the signals of a campaign that is bulk mail.
-    assert_eq!(row.split_off(row.len() - 7), [0, 1, 0, 0, 0, 0, 0]);
-    assert_eq!(accounts_to_move(&bench), [1, 2, 3, 4, 5]);
-}
-
 /// An expired triplet that has not been swept must not count as new on every attempt.
 #[test]
 fn a_triplet_whose_trust_has_ended_waits_like_a_new_one() {

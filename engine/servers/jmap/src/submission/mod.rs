@@ -322,7 +322,7 @@ mod tests {
         let json = r#"{"identity":1,"email":2,"thread":3,"envelope":{"mailFrom":{"email":"a@example.org",
             "parameters":{"HOLDFOR":"1"}},"rcptTo":[{"email":"b@example.org","parameters":null}]},"send_ms":4,
             "client":"192.0.2.1","stage":{"Sending":{"queue_id":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,9],"retry_ms":5}}}"#;
-        let value = [&b"\x01"[..], json.replace([' ', '\n'], "").as_bytes()].concat();
+        let value = json.replace([' ', '\n'], "").into_bytes();
         let record: Record = decode_record(&value).unwrap();
         assert_eq!((record.due_ms(), record.undo_status()), (Some(5), "final"));
         assert_eq!(encode_record(&record), value);
