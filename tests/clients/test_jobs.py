@@ -44,6 +44,7 @@ def test_the_node_works_although_the_first_run_of_every_job_panics(tmp_path):
         assert [job for job in healthy.values() if job["failures"]] == []
         frequent = [name for name, job in healthy.items() if 0 < (job["interval_ms"] or 0) <= 2000]
         assert {"quorum-check", "shard-moves", "history-expiry"} <= set(frequent)
+        frequent.remove("blob-scrub")  # Its backoff is a minute.
 
         with with_failpoints(node, dict.fromkeys(healthy, "1*panic(planned)")):
             send(node, ["far@elsewhere.test", node.accounts[1]["address"]])
