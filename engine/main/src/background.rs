@@ -5,8 +5,7 @@ use crate::config::Config;
 use crate::node::StartError;
 use crate::services::Services;
 use estafette_delivery::Acceptor;
-use estafette_egress::{Dnssec, Resolver};
-use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
+use estafette_node::job::Jobs;
 use estafette_outbound::{LeaseSettings, Router, Sender};
 use estafette_reactor::tls::Certificates;
 use std::sync::Arc;
@@ -37,8 +36,7 @@ pub(crate) fn start(
     };
     let sender = Sender::new(mail.store().clone(), acceptor.clone(), mail.wakeup(), settings);
     peers.start(jobs);
-    let job = Job::every("dnssec-probe", Resolver::PROBE_INTERVAL).at_once();
-    jobs.add_with_state(job, services.net.resolver(), |resolver, last| Box::pin(probe(resolver, last)));
+    Sender::start_dnssec_probe(services.net.resolver(), jobs);
     mail.start_message_log(&config.message_log, jobs);
     auth.start(jobs);
     services.sign_ins.start(jobs);
@@ -58,17 +56,6 @@ pub(crate) fn start(
     estafette_api::sample_metrics(api, Arc::clone(spam_filter), jobs);
     estafette_api::refresh_lists(api, config.node.preload_lists, jobs);
     let interval = config.tls.reload_interval.get().max(Duration::from_secs(1));
-    jobs.add(Job::every("certificate-reload", interval), &certificates, reload);
+    estafette_acme::reload_files(&certificates, interval, jobs);
     Ok(sender)
-}
-
-async fn probe(resolver: Resolver, last: &mut Option<(Dnssec, Duration)>) -> JobResult {
-    Ok(Pause(resolver.check_dnssec(last).await))
-}
-
-async fn reload(certificates: Arc<Certificates>) -> JobResult {
-    if tokio::task::spawn_blocking(move || certificates.reload()).await? {
-        tracing::info!("TLS certificates reloaded");
-    }
-    Ok(Done)
 }

@@ -32,11 +32,11 @@ use axum::routing::get;
 use estafette_directory::View;
 use estafette_egress::Net;
 use estafette_node::Peers;
-use estafette_node::job::Jobs;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_reactor::tls::Certificates;
 use source::Source;
 use std::sync::{Arc, OnceLock};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Why a request about certificates failed.
 #[derive(Debug, thiserror::Error)]
@@ -58,6 +58,16 @@ pub enum Error {
     /// The directory refused the change, or could not commit it.
     #[error(transparent)]
     Peers(#[from] estafette_node::Error),
+}
+
+/// Starts the job that looks for changed certificate files at each `interval`.
+pub fn reload_files(files: &Arc<Certificates>, interval: Duration, jobs: &mut Jobs) {
+    jobs.add(Job::every("certificate-reload", interval), files, |files| async move {
+        if tokio::task::spawn_blocking(move || files.reload()).await? {
+            tracing::info!("TLS certificates reloaded");
+        }
+        Ok(Done)
+    });
 }
 
 /// Manages the certificates of a node.

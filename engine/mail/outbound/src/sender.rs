@@ -5,10 +5,12 @@ use super::scheduler::Scheduler;
 use super::settings::Settings;
 use crate::{Error, Routing, Schedule};
 use estafette_delivery::Acceptor;
-use estafette_node::job::{Done, Job, Jobs};
+use estafette_egress::{Dnssec, Resolver};
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_queue::{Subscription, Wakeup};
 use estafette_storage::Store;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::watch;
 
 /// Processes the queues of the shards that this node leads. The crate documentation lists its
@@ -58,6 +60,12 @@ impl Sender {
         SenderHandle(self.reloads.clone())
     }
 
+    /// Starts the job that tells the operator whether `resolver` validates DNSSEC, which DANE requires.
+    pub fn start_dnssec_probe(resolver: &Resolver, jobs: &mut Jobs) {
+        let job = Job::every("dnssec-probe", Resolver::PROBE_INTERVAL).at_once();
+        jobs.add_with_state(job, resolver, |resolver, last| Box::pin(probe(resolver, last)));
+    }
+
     /// Starts [`Sender::run`] as a job. After a panic, a new scheduler reads the queues from the store.
     ///
     /// At shutdown, the run must be awaited rather than aborted, because it may be waiting for a remote
@@ -75,4 +83,8 @@ impl Sender {
         let scheduler = Scheduler::new(Arc::clone(&self.reloads.borrow()));
         scheduler.run(&self.news, self.reloads.subscribe(), stopping).await;
     }
+}
+
+async fn probe(resolver: Resolver, last: &mut Option<(Dnssec, Duration)>) -> JobResult {
+    Ok(Pause(resolver.check_dnssec(last).await))
 }
