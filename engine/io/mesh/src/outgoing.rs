@@ -155,11 +155,12 @@ mod tests {
             while rope.has_remaining() {
                 let mut slices = vec![IoSlice::new(&[]); slices_max];
                 let filled = rope.chunks_vectored(&mut slices);
-                let seen: Vec<u8> = slices[..filled].iter().flat_map(|slice| slice.iter().copied()).collect();
-                prop_assert!(!seen.is_empty() && seen.len() <= rope.remaining());
-                prop_assert!(seen.starts_with(rope.chunk()) && !rope.chunk().is_empty());
-                let accepted = step.min(seen.len());
-                written.extend_from_slice(&seen[..accepted]);
+                let offered: usize = slices[..filled].iter().map(|slice| slice.len()).sum();
+                prop_assert!(offered > 0 && offered <= rope.remaining());
+                prop_assert!(slices[0].starts_with(rope.chunk()) && !rope.chunk().is_empty());
+                // Copying more than the accepted bytes would take minutes with a small step.
+                let accepted = step.min(offered);
+                written.extend(slices[..filled].iter().flat_map(|slice| slice.iter().copied()).take(accepted));
                 rope.advance(accepted);
             }
             for (number, body) in (1u64..).zip(bodies) {
