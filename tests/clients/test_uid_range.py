@@ -48,7 +48,7 @@ def assert_serves(server, account, first, keeps_uids):
     """The INBOX has two messages from the UID `first` on, and every kind of command reaches them."""
     both = b"%d %d" % (first, first + 1)
     with Talk(server, account, enable=["QRESYNC"]) as talk:
-        selected = talk.select("INBOX", options=f" (QRESYNC ({TOP} 1 1:{TOP}))")
+        _, selected = talk.select("INBOX", options=f" (QRESYNC ({TOP} 1 1:{TOP}))")
         assert (int(selected["UIDNEXT"]), int(selected["UIDVALIDITY"]) == TOP) == (first + 2, keeps_uids)
         assert b"* SEARCH " + both in talk.ok(f"UID SEARCH UID 1:{TOP} BODY needle")
         assert b"* SORT " + both in talk.ok("UID SORT (SUBJECT) UTF-8 ALL")

@@ -49,11 +49,10 @@ impl Backend {
                     return Response::Failed(Failure::MailboxGone);
                 };
                 let is_new = |of: &Uid| folder.mails.get(&of.value()).is_some_and(|mail| mail.modseq > since);
+                let not_vanished: UidSet =
+                    folder.mails.keys().copied().chain([folder.next]).map(uid).collect();
                 Response::Resynced {
-                    vanished: (1..folder.next)
-                        .filter(|value| !folder.mails.contains_key(value))
-                        .map(uid)
-                        .collect(),
+                    vanished: UidSet::range(Uid::MIN, uid(folder.next)).difference(&not_vanished),
                     changed: among.iter().filter(is_new).collect(),
                     modseq: ModSeq(folder.modseq),
                 }
