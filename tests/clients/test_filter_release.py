@@ -9,6 +9,7 @@ import io
 import json
 import os
 import re
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -23,6 +24,7 @@ from test_filter_senders import TEMPLATE, key, names  # noqa: F401: fixtures
 from test_relay import Relay
 
 LETTERS = "abdefghkmnprtwxy"
+PERIOD_SECONDS = 600
 
 
 def samples(sound):
@@ -45,6 +47,13 @@ def recognize(sound):
         recording.extend([0] * (len(sound) - len(recording)))
         return sum(abs(one - other) for one, other in zip(sound[::7], recording[::7]))
     return min(LETTERS, key=unlike)
+
+
+def listen(url):
+    """Solves the audio CAPTCHA. Its letters change with each period, so all must come from one."""
+    period = time.time() // PERIOD_SECONDS
+    letters = "".join(recognize(fetch(f"{url}/captcha/audio/{place}")[1]) for place in range(1, 6))
+    return letters if time.time() // PERIOD_SECONDS == period else listen(url)
 
 
 def fetch(url, answer=None):
@@ -103,7 +112,7 @@ allowlist_on_release = {str(allows).lower()}
         assert fetch(url + "/captcha")[1].startswith(b"\x89PNG")
         assert fetch(url, "aaaaa")[0] == 422
         assert fetch(url[:-4] + "0000")[0] == 404
-        letters = "".join(recognize(fetch(f"{url}/captcha/audio/{place}")[1]) for place in range(1, 6))
+        letters = listen(url)
         assert count(node, account, "INBOX") == 0
         status, page = fetch(url, letters.upper())
         assert status == 200, page
