@@ -152,7 +152,7 @@ const FOLDERS: &[&str] = &[
 ];
 
 /// Crates that may use any other, and that the product never uses.
-const TOOLS: &[&str] = &["bench", "chaos", "fuzz", "test-support", "tests"];
+const TOOLS: &[&str] = &["bench", "chaos", "fixture", "fuzz", "test-support", "tests"];
 
 /// Read at run time, because checkouts that share a target folder share this program.
 fn root() -> PathBuf {
