@@ -49,9 +49,9 @@ class Roundcube:
         (folder / "router.php").write_text(ROUTER)
 
     def __enter__(self):
+        programs.require("roundcube")
         with open(self.folder / "php.log", "wb") as log:
-            programs.require("roundcube")
-        self.process = subprocess.Popen(
+            self.process = subprocess.Popen(
                 ["php", "-S", f"127.0.0.1:{self.port}", "-t", PROGRAM, self.folder / "router.php"],
                 stdout=log, stderr=log, env=os.environ | {"ROUNDCUBE_CONFIG_DIR": str(self.folder)})
         return self
