@@ -1,4 +1,4 @@
-"""The server that a migration leaves: Debian's Dovecot with Maildirs, a passwd-file and a master user."""
+"""The server from which mail is imported: Debian's Dovecot with Maildirs, a passwd-file and a master user."""
 
 import contextlib
 import imaplib

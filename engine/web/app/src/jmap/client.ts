@@ -63,11 +63,13 @@ export function limiter(max: number) {
   };
 }
 
+function post(body: string): RequestInit {
+  return { method: 'POST', body, headers: { ...HEADERS, 'Content-Type': 'application/json' } };
+}
+
 /** Fetches a resource. If the session has ended, the user first signs in again. */
 export async function fetchOrFail(url: string, body?: string, isChange = false) {
-  const init: RequestInit = body
-    ? { method: 'POST', body, headers: { ...HEADERS, 'Content-Type': 'application/json' } }
-    : { headers: HEADERS };
+  const init = body ? post(body) : { headers: HEADERS };
   for (let retries = 0; ; retries++) {
     const response = await fetch(url, init).catch(() => {
       throw new ApiError(0, { code: isChange && navigator.onLine ? 'outcome-unknown' : 'network' });
@@ -181,17 +183,28 @@ export const ref = (tag: string | number, name: string, path: string) => ({
 const queued = limiter(REQUESTS_MAX);
 const isRead = ([name]: Call) => /\/(get|query|changes|queryChanges|parse|echo)$/.test(name);
 
-/** Makes calls in one request. The account and the capabilities are added. */
-export async function request(calls: Call[]): Promise<Results> {
-  const { accountId, using, apiUrl } = await getSession();
+function requestBody({ accountId, using }: Session, calls: Call[]) {
   const methodCalls = calls.map(([name, args, tag], index) => [
     name,
     { accountId, ...args },
     tag ?? String(index),
   ]);
+  return JSON.stringify({ using, methodCalls });
+}
+
+/** Sends calls at once, in a request that outlives the page. Its outcome is not reported. */
+export function requestOnExit(calls: Call[]) {
+  if (!loaded) return;
+  const init = { ...post(requestBody(loaded, calls)), keepalive: true };
+  void fetch(loaded.apiUrl, init).catch(() => undefined);
+}
+
+/** Makes calls in one request. The account and the capabilities are added. */
+export async function request(calls: Call[]): Promise<Results> {
+  const session = await getSession();
   const isChange = !calls.every(isRead);
   return queued(async () => {
-    const response = await fetchOrFail(apiUrl, JSON.stringify({ using, methodCalls }), isChange);
+    const response = await fetchOrFail(session.apiUrl, requestBody(session, calls), isChange);
     const body = (await response.json().catch(() => {
       throw new ApiError(0, { code: isChange ? 'outcome-unknown' : 'network' });
     })) as { methodResponses: Invocation[] };

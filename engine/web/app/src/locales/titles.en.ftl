@@ -1,7 +1,7 @@
 # The names of screens, which the navigation shows before a feature's messages are loaded.
 
 accounts-title = Accounts
-migration-title = Migration
+mail-import-title = Mail import
 import-title = Import from CSV
 aliases-title = Aliases
 backups-title = Backups

@@ -1,7 +1,7 @@
 # The names of screens, which the navigation shows before a feature's messages are loaded.
 
 accounts-title = Comptes
-migration-title = Migration
+mail-import-title = Import de courrier
 import-title = Importer un CSV
 aliases-title = Alias
 backups-title = Sauvegardes

@@ -3,7 +3,7 @@ import { administers, path, useAccess, useAccount, useDomain, useNavigate } from
 import PasswordPanel from '@/features/creds/PasswordPanel';
 import { Limits } from '@/features/domains/Limits';
 import { SizeMeter, useDomainDetails } from '@/features/domains/shared';
-import { MoveCard } from '@/features/migration/cards';
+import { MoveCard } from '@/features/import/cards';
 import PermissionsPanel from '@/features/roles/PermissionsPanel';
 import { useFormat, useT } from '@/i18n';
 import {

@@ -1,6 +1,6 @@
 // The settings of the webmail, which the server keeps in the object `MailSettings`.
 
-import { checked, jmap, onChange, type GetResponse, type SetResponse } from '@/jmap';
+import { checked, jmap, onChange, requestOnExit, type GetResponse, type SetResponse } from '@/jmap';
 import { createStore } from '@/store';
 import { useEffect } from 'react';
 import './labels.css';
@@ -127,6 +127,13 @@ export async function saveMailSettingsSoon(change: Partial<MailSettings>): Promi
   unsent = {};
   await saveMailSettings(patch);
 }
+
+// A page that closes runs no more timers, and its requests are cancelled. A patch holds whole
+// values, so the server may receive it twice.
+globalThis.addEventListener?.('pagehide', () => {
+  if (pending.size === 0) return;
+  requestOnExit([['MailSettings/set', { update: { singleton: Object.assign({}, ...pending) } }]]);
+});
 
 const reload = () => void reloadMailSettings().catch(() => undefined);
 let users = 0;

@@ -1,6 +1,6 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { useAccess, useDomain, useNavigate } from '@/app';
-import { RenameCard } from '@/features/migration/cards';
+import { RenameCard } from '@/features/import/cards';
 import { useFormat, useT } from '@/i18n';
 import {
   Button,

@@ -1,6 +1,6 @@
 import { useGet } from '@/api';
 import { useAccount } from '@/app';
-import { ExportCard } from '@/features/migration/cards';
+import { ExportCard } from '@/features/import/cards';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, confirm, DataTable, Empty, Loaded, Page, Row, toast } from '@/ui';
 import { Trash2 } from 'lucide-react';

@@ -3,9 +3,9 @@ import { Import } from 'lucide-react';
 
 export default [
   {
-    path: '/domains/$domain/migration',
-    title: 'migration-title',
-    load: () => import('./Migration'),
+    path: '/domains/$domain/import',
+    title: 'mail-import-title',
+    load: () => import('./MailImport'),
     allow: mayInDomain('accounts'),
     nav: { icon: Import, order: 115 },
   },

@@ -35,16 +35,16 @@ const ofJob = (job: Job) => ({ params: { path: { account: job.username } } });
 const setPaused = (job: Job, paused: boolean) =>
   call(api.PATCH('/accounts/{account}/imap-import', { ...ofJob(job), body: { paused } }));
 
-export default function Migration() {
+export default function MailImport() {
   const [t, f, domain] = [useT(), useFormat(), useDomain()];
   const jobs = useGet('/imap-imports', { params: { query: { domain } } }, REFRESH);
   const [starting, setStarting] = useState<{ again?: Job }>();
   const [shown, setShown] = useState<Job>();
   const remove = async (job: Job) =>
     (await confirm({
-      title: t('migration-remove'),
-      body: t('migration-remove-help'),
-      action: t('migration-remove'),
+      title: t('mail-import-remove'),
+      body: t('mail-import-remove-help'),
+      action: t('mail-import-remove'),
       danger: true,
     })) && call(api.DELETE('/accounts/{account}/imap-import', ofJob(job)));
   const columns: Column<Job>[] = [
@@ -67,76 +67,76 @@ export default function Migration() {
       value: (job) => job.state,
       cell: (job) => (
         <div>
-          <Badge tone={TONES[job.state]}>{t(`migration-state-${job.state}`)}</Badge>
+          <Badge tone={TONES[job.state]}>{t(`mail-import-state-${job.state}`)}</Badge>
           {job.error && <p>{job.error}</p>}
           {job.folders.length > 0 && (
-            <p>{t('migration-folder-errors', { count: job.folders.length })}</p>
+            <p>{t('mail-import-folder-errors', { count: job.folders.length })}</p>
           )}
         </div>
       ),
     },
     {
       id: 'copied',
-      header: t('migration-copied'),
+      header: t('mail-import-copied'),
       cell: ({ done, total, added, flagged, expunged }) => (
         <Stack gap="s">
           {t('used-of', { used: f.number(done), total: f.number(total) })}
-          <Muted>{t('migration-changes', { added, flagged, expunged })}</Muted>
+          <Muted>{t('mail-import-changes', { added, flagged, expunged })}</Muted>
         </Stack>
       ),
     },
     {
       id: 'updated',
-      header: t('migration-updated'),
+      header: t('mail-import-updated'),
       cell: (job) => <Time relative value={new Date(job.updated_ms)} />,
     },
   ];
   const start = (
     <Button variant="primary" icon={Plus} onPress={() => setStarting({})}>
-      {t('migration-new')}
+      {t('mail-import-new')}
     </Button>
   );
   return (
-    <Page title={t('migration-title')} help={t('migration-help')} actions={start}>
+    <Page title={t('mail-import-title')} help={t('mail-import-help')} actions={start}>
       <Loaded query={jobs}>
         {({ items }) => (
           <DataTable
-            label={t('migration-title')}
+            label={t('mail-import-title')}
             rows={items}
             rowKey={(job) => job.username}
             rowName={(job) => job.address}
             columns={columns}
             defaultSort={{ sort: 'account', order: 'asc' }}
             rowActions={(job) => [
-              { label: t('migration-folders'), icon: FolderTree, onAction: () => setShown(job) },
+              { label: t('mail-import-folders'), icon: FolderTree, onAction: () => setShown(job) },
               {
-                label: t('migration-pause'),
+                label: t('mail-import-pause'),
                 icon: Pause,
                 hidden: job.state !== 'running',
                 onAction: () => setPaused(job, true),
               },
               {
-                label: t('migration-resume'),
+                label: t('mail-import-resume'),
                 icon: Play,
                 hidden: job.state !== 'paused',
                 onAction: () => setPaused(job, false),
               },
               {
-                label: t('migration-again'),
+                label: t('mail-import-again'),
                 icon: RefreshCw,
                 hidden: job.has_password,
                 onAction: () => setStarting({ again: job }),
               },
               {
-                label: t('migration-remove'),
+                label: t('mail-import-remove'),
                 icon: Trash2,
                 danger: true,
                 onAction: () => remove(job),
               },
             ]}
             empty={
-              <Empty icon={Import} title={t('migration-empty')}>
-                {t('migration-empty-help')}
+              <Empty icon={Import} title={t('mail-import-empty')}>
+                {t('mail-import-empty-help')}
               </Empty>
             }
           />
@@ -155,14 +155,14 @@ function Folders({ job, onClose }: { job: Job; onClose: () => void }) {
     { id: 'name', header: t('name'), cell: (folder) => folder.name },
     {
       id: 'copied',
-      header: t('migration-copied'),
+      header: t('mail-import-copied'),
       cell: ({ done, total }) => t('used-of', { used: f.number(done), total: f.number(total) }),
     },
     {
       id: 'note',
-      header: t('migration-note'),
+      header: t('mail-import-note'),
       cell: ({ error, done, keeps_uids }) =>
-        error ?? (done > 0 && !keeps_uids ? t('migration-new-uids') : ''),
+        error ?? (done > 0 && !keeps_uids ? t('mail-import-new-uids') : ''),
     },
   ];
   return (
@@ -172,7 +172,7 @@ function Folders({ job, onClose }: { job: Job; onClose: () => void }) {
           <Stack>
             {error && <Alert tone="danger">{error}</Alert>}
             <DataTable
-              label={t('migration-folders')}
+              label={t('mail-import-folders')}
               rows={folders}
               rowKey={(folder) => folder.name}
               columns={columns}

@@ -70,15 +70,15 @@ export function StartDialog({
   const { scope, master, security } = form.values;
   const testButton = (
     <Button disabled={form.busy} onPress={test}>
-      {t('migration-test')}
+      {t('mail-import-test')}
     </Button>
   );
   return (
-    <Dialog title={t('migration-new')} onClose={onClose}>
-      <Form form={form} submit={t('migration-start')} onCancel={onClose} actions={testButton}>
+    <Dialog title={t('mail-import-new')} onClose={onClose}>
+      <Form form={form} submit={t('mail-import-start')} onCancel={onClose} actions={testButton}>
         <TextField
           {...form.field('host')}
-          label={t('migration-host')}
+          label={t('mail-import-host')}
           placeholder="imap.example.org"
           mono
           required
@@ -86,36 +86,39 @@ export function StartDialog({
         />
         <Select
           {...form.field('security')}
-          label={t('migration-security')}
-          options={securities.map((value) => ({ value, label: t(`migration-security-${value}`) }))}
+          label={t('mail-import-security')}
+          options={securities.map((value) => ({
+            value,
+            label: t(`mail-import-security-${value}`),
+          }))}
         />
         <NumberField
           {...form.field('port')}
-          label={t('migration-port')}
+          label={t('mail-import-port')}
           placeholder={security === 'tls' ? '993' : '143'}
           min={1}
           max={65535}
         />
         <RadioGroup
           {...form.field('scope')}
-          label={t('migration-scope')}
+          label={t('mail-import-scope')}
           options={[
-            { value: 'one', label: t('migration-one') },
-            { value: 'many', label: t('migration-many') },
+            { value: 'one', label: t('mail-import-one') },
+            { value: 'many', label: t('mail-import-many') },
           ]}
         />
         {scope === 'one' ? (
           <>
             <TextField
               {...form.field('account')}
-              label={t('migration-account')}
+              label={t('mail-import-account')}
               type="email"
               required
             />
             <TextField
               {...form.field('login')}
-              label={t('migration-login')}
-              help={t('migration-login-help')}
+              label={t('mail-import-login')}
+              help={t('mail-import-login-help')}
               autoComplete="off"
               mono
             />
@@ -132,7 +135,7 @@ export function StartDialog({
             <TextArea
               {...form.field('csv')}
               label={t('import-rows')}
-              help={t('migration-rows-help')}
+              help={t('mail-import-rows-help')}
               placeholder={EXAMPLE}
               mono
               required
@@ -141,30 +144,30 @@ export function StartDialog({
         )}
         <TextField
           {...form.field('master')}
-          label={t('migration-master')}
-          help={t('migration-master-help')}
+          label={t('mail-import-master')}
+          help={t('mail-import-master-help')}
           autoComplete="off"
           mono
         />
         {(scope === 'one' || master) && (
           <PasswordField
             {...form.field('password')}
-            label={t(master ? 'migration-master-password' : 'migration-password')}
-            help={t('migration-password-help')}
+            label={t(master ? 'mail-import-master-password' : 'mail-import-password')}
+            help={t('mail-import-password-help')}
             autoComplete="new-password"
             required
           />
         )}
         <Checkbox
           {...form.field('keep_deleted')}
-          label={t('migration-keep')}
-          help={t('migration-keep-help')}
+          label={t('mail-import-keep')}
+          help={t('mail-import-keep-help')}
         />
         {rows.map(({ account, error, messages }, index) => (
           <Alert key={index} tone={error ? 'danger' : 'success'} title={account}>
             {error
               ? errorText(new ApiError(422, error))
-              : t('migration-tested', { count: messages ?? 0 })}
+              : t('mail-import-tested', { count: messages ?? 0 })}
           </Alert>
         ))}
       </Form>

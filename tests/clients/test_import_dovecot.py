@@ -1,4 +1,4 @@
-"""Migrates from a real Dovecot, and runs the commands of docs/guides/migration.md."""
+"""Imports from a real Dovecot, and runs the commands of docs/guides/migration.md."""
 
 import contextlib
 import json
@@ -160,7 +160,7 @@ def getmail(server, account, folder):
     """Fetches the messages whose unique IDs are new, and returns how many it has by now."""
     port = server.address("pop3s")[1]
     (folder / "new").mkdir(parents=True, exist_ok=True)
-    # Its memory is named after the port, which a real migration keeps.
+    # Its memory is named after the port, which a real import keeps.
     for path in list(folder.glob("oldmail-*")):
         path.rename(folder / re.sub(r"-\d+-", f"-{port}-", path.name, count=1))
     (folder / "rc").write_text(GETMAIL.format(port=port, folder=folder, **account))
@@ -176,7 +176,7 @@ def unique_ids(server, account):
     return ids
 
 
-def test_clients_of_dovecot_download_nothing_after_a_migration(old, new, difficult_mail, tmp_path):
+def test_clients_of_dovecot_download_nothing_after_an_import(old, new, difficult_mail, tmp_path):
     jane, near, maildir = user("jane"), tmp_path / "near", old.maildir("jane")
     copy = lambda: follow(new, "Mail from a Maildir of Dovecot", tmp_path, [("/var/vmail/jane/Maildir", maildir)])
     fill(old, jane, ordinary(difficult_mail))

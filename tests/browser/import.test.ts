@@ -1,4 +1,4 @@
-// A migration over IMAP from another account of the same server, an export, a move and a renaming.
+// An import over IMAP from another account of the same server, an export, a move and a renaming.
 
 import { expect, test } from 'vitest';
 import { axe, screenshot, useSite, type Page } from './harness';
@@ -12,9 +12,9 @@ const press = (page: Page, name: string) =>
 test('the operator tests a login, copies an account and reads the result', async () => {
   const [source, target] = site.accounts;
   await append(site, source, [message({ subject: 'one' }), message({ subject: 'two' })]);
-  const page = await site.signIn('operator', `/domains/${site.domain}/migration`);
+  const page = await site.signIn('operator', `/domains/${site.domain}/import`);
   const field = (name: string) => page.locator(`[role=dialog] [name=${name}]`);
-  await press(page, 'New migration');
+  await press(page, 'New import');
   await field('host').fill('127.0.0.1');
   await field('security').selectOption('none');
   await field('port').fill(site.node.ready.listeners.imap.replace(/.*:/, ''));
@@ -27,11 +27,11 @@ test('the operator tests a login, copies an account and reads the result', async
   await press(page, 'Test');
   await page.getByText('The login works: 2 messages.').waitFor();
   await axe(page);
-  await screenshot(page, 'migration-start');
+  await screenshot(page, 'import-start');
   await press(page, 'Start');
   await page.getByText('Complete', { exact: true }).waitFor();
   await axe(page);
-  await screenshot(page, 'migration-jobs');
+  await screenshot(page, 'import-jobs');
   await page.getByRole('row', { name: target.address }).getByRole('button').last().click();
   await page.getByRole('menuitem', { name: 'Folders' }).click();
   await page

@@ -12,11 +12,11 @@ export function ExportCard() {
   const [t, account] = [useT(), useAccount()];
   const url = `${BASE_PATH}/accounts/${encodeURIComponent(account)}/messages/export`;
   return (
-    <Card title={t('migration-export')} description={t('migration-export-help')}>
+    <Card title={t('mail-export')} description={t('mail-export-help')}>
       <Row>
         {FORMATS.map((format) => (
           <Button key={format} icon={Download} href={`${url}?format=${format}`} download>
-            {t(`migration-export-${format}`)}
+            {t(`mail-export-${format}`)}
           </Button>
         ))}
       </Row>
@@ -31,14 +31,14 @@ export function RenameCard({ domain }: { domain: string }) {
     reset: true,
     submit: (body) =>
       call(api.POST('/domains/{domain}/rename', { params: { path: { domain } }, body })),
-    success: t('migration-renamed'),
+    success: t('domain-renamed'),
     onDone: (details) => navigate(path`/domains/${details.domain.name}`),
   });
   if (!operator) return null;
   return (
-    <Card title={t('migration-rename')} description={t('migration-rename-help')}>
-      <Form form={form} submit={t('migration-rename-action')}>
-        <TextField {...form.field('name')} label={t('migration-new-name')} mono required />
+    <Card title={t('domain-rename')} description={t('domain-rename-help')}>
+      <Form form={form} submit={t('domain-rename-action')}>
+        <TextField {...form.field('name')} label={t('domain-new-name')} mono required />
       </Form>
     </Card>
   );
@@ -51,16 +51,16 @@ export function MoveCard({ account }: { account: string }) {
     reset: true,
     submit: (body) =>
       call(api.POST('/accounts/{account}/move', { params: { path: { account } }, body })),
-    success: t('migration-moved'),
+    success: t('account-moved'),
     onDone: (moved) => navigate(path`/domains/${moved.domain ?? ''}/accounts/${account}`),
   });
   if (!operator) return null;
   return (
-    <Card title={t('migration-move')} description={t('migration-move-help')}>
-      <Form form={form} submit={t('migration-move-action')}>
+    <Card title={t('account-move')} description={t('account-move-help')}>
+      <Form form={form} submit={t('account-move-action')}>
         <TextField
           {...form.field('address')}
-          label={t('migration-new-address')}
+          label={t('account-new-address')}
           type="email"
           required
         />
