@@ -68,11 +68,6 @@ fn read(name: &str) -> Option<Content> {
     std::fs::read(std::path::Path::new(&folder).join(name)).ok().map(Cow::Owned)
 }
 
-/// Whether this program has the web pages.
-pub fn has_pages() -> bool {
-    read(START_PAGE).is_some()
-}
-
 /// Answers a request that no route has matched. Returns `None` if it is not for the application.
 pub fn page(method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
     respond(method, uri.path(), headers, read)

@@ -3,7 +3,7 @@
 //! [`MailStore`] locates an account's shard, proposes commands to it and reads its rows.
 //! [`AccountSession`] adds what a logged-in client needs: folders, append, fetch, flags, copy,
 //! expunge, search and change notifications. [`MaildropSession`] is the POP3 view of an INBOX.
-//! [`MailStore::read_account`], [`MailStore::edit`] and [`MailStore::watch_account`] serve JMAP.
+//! [`MailStore::account_view`], [`MailStore::edit`] and [`MailStore::watch_account`] serve JMAP.
 //! [`MailStore::start`] starts the jobs that maintain the search index, and that drop
 //! deleted mail.
 //! [`Spool`] streams a large message to disk, and [`QueueClient`] adds to the outbound queue.

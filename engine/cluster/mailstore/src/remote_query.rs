@@ -8,7 +8,7 @@ use estafette_mailbox::read::{self as mailboxes, Listed};
 use estafette_mailbox::{AccountRef, Lookup, MailboxName, SignInHistory};
 pub use estafette_model::MailboxInfo;
 use estafette_node::PeerCall;
-use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
+use estafette_queue::{Counters, EntryId, EntryKey, Filter, Selection, Transcript, read, select};
 use estafette_raft::{Channel, NodeId};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, MailboxId, ShardId};
@@ -49,8 +49,6 @@ enum Query {
     /// The mailboxes of an account, after a read barrier.
     #[n(1)] Mailboxes(#[n(0)] AccountId),
     #[n(2)] QueueCount,
-    #[n(3)] QueuePage { #[n(0)] after: Option<EntryId>, #[n(1)] limit: u32 },
-    #[n(4)] QueueEntry(#[n(0)] EntryId),
     #[n(5)] QueueSelect { #[n(0)] filter: Filter, #[n(1)] after: Option<EntryId>, #[n(2)] limit: usize },
     #[n(6)] QueueTranscripts(#[n(0)] EntryId),
     #[n(7)] MessageLog(#[n(0)] estafette_message_log::Query),
@@ -79,8 +77,6 @@ pub(crate) enum Response {
     #[n(0)] Usage(#[n(0)] Vec<Usage>),
     #[n(1)] Mailboxes(#[n(0)] Vec<MailboxInfo>, #[n(1)] Usage),
     #[n(2)] QueueCount(#[n(0)] Counters),
-    #[n(3)] QueuePage(#[n(0)] Vec<EntryInfo>),
-    #[n(4)] QueueEntry(#[n(0)] Option<EntryInfo>),
     #[n(5)] QueueSelect(#[n(0)] Selection),
     #[n(6)] QueueTranscripts(#[n(0)] Vec<Transcript>),
     /// The answer, and whether the rows were known to be current.
@@ -191,36 +187,6 @@ impl MailStore {
         match self.query(shard, Query::QueueCount).await? {
             Response::QueueCount(counters) => Ok(counters),
             _ => Err(Error::NoShard(shard)),
-        }
-    }
-
-    /// Lists up to `limit` queue entries of a shard, starting after `after`.
-    ///
-    /// # Errors
-    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
-    #[crate::boxed]
-    pub async fn queue_page(
-        &self,
-        shard: ShardId,
-        after: Option<EntryId>,
-        limit: usize,
-    ) -> Result<Vec<EntryInfo>, Error> {
-        let limit = u32::try_from(limit).unwrap_or(u32::MAX);
-        match self.query(shard, Query::QueuePage { after, limit }).await? {
-            Response::QueuePage(items) => Ok(items),
-            _ => Err(Error::NoShard(shard)),
-        }
-    }
-
-    /// Returns one queue entry.
-    ///
-    /// # Errors
-    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
-    #[crate::boxed]
-    pub async fn queue_entry(&self, key: EntryKey) -> Result<Option<EntryInfo>, Error> {
-        match self.query(key.shard, Query::QueueEntry(key.id)).await? {
-            Response::QueueEntry(item) => Ok(item),
-            _ => Err(Error::NoShard(key.shard)),
         }
     }
 
@@ -376,21 +342,11 @@ impl MailStore {
                 Query::Tickets(query) => Response::Tickets(query.run(&view, shard)?),
                 Query::QueueList(listing) => Response::QueueList(listing.run(&view, shard)?),
                 Query::QueueCount => Response::QueueCount(read::counters(&view, shard)?),
-                Query::QueuePage { after, limit } => {
-                    let items =
-                        read::list(&view, shard, after, usize::try_from(limit).unwrap_or(usize::MAX))?;
-                    let info = |(id, item): (_, estafette_queue::Entry)| item.info(EntryKey { shard, id });
-                    Response::QueuePage(items.into_iter().map(info).collect())
-                }
                 Query::QueueSelect { filter, after, limit } => {
                     Response::QueueSelect(select(&view, shard, &filter, after, limit)?)
                 }
                 Query::QueueTranscripts(id) => {
                     Response::QueueTranscripts(read::transcripts(&view, shard, id)?)
-                }
-                Query::QueueEntry(id) => {
-                    let key = EntryKey { shard, id };
-                    Response::QueueEntry(read::entry(&view, shard, id)?.map(|item| item.info(key)))
                 }
             })
         };
@@ -461,7 +417,7 @@ mod tests {
         assert_eq!(bytes, [0x82, 7, 0x82, 0, 0x82, 1, 0x19, 3, 0x84]);
         let read: Request = decode(&bytes).unwrap();
         assert!(matches!(read.query, Query::Usage(accounts) if accounts == [AccountId(1), AccountId(900)]));
-        let missing = encode(&Some(Response::QueueEntry(None)));
-        assert!(matches!(decode(&missing), Ok(Some(Response::QueueEntry(None)))));
+        let empty = encode(&Some(Response::Usage(Vec::new())));
+        assert!(matches!(decode(&empty), Ok(Some(Response::Usage(all))) if all.is_empty()));
     }
 }

@@ -130,11 +130,6 @@ impl Receiver {
         }
     }
 
-    /// How the body is framed.
-    pub fn framing(&self) -> Framing {
-        self.framing
-    }
-
     /// Returns the error in the data so far, if any.
     pub fn fault(&self) -> Option<Error> {
         self.fault

@@ -21,7 +21,7 @@ use response::text;
 use servers::Servers;
 use std::convert::Infallible;
 use std::fmt;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::OnceCell;
@@ -173,16 +173,6 @@ impl Resolver {
     pub async fn a(&self, name: &str) -> Result<Answer<Ipv4Addr>, DnsError> {
         let select = |data: &RData| if let RData::A(a) = data { Some(a.0) } else { None };
         self.lookup(parse(name)?, RecordType::A, select).await
-    }
-
-    /// Looks up the IPv6 addresses of a host.
-    ///
-    /// # Errors
-    /// If the name is invalid or the look-up fails.
-    #[crate::boxed]
-    pub async fn aaaa(&self, name: &str) -> Result<Answer<Ipv6Addr>, DnsError> {
-        let select = |data: &RData| if let RData::AAAA(aaaa) = data { Some(aaaa.0) } else { None };
-        self.lookup(parse(name)?, RecordType::AAAA, select).await
     }
 
     /// Looks up the IPv4 and then the IPv6 addresses of a host. If only one of the two look-ups

@@ -4,7 +4,7 @@
 //! MTA-STS policy. `Router::connect` then tries them in order.
 //!
 //! - A failed look-up defers the mail. It never leads to a bounce or to a weaker TLS policy.
-//! - Every connection to an MX host passes the guard of [`estafette_net`].
+//! - Every connection to an MX host passes the guard of [`estafette_egress`].
 //! - Plaintext is used only if neither the domain, the message nor the operator demands TLS.
 
 mod dial;

@@ -93,7 +93,7 @@ pub struct Keyring {
 }
 
 impl Keyring {
-    /// Creates the keyring of a node. [`Keyring::run`] activates published keys.
+    /// Creates the keyring of a node. [`Keyring::start`] activates published keys.
     pub fn new(settings: Settings, peers: Arc<Peers>, resolver: &Resolver) -> Arc<Keyring> {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         Arc::new(Keyring {

@@ -86,11 +86,6 @@ impl Directory {
         self.kept_account(id).is_some()
     }
 
-    /// Whether a domain exists or can be restored.
-    pub fn is_kept_domain(&self, id: DomainId) -> bool {
-        self.domains.contains_key(&id) || self.deleted_domains.contains_key(&id)
-    }
-
     /// When a deletion becomes final, in milliseconds since the Unix epoch.
     pub fn purge_time_ms(&self, note: &DeletionNote) -> u64 {
         note.time_ms.saturating_add(self.keep_deleted_ms())

@@ -372,13 +372,6 @@ impl Hasher {
         // Compares in constant time.
         Some(computed.ok()? == expected)
     }
-
-    /// Whether a hash has other parameters, and should be replaced after the next successful login.
-    pub fn is_outdated(&self, hash: &PasswordHash) -> bool {
-        let wanted = (self.parameters.memory_kib, self.parameters.passes, self.parameters.lanes);
-        let made_with = argon2::PasswordHash::new(hash.as_str()).ok().and_then(|h| Params::try_from(&h).ok());
-        made_with.is_none_or(|p| (p.m_cost(), p.t_cost(), p.p_cost()) != wanted)
-    }
 }
 
 /// Generates a password that satisfies the rules, such as `abcde-fghij-kmnp2-qrst`.
@@ -469,9 +462,8 @@ mod tests {
         assert!(!hasher.verify(Some(&hash), "kilo7 bravo "));
         assert!(!hasher.verify(None, "kilo7 bravo"));
         assert_ne!(hash, hasher.hash("kilo7 bravo").unwrap());
-        assert!(!hasher.is_outdated(&hash));
         let other = Hasher::new(Parameters { memory_kib: 16, passes: 1, lanes: 1 }).unwrap();
-        assert!(other.is_outdated(&hash) && other.verify(Some(&hash), "kilo7 bravo"));
+        assert!(other.verify(Some(&hash), "kilo7 bravo"));
         assert!(!format!("{hash:?}").contains("argon2"));
     }
 
