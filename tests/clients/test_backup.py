@@ -226,20 +226,23 @@ def test_a_purged_domain_returns_but_not_to_the_new_holder_of_an_address(start, 
     assert "belongs to another account" in problem["reason"] and contents(node, stranger) == {}
 
 
-def test_a_purged_account_returns_with_its_settings_and_restrictions(start, repository):
+def test_a_purged_account_returns_with_its_settings_and_restrictions(start, repository, tmp_path):
     node = start()
     tenant = fill(node)
     bob, path = tenant.bob, f"/accounts/{tenant.bob['address']}"
     console(node, "PUT", f"{path}/addresses/{bob['address']}/bcc", {"to": [tenant.ann["username"]]})
     console(node, "PATCH", f"{path}/permissions", {"forward_outside": False})
     console(node, "PATCH", f"{path}/preferences", {"language": "fr"})
-    settings = lambda: [console(node, "GET", path)["addresses"],
+    (tmp_path / "prices.txt").write_text("an attachment of auto-replies")
+    node.command("account", "file", "add", bob["address"], str(tmp_path / "prices.txt"))
+    settings = lambda: [console(node, "GET", path)["addresses"], node.command("account", "file", "list", bob["address"]).stdout,
                         *(console(node, "GET", f"{path}/{part}") for part in ("permissions", "preferences"))]
     before = settings()
     repository(node, "create")
     node.command("account", "delete", bob["username"], "--confirm", bob["username"], "--purge")
-    repository(node, "restore", "--account", bob["address"])
-    assert settings() == before
+    for _ in range(2):
+        repository(node, "restore", "--account", bob["address"])
+        assert settings() == before
 
 
 def test_an_owner_reaches_only_the_own_mail(start, repository):

@@ -38,9 +38,16 @@ struct Folder {
 }
 
 impl Selection {
-    fn folders(&self, all: Vec<read::Listed>) -> Result<Vec<Folder>, Error> {
+    fn is_whole_account(&self) -> bool {
+        self.folder.is_none() && self.beside.is_none()
+    }
+
+    /// `with_files` includes the hidden mailbox that holds the attachments of auto-replies.
+    fn folders(&self, all: Vec<read::Listed>, with_files: bool) -> Result<Vec<Folder>, Error> {
         let mut folders = Vec::new();
-        for listed in all.into_iter().filter(|listed| !listed.name.is_hidden()) {
+        let is_restored =
+            |name: &MailboxName| !name.is_hidden() || (with_files && *name == MailboxName::files());
+        for listed in all.into_iter().filter(|listed| is_restored(&listed.name)) {
             let is_in = |top: &MailboxName| {
                 listed.name == *top || (self.uids.is_empty() && listed.name.is_below(top))
             };
@@ -82,9 +89,12 @@ impl Restorer<'_> {
         let no_mailbox = || Error::Invalid("the account to restore into has no mailbox".to_owned());
         let at = self.live.mail.account_ref(account).ok_or_else(no_mailbox)?;
         let old = self.stage_part(part)?;
-        let folders = selection.folders(read::mailboxes(&self.run.cache.store, old.at)?)?;
         self.execute(at, Action::Ensure, Vec::new())?;
         let (now, mut walk) = (self.stage_live(at)?, Walk::new(self.run));
+        // File names are unique, so old files are not merged with those that the account has now.
+        let with_files = selection.is_whole_account()
+            && read::mailbox_by_name(&self.run.cache.store, now.at, &MailboxName::files())?.is_none();
+        let folders = selection.folders(read::mailboxes(&self.run.cache.store, old.at)?, with_files)?;
         let uids = UidSet::from_runs(selection.uids.iter().copied());
         for folder in &folders {
             self.select(&old, &now, folder, &uids, &mut walk)?;
@@ -99,7 +109,7 @@ impl Restorer<'_> {
             };
             self.append(part, &old, &spool, folder, at.mailbox(to))?;
         }
-        if selection.folder.is_none() && selection.beside.is_none() {
+        if selection.is_whole_account() {
             self.documents(&old, &now, at)?;
         }
         Ok(())
