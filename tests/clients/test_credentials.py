@@ -260,6 +260,8 @@ def test_an_invitation_can_be_handed_over_replaced_and_revoked(server, tenant):
     def valid():
         return [public(server, "/single-use-links/inspect", token=url.split("#")[1])[0] == 200 for url in urls]
     assert valid() == [False, True]
+    assert server.command("account", "invite", username).stdout.splitlines()[1].startswith("https://")
+    assert len(server.command("account", "create", f"new@other-{tenant.name}", "--invite").stdout.splitlines()) == 2
     server.command("account", "invite", username, "--revoke")
     assert valid() == [False, False]
 

@@ -335,10 +335,10 @@ impl Create {
         let created: wire::CreatedAccount = client.post("/accounts", &body)?;
         let (username, password) =
             (&created.account.account.username, with_password(created.password.as_deref()));
-        let more = onboarding_lines(created.onboarding.as_ref());
         context
             .output
-            .done(&created, &format!("account {username} created for {}{password}{more}", body.address))
+            .done(&created, &format!("account {username} created for {}{password}", body.address))?;
+        context.output.lines(&onboarding_lines(created.onboarding.as_ref()))
     }
 }
 

@@ -196,10 +196,11 @@ impl CredentialCommand {
 pub(super) fn print_link(context: &Context, link: &wire::CreatedSingleUseLink) -> Result<(), CliError> {
     let until = timestamp(link.expires_ms);
     let sentence = match &link.url {
-        Some(url) => format!("this link works once, until {until}:\n{url}"),
+        Some(_) => format!("this link works once, until {until}:"),
         None => format!("the link is queued for delivery; it works once, until {until}"),
     };
-    context.output.done(link, &sentence)
+    context.output.done(link, &sentence)?;
+    context.output.lines(link.url.as_slice())
 }
 
 /// Reads a secret from standard input, which keeps it out of the process list.
@@ -247,8 +248,8 @@ impl SecondFactorCommand {
                 client.post(&path(&one, "/recovery-codes"), &confirmation)?
             }
         };
-        let lines = codes.recovery_codes.join("\n");
-        context.output.done(&codes, &format!("each of these recovery codes works once:\n{lines}"))
+        context.output.done(&codes, "each of these recovery codes works once:")?;
+        context.output.lines(&codes.recovery_codes)
     }
 }
 
@@ -286,12 +287,11 @@ impl OnboardingOptions {
 }
 
 /// Returns further lines for the sentence that reports a new account.
-pub(super) fn onboarding_lines(result: Option<&wire::OnboardingResult>) -> String {
-    let Some(result) = result else { return String::new() };
-    let sent = result.sent_to.iter().map(|to| format!("\nthe welcome mail is queued for {to}"));
-    let link = result.invitation_url.iter().map(|url| format!("\nthe owner sets the password at {url}"));
-    let error =
-        result.error.iter().map(|code| format!("\nthe invitation or the welcome mail failed: {code}"));
+pub(super) fn onboarding_lines(result: Option<&wire::OnboardingResult>) -> Vec<String> {
+    let Some(result) = result else { return Vec::new() };
+    let sent = result.sent_to.iter().map(|to| format!("the welcome mail is queued for {to}"));
+    let link = result.invitation_url.iter().map(|url| format!("the owner sets the password at {url}"));
+    let error = result.error.iter().map(|code| format!("the invitation or the welcome mail failed: {code}"));
     sent.chain(link).chain(error).collect()
 }
 

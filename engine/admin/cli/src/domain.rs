@@ -349,11 +349,10 @@ impl Create {
         let created: wire::CreatedDomain = client.post("/domains", &body)?;
         let wire::Credentials { username, password } = &created.administrator;
         let (name, password) = (&body.name, with_password(password.as_deref()));
-        let more = onboarding_lines(created.onboarding.as_ref());
-        context.output.done(
-            &created,
-            &format!("domain {name} created; its administrator is {username}{password}{more}"),
-        )
+        context
+            .output
+            .done(&created, &format!("domain {name} created; its administrator is {username}{password}"))?;
+        context.output.lines(&onboarding_lines(created.onboarding.as_ref()))
     }
 }
 

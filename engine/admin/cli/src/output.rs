@@ -77,6 +77,11 @@ impl Output {
         if self.json { print_json(value) } else { self.line(sentence) }
     }
 
+    /// Prints additional lines. A line break within one is replaced, like other control characters.
+    pub(crate) fn lines(self, lines: &[String]) -> Result<(), CliError> {
+        lines.iter().try_for_each(|line| self.line(line))
+    }
+
     /// Prints an additional line, which JSON output omits.
     ///
     /// # Errors
