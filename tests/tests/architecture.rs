@@ -40,7 +40,7 @@ const EDGES: &[(&str, &str)] = &[
     ("web", ""),
     // engine/types
     ("model", ""),
-    ("api-types", "model record"),
+    ("api-types", "model"),
     // engine/io
     ("egress", "types"),
     ("mesh", ""),
