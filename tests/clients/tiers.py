@@ -86,7 +86,6 @@ TESTS = {
     "test_filter_large.py": "default any_driver",
     "test_filter_large.py::test_tagged_mail_gets_its_warning": "full any_driver",
     "test_filter_memory.py": "default any_driver",
-    "test_filter_memory.py::test_the_last_message_before_a_stop_has_its_trace": "full any_driver",
     "test_filter_phishing.py": "full any_driver",
     "test_filter_phishing.py::test_impersonation_is_marked_below_the_threshold": "default any_driver",
     "test_filter_policies.py": "default five_nodes any_driver",
