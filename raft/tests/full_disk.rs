@@ -58,6 +58,7 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
+        // Debian packages: mount
         let _ = Command::new("umount").arg(self.path()).output();
     }
 }

@@ -32,6 +32,7 @@ impl Disk {
     }
 
     fn run(&self, program: &str, arguments: &[&str]) -> bool {
+        // Debian packages: mount
         Command::new(program)
             .args(arguments)
             .arg(self.0.path())

@@ -173,6 +173,7 @@ export function useSite(options: ServerOptions = {}): Site {
       nodes: Number(process.env.ESTAFETTE_TEST_NODES ?? 1),
       ...options,
     });
+    // Debian packages: chromium-headless-shell fonts-inter
     site.browser = await chromium.launch({
       executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium-headless-shell',
     });

@@ -21,6 +21,7 @@ const PIXEL = Buffer.from(
 const folder = mkdtempSync(join(tmpdir(), 'estafette-'));
 const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
 const making = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=sender -addext subjectAltName=IP:127.0.0.1,IP:127.0.0.2 -addext basicConstraints=CA:FALSE`;
+// Debian packages: openssl
 execFileSync('openssl', [...making.split(' '), '-keyout', key, '-out', cert], { stdio: 'ignore' });
 const asked: string[] = [];
 async function listen(host: string) {

@@ -54,7 +54,7 @@ pub(crate) fn start(
     let backups = Arc::clone(&services.backups);
     mail.start(Arc::new(move || backups.is_reading()), jobs);
     estafette_api::sample_metrics(api, Arc::clone(spam_filter), jobs);
-    estafette_api::refresh_lists(api, config.node.preload_lists, jobs);
+    estafette_api::refresh_listings(api, config.node.preload_lists, jobs);
     let interval = config.tls.reload_interval.get().max(Duration::from_secs(1));
     estafette_acme::reload_files(&certificates, interval, jobs);
     Ok(sender)

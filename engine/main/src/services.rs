@@ -64,7 +64,7 @@ impl Services {
                 notifier: Arc::clone(&self.notifier),
                 public: Arc::clone(&self.public),
                 hostname: Arc::clone(&self.hostname),
-                lists: estafette_api::Lists::new(self.peers.directory().clone()),
+                lists: estafette_api::Listings::new(self.peers.directory().clone()),
                 message_max_bytes: config.smtp.max_message_size.bytes(),
                 min_free_bytes: config.storage.min_free_space.bytes(),
             },

@@ -27,7 +27,7 @@ mod cluster;
 mod convert;
 mod domains;
 mod http;
-mod lists;
+mod listings;
 mod login;
 mod mail;
 mod state;
@@ -45,7 +45,7 @@ pub use http::openapi::openapi_document;
 pub use http::proxy::serve_proxied;
 pub use http::public::PublicServer;
 pub use http::startup::{Phase, Startup};
-pub use lists::{Lists, refresh_lists};
+pub use listings::{Listings, refresh_listings};
 pub use login::credentials::first_setup_link;
 pub use state::{ClusterServices, DomainServices, MailServices, Server, Services};
 
@@ -178,7 +178,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(mail::filter::routes())
         .merge(accounts::messages::routes())
         .merge(accounts::import::routes())
-        .merge(lists::routes())
+        .merge(listings::routes())
         .merge(accounts::mailboxes::routes())
         .merge(accounts::acl::routes())
         .merge(login::operators::routes())

@@ -4,7 +4,7 @@
 //! by extracting the state of that service's group of routes, such as [`DomainApi`]. The limits and
 //! caches exist once on a node, however many listeners it has.
 
-use crate::{ListenerKind, Lists, audit, domains, login, mail};
+use crate::{ListenerKind, Listings, audit, domains, login, mail};
 use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
@@ -28,7 +28,7 @@ pub struct Services {
     /// The directory and the other nodes.
     pub peers: Arc<Peers>,
     /// The index of domains, accounts and aliases.
-    pub lists: Lists,
+    pub lists: Listings,
     /// The mailboxes and queues.
     pub mail: Arc<MailStore>,
     /// Checks logins and hashes passwords.

@@ -26,15 +26,15 @@ const REST: Duration = Duration::from_secs(30);
 const FEW: usize = 200;
 
 /// The node's index of domains, accounts and aliases.
-pub struct Lists {
+pub struct Listings {
     directory: View,
     index: Arc<RwLock<Index>>,
 }
 
-impl Lists {
+impl Listings {
     /// Creates an index, which is built at its first use.
-    pub fn new(directory: View) -> Lists {
-        Lists { directory, index: Arc::default() }
+    pub fn new(directory: View) -> Listings {
+        Listings { directory, index: Arc::default() }
     }
 
     /// Locks the index, after it has caught up with the directory. Drop the guard before an await.
@@ -94,7 +94,7 @@ pub(super) async fn refresh_if_few(services: &Services, domains: Domains<'_>) {
 
 /// Starts refreshing the activity of all accounts, again and again. Without `preload`, this begins only
 /// after a request has built the index.
-pub fn refresh_lists(services: &Arc<Services>, preload: bool, jobs: &mut Jobs) {
+pub fn refresh_listings(services: &Arc<Services>, preload: bool, jobs: &mut Jobs) {
     let job = Job::every("account-list-refresh", FIRST_PAUSE);
     jobs.add_with_state(job, services, move |services, pass| {
         Box::pin(refresh_batch(services, preload, pass))

@@ -5,7 +5,7 @@
 
 mod index;
 
-pub use index::{Lists, refresh_lists};
+pub use index::{Listings, refresh_listings};
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
