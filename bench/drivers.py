@@ -1,4 +1,4 @@
-"""The parts that `bench/directory` and `bench/disk` share."""
+"""The parts that `bench/directory`, `bench/disk` and `bench/fairness` share."""
 
 import contextlib
 import os

@@ -51,6 +51,48 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_raft_failed_command{job="estafette", instance="a", entry="shard-1:9.0", account="7", state="stalled"}'
+        values: _x10 1x50
+    alert_rule_test:
+      - {alertname: EstafetteReplicaStalled, eval_time: 9m, exp_alerts: []}
+      - alertname: EstafetteReplicaStalled
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a, entry: "shard-1:9.0", account: "7", state: stalled}
+            exp_annotations:
+              summary: a is stalled at the command shard-1:9.0 (account 7).
+              runbook_url: docs/guides/monitoring.md#estafettereplicastalled
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_raft_failed_command{job="estafette", instance="a", entry="shard-1:9.0", account="7", state="set-aside"}'
+        values: _x10 1x50
+    alert_rule_test:
+      - {alertname: EstafetteCommandSetAside, eval_time: 9m, exp_alerts: []}
+      - alertname: EstafetteCommandSetAside
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, entry: "shard-1:9.0", account: "7"}
+            exp_annotations:
+              summary: The command shard-1:9.0 (account 7) failed and was set aside.
+              runbook_url: docs/guides/monitoring.md#estafettecommandsetaside
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_raft_apply_failures_total{job="estafette", instance="a", group="shard-1"}'
+        values: 0x10 1x50
+    alert_rule_test:
+      - {alertname: EstafetteApplyFailed, eval_time: 9m, exp_alerts: []}
+      - alertname: EstafetteApplyFailed
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, group: shard-1}
+            exp_annotations:
+              summary: a has failed on a command of shard-1.
+              runbook_url: docs/guides/monitoring.md#estafetteapplyfailed
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_raft_voters{job="estafette", instance="a", group="shard-0"}'
         values: 3x60
       - series: 'estafette_raft_reachable_voters{job="estafette", instance="a", group="shard-0"}'

@@ -30,6 +30,33 @@ groups:
           summary: '{{ $labels.instance }} knows no leader of the Raft group {{ $labels.group }}.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettegroupwithoutleader'
 
+      - alert: EstafetteReplicaStalled
+        expr: estafette_raft_failed_command{state!="set-aside"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} is stalled at the command {{ $labels.entry }} (account {{ $labels.account }}).'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettereplicastalled'
+
+      - alert: EstafetteCommandSetAside
+        expr: max by (job, entry, account) (estafette_raft_failed_command{state="set-aside"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The command {{ $labels.entry }} (account {{ $labels.account }}) failed and was set aside.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecommandsetaside'
+
+      - alert: EstafetteApplyFailed
+        expr: increase(estafette_raft_apply_failures_total[1h]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has failed on a command of {{ $labels.group }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteapplyfailed'
+
       - alert: EstafetteVoterUnreachable
         expr: max by (job, instance) (estafette_raft_voters - estafette_raft_reachable_voters) > 0
         for: 10m

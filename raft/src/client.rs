@@ -161,9 +161,9 @@ impl GroupClient {
     /// applied on this node.
     ///
     /// # Errors
-    /// After [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`] or [`Error::TooLarge`],
-    /// the proposal had no effect. After [`Error::Interrupted`] or a fatal error, its outcome is
-    /// unknown.
+    /// After [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`], [`Error::TooLarge`] or
+    /// [`Error::SetAside`], the proposal had no effect. After [`Error::Interrupted`] or a fatal error,
+    /// its outcome is unknown.
     #[crate::boxed]
     pub async fn propose(&self, proposal: Proposal, retry: Retry) -> Result<Bytes, Error> {
         self.propose_within(proposal, retry, self.timeouts.from_now()).await
@@ -285,7 +285,7 @@ where
             }
             false => nothing && Instant::now() + backoff < wait.leader,
         };
-        if !worth || !works() {
+        if !worth || error.is_set_aside() || !works() {
             return Err(if unknown && !error.is_fatal() { Error::Interrupted { group } } else { error });
         }
         if unknown {

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use estafette_record::{Decode, Decoder, Encode, as_bytes};
 use estafette_storage::BlobHash;
 
+use crate::containment::Directive;
 use crate::types::{
     Command, Commands, Entry, EntryData, Leader, LogId, Membership, Payload, StoredMembership, Vote,
 };
@@ -40,6 +41,7 @@ struct CommandsRow<'a> {
     #[n(0)] time_ms: u64,
     #[cbor(n(1), with = "as_bytes")] seed: [u8; 16],
     #[b(2)] list: Vec<CommandRow<'a>>,
+    #[n(3)] directive: Option<Directive>,
 }
 
 #[rustfmt::skip]
@@ -109,7 +111,8 @@ pub(crate) fn encode_entry(entry: &Entry) -> Vec<u8> {
         Payload::Normal(data) => {
             let commands = &data.commands;
             let list = commands.list.iter().map(CommandRow::from).collect();
-            let row = CommandsRow { time_ms: commands.time_ms, seed: commands.seed, list };
+            let directive = commands.directive.clone();
+            let row = CommandsRow { time_ms: commands.time_ms, seed: commands.seed, list, directive };
             (PayloadRow::Commands(row), commands.bytes())
         }
     };
@@ -125,7 +128,12 @@ pub(crate) fn decode_entry(index: u64, bytes: &[u8]) -> Result<Entry, Undecodabl
         PayloadRow::Membership(membership) => Payload::Membership(membership.try_into()?),
         PayloadRow::Commands(commands) => {
             let list = commands.list.iter().map(Command::from).collect();
-            let commands = Commands { time_ms: commands.time_ms, seed: commands.seed, list };
+            let commands = Commands {
+                time_ms: commands.time_ms,
+                seed: commands.seed,
+                list,
+                directive: commands.directive,
+            };
             Payload::Normal(EntryData { commands: Arc::new(commands), blobs: Vec::new() })
         }
     };
@@ -261,7 +269,7 @@ mod tests {
             Command { payload: Bytes::from(vec![7; 1000]), blobs: vec![] },
         ];
         Payload::Normal(EntryData {
-            commands: Arc::new(Commands { time_ms: 1 << 40, seed: [3; 16], list }),
+            commands: Arc::new(Commands { time_ms: 1 << 40, seed: [3; 16], list, directive: None }),
             blobs: vec![],
         })
     }

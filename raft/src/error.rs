@@ -45,6 +45,21 @@ pub enum Error {
     /// was written.
     #[error("the disk is nearly full")]
     Full,
+    /// The state machine fails on the command. It was set aside, or refused because it repeats a
+    /// failure. It had no effect, and an immediate retry will fail too.
+    #[error("{group} cannot apply this command; see `estafette cluster failed-commands list`")]
+    SetAside {
+        /// The affected group.
+        group: GroupId,
+    },
+    /// An operator's order about a failed command does not fit the state of the group.
+    #[error("{group}: {reason}")]
+    Declined {
+        /// The affected group.
+        group: GroupId,
+        /// A human-readable reason.
+        reason: &'static str,
+    },
     /// The command exceeds the size limit.
     #[error("command of {bytes} bytes exceeds the limit of {limit} bytes")]
     TooLarge {
@@ -130,7 +145,7 @@ pub enum Error {
     /// The store cannot read or write.
     #[error("storage: {0}")]
     Storage(#[source] Arc<estafette_storage::Error>),
-    /// The group's state machine failed.
+    /// The group's state machine failed outside a command.
     #[error("{group}: the state machine failed at log index {index}: {cause}")]
     Machine {
         /// The affected group.
@@ -192,8 +207,12 @@ impl Error {
             | Self::Unavailable { .. }
             | Self::Interrupted { .. }
             | Self::Members { .. }
+            | Self::SetAside { .. }
             | Self::Full => Class::Transient,
-            Self::TooLarge { .. } | Self::AlreadyOpen { .. } | Self::OtherNode { .. } => Class::Caller,
+            Self::TooLarge { .. }
+            | Self::AlreadyOpen { .. }
+            | Self::Declined { .. }
+            | Self::OtherNode { .. } => Class::Caller,
             Self::LogBehind { .. }
             | Self::VoteBehind { .. }
             | Self::Hole { .. }
@@ -210,6 +229,12 @@ impl Error {
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         self.class() == Class::Fatal
+    }
+
+    /// Returns whether the command itself fails. A caller must split or drop a batch that gets this error.
+    #[must_use]
+    pub fn is_set_aside(&self) -> bool {
+        matches!(self, Self::SetAside { .. })
     }
 
     pub(crate) fn snapshot(path: &std::path::Path, cause: impl Into<SnapshotError>) -> Self {

@@ -11,6 +11,7 @@ use crate::GroupId;
 pub(crate) struct Gauges {
     pub(crate) proposals: Counter,
     pub(crate) refused: Counter,
+    pub(crate) apply_failures: Counter,
     pub(crate) entry_commands: Histogram,
     pub(crate) propose_seconds: Histogram,
     pub(crate) applied_index: Gauge,
@@ -27,6 +28,7 @@ impl Gauges {
         Self {
             proposals: metrics::counter!("estafette_raft_proposals_total", &labels),
             refused: metrics::counter!("estafette_raft_proposals_rejected_total", &labels),
+            apply_failures: metrics::counter!("estafette_raft_apply_failures_total", &labels),
             entry_commands: metrics::histogram!("estafette_raft_entry_commands", &labels),
             propose_seconds: metrics::histogram!("estafette_raft_proposal_duration_seconds", &labels),
             applied_index: metrics::gauge!("estafette_raft_applied_index", &labels),

@@ -25,7 +25,7 @@ use crate::peers::blob_cache::BlobPin;
 use crate::peers::forward::{self, ReadIndexBatcher};
 use crate::proposer::{Response, Waiting};
 use crate::snapshot;
-use crate::state::Rows;
+use crate::state::{Rows, StateMachine};
 use crate::types::{BoxedResult, Raft, Types};
 use crate::{GroupId, NodeId, Proposal, References};
 
@@ -112,7 +112,8 @@ impl Group {
     ///
     /// # Errors
     /// After [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`] or [`Error::TooLarge`],
-    /// nothing was proposed. After [`Error::Interrupted`] or a fatal error, the outcome is unknown.
+    /// nothing was proposed, and after [`Error::SetAside`] nothing was changed.
+    /// After [`Error::Interrupted`] or a fatal error, the outcome is unknown.
     #[crate::boxed]
     pub async fn propose_until(&self, proposal: Proposal, until: Until) -> Result<Bytes, Error> {
         let (bytes, limit) = (proposal.command.len(), self.0.limits.command_bytes_max);
@@ -223,6 +224,9 @@ impl Group {
         }
         if this.shared.store.health() == Health::Full && !proposal.is_small() {
             return Err(Error::Full);
+        }
+        if self.has_failed_commands() {
+            self.screen(&proposal).await?;
         }
         let (to, wait) = oneshot::channel();
         let waiting = Waiting { proposal, by, response: Response { since: std::time::Instant::now(), to } };
@@ -338,6 +342,7 @@ impl Group {
     }
 
     /// Waits until a leader is known and the entries known to be committed have been applied.
+    /// A stalled replica waits for the end of the stall only if it is the sole member.
     ///
     /// # Errors
     /// A fatal error if the group has stopped.
@@ -363,12 +368,27 @@ impl Group {
                 }
             };
             if ready {
-                return Ok(());
+                return self.resumed_if_alone().await;
             }
             if metrics.changed().await.is_err() {
                 return Err(self.stopped(Fatal::Stopped));
             }
         }
+    }
+
+    /// Waits for a sole member to end its stall, for which it needs no other node.
+    async fn resumed_if_alone(&self) -> Result<(), Error> {
+        while self.0.shared.containment.is_stalled() {
+            let status = self.status();
+            if !status.running {
+                return Err(self.stopped(Fatal::Stopped));
+            }
+            if status.members.len() > 1 || !status.is_leader {
+                break;
+            }
+            tokio::time::sleep(LEADER_RETRY_INTERVAL).await;
+        }
+        Ok(())
     }
 
     /// Triggers log compaction, which syncs the applied state and then purges older entries. No
@@ -410,22 +430,24 @@ impl Group {
 
     /// Returns a view of the current state, and the state machine's blob reference walker.
     pub(crate) fn rows_and_references(&self) -> BoxedResult<'_, (Rows, Option<References>), Error> {
-        Box::pin(async move {
-            let both = self.0.raft.with_state_machine(|state| {
-                let both = (state.rows(), state.references());
-                Box::pin(async move { both })
-            });
-            both.await.map_err(|fatal| self.stopped(fatal))
-        })
+        self.with_state(|state| (state.rows(), state.references()))
     }
 
     fn rows(&self) -> BoxedResult<'_, Rows, Error> {
+        self.with_state(StateMachine::rows)
+    }
+
+    /// Runs `work` on the task of the state machine, between two rounds of entries.
+    pub(crate) fn with_state<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut StateMachine) -> T + Send + 'static,
+    ) -> BoxedResult<'_, T, Error> {
         Box::pin(async move {
-            let rows = self.0.raft.with_state_machine(|state| {
-                let rows = state.rows();
-                Box::pin(async move { rows })
+            let done = self.0.raft.with_state_machine(move |state| {
+                let value = work(state);
+                Box::pin(async move { value })
             });
-            rows.await.map_err(|fatal| self.stopped(fatal))
+            done.await.map_err(|fatal| self.stopped(fatal))
         })
     }
 

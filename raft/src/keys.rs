@@ -26,6 +26,12 @@ pub(crate) enum Meta {
     LastBeforeErase = 6,
     /// The scope whose reference counts an unfinished erasure must still remove.
     Erasing = 7,
+    /// The failure at which this replica has stopped applying.
+    Stalled = 8,
+    /// The prefix of the descriptions of the commands that were set aside.
+    SetAside = 9,
+    /// The prefix of the bytes of those commands.
+    SetAsideCommand = 10,
 }
 
 /// The key of the row that holds this node's ID. No group uses this prefix.

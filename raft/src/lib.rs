@@ -8,6 +8,7 @@
 //! - A log entry and its blobs are stored in one write with one fsync ([`Proposal`]).
 //! - Applying needs no fsync. Rows and the applied index are written atomically, and the log is
 //!   replayed after a crash.
+//! - A command on which every replica fails is skipped and kept ([`SetAside`]).
 //! - A node refuses to start if its log or vote is older than what it acknowledged
 //!   ([`Node::start`]).
 //!
@@ -42,6 +43,7 @@ mod counter;
 mod blocking;
 mod client;
 mod codec;
+mod containment;
 mod erase;
 mod error;
 mod gauges;
@@ -73,6 +75,8 @@ use async_recursion::async_recursion as boxed;
 
 pub use blocking::{Cancelled, blocking};
 pub use client::{Deadline, Fault, FaultInjector, GroupClient, GroupRoute, Retry, Timeouts};
+pub use containment::rows::{commands_set_aside, stalled_at};
+pub use containment::{Failure, Position, SetAside, Subject};
 pub use error::{Class, Error, SnapshotError};
 pub use estafette_storage::NewBlob;
 pub use group::{Checksum, Group, Until};

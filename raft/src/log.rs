@@ -21,6 +21,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::codec;
+use crate::containment::Containment;
 use crate::error::{Error, Fault};
 use crate::gauges::Gauges;
 use crate::invariants;
@@ -35,6 +36,9 @@ pub(crate) struct Shared {
     pub(crate) store: Store,
     pub(crate) group: GroupId,
     pub(crate) fault: Fault,
+    pub(crate) containment: Containment,
+    /// See [`Settings::failing_markers`].
+    pub(crate) failing_markers: Vec<[u8; 8]>,
     pub(crate) gauges: Gauges,
     pub(crate) compaction: Compaction,
     /// The index of the last entry submitted to the store.
@@ -180,6 +184,8 @@ impl Shared {
             store: store.clone(),
             group,
             fault: Fault::default(),
+            containment: Containment::default(),
+            failing_markers: settings.failing_markers.clone(),
             gauges: Gauges::new(group),
             compaction: Compaction {
                 max_entries: settings.compact_entries.max(1),
@@ -583,7 +589,7 @@ impl EntryChunks {
 }
 
 /// Returns the index that follows `last`.
-fn next(last: Option<LogId>) -> u64 {
+pub(crate) fn next(last: Option<LogId>) -> u64 {
     last.map_or(0, |id| id.index.saturating_add(1))
 }
 

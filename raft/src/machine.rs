@@ -5,6 +5,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use estafette_storage::{BlobHash, Family, NewBlob, Read, Transaction};
 
+use crate::Subject;
 use crate::settings::SMALL_BYTES;
 
 /// The inputs of a command that are identical on all replicas.
@@ -42,8 +43,8 @@ pub trait Machine: Send + 'static {
     /// a reference to each blob that must be kept.
     ///
     /// # Errors
-    /// Any error is fatal. The group stops, the transaction is discarded, and the same entries are
-    /// applied again after a restart.
+    /// An error of the disk stops the group. After any other error, or a panic, the transaction is
+    /// dropped and [`Machine::load`] is called. The command is set aside if all voters fail on it.
     fn apply(
         &mut self,
         context: &Context,
@@ -51,6 +52,18 @@ pub trait Machine: Send + 'static {
         blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError>;
+
+    /// Describes a command. It is called only after a failure, and while a command is set aside.
+    fn subject(&self, _command: &[u8], _rows: &dyn Read) -> Subject {
+        Subject::default()
+    }
+
+    /// Returns an empty machine that can apply `command` and shares nothing with this one. The leader
+    /// loads it, and tries a command on it that resembles a failed one. With `None`, each repetition
+    /// enters the log and is set aside.
+    fn scratch(&self, _command: &[u8]) -> Option<Box<dyn Machine>> {
+        None
+    }
 
     /// Called after the transaction of the preceding commands has been written. Implementations
     /// publish views and wake watchers here.
@@ -66,7 +79,8 @@ pub trait Machine: Send + 'static {
         None
     }
 
-    /// Loads the in-memory state from the rows, at startup and after a snapshot is installed.
+    /// Replaces all in-memory state with that of the rows: at startup, after a snapshot is installed,
+    /// and after a failed command, which may have left it half changed.
     ///
     /// # Errors
     /// Any error is fatal for the group.
@@ -91,7 +105,7 @@ impl std::fmt::Debug for References {
     }
 }
 
-/// A fatal error of a state machine.
+/// An error of a state machine.
 #[derive(Debug, thiserror::Error)]
 pub enum MachineError {
     /// The store could not be read or written.
@@ -115,7 +129,7 @@ pub enum MachineError {
     #[error("inconsistent rows: {0}")]
     Inconsistent(&'static str),
     /// The state machine panicked, which is a bug.
-    #[error("the state machine panicked; report this as a bug")]
+    #[error("panic in the state machine; report this as a bug")]
     Panicked,
 }
 

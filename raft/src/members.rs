@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::leader_state::Leader;
 use crate::peers::wire::{Done, Refused, Reply, Rpc};
 use crate::peers::{PeerClient, serve};
-use crate::{Channel, Group, GroupId, NodeId};
+use crate::{Channel, Failure, Group, GroupId, NodeId};
 
 /// A replica that lags by at most this many entries counts as caught up.
 const CAUGHT_UP_LAG_MAX: u64 = 64;
@@ -51,6 +51,8 @@ pub struct Status {
     #[n(12)] pub joint: bool,
     /// Whether the node's disk is too full to accept mail, so that it should not lead.
     #[n(13)] pub full: bool,
+    /// The failed command at which this replica is stalled. It still votes and stores entries.
+    #[n(14)] pub failure: Option<Failure>,
 }
 
 /// The status of one member of a group.
@@ -82,6 +84,12 @@ pub enum Reconfiguration {
 }
 
 impl Status {
+    /// Returns whether the reporting replica could serve proposals as the leader.
+    #[must_use]
+    pub fn can_lead(&self) -> bool {
+        !self.full && self.failure.is_none()
+    }
+
     /// Returns the IDs of all voters.
     #[must_use]
     pub fn voter_ids(&self) -> BTreeSet<NodeId> {
@@ -132,7 +140,9 @@ impl Group {
             is_leader,
             term: now.current_term,
             last,
-            applied: now.last_applied.as_ref().map(|id| id.index).max(readable),
+            // openraft also counts the entries that a stalled replica has only accepted.
+            applied: readable.or(now.last_applied.as_ref().map(|_| 0)),
+            failure: self.0.shared.containment.failure(),
             snapshot: now.snapshot.as_ref().map(|id| id.index),
             purged: now.purged.as_ref().map(|id| id.index),
             voters: voters.len(),

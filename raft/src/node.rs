@@ -16,6 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::blocking::blocking;
+use crate::containment::{rebuild, resolve};
 use crate::erase;
 use crate::error::Error;
 use crate::group::{Group, Inner, Limits};
@@ -177,6 +178,8 @@ impl Node {
         let proposer = Proposer::new(raft.clone(), Arc::clone(&shared), queue, group_commit, &self.settings);
         let tasks = vec![
             tokio::spawn(proposer.run()),
+            tokio::spawn(resolve::run(opened.clone())),
+            tokio::spawn(rebuild::run(opened.clone())),
             tokio::spawn(compact(raft.clone(), Arc::clone(&shared))),
             tokio::spawn(leader_state::track(raft, shared, leader_state)),
         ];
@@ -401,7 +404,7 @@ impl Node {
         let _ = tokio::time::timeout(within, all).await;
     }
 
-    /// Returns the first candidate that responds and has free disk space.
+    /// Returns the first candidate that responds and can lead.
     async fn successor(&self, group: &Group) -> Option<NodeId> {
         for successor in group.successors() {
             let response = self.status_at(successor, group.id());
@@ -409,7 +412,7 @@ impl Node {
                 .await
                 .ok()
                 .flatten()
-                .is_some_and(|status| !status.full)
+                .is_some_and(|status| status.can_lead())
             {
                 return Some(successor);
             }

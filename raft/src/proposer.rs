@@ -179,7 +179,7 @@ impl Proposer {
             blobs.sort_unstable_by_key(|pending| (pending.blob.hash().0, pending.blob.is_absent()));
             blobs.dedup_by(|left, right| left.blob.hash() == right.blob.hash());
         }
-        let commands = Commands { time_ms: self.time_ms(), seed: seed(), list };
+        let commands = Commands { time_ms: self.time_ms(), seed: seed(), list, directive: None };
         (EntryData { commands: Arc::new(commands), blobs }, waiting)
     }
 
@@ -192,7 +192,7 @@ impl Proposer {
 }
 
 /// Returns a random seed from the operating system.
-fn seed() -> [u8; 16] {
+pub(crate) fn seed() -> [u8; 16] {
     let mut seed = [0; 16];
     if getrandom::fill(&mut seed).is_err() {
         // Fall back to the clock. The seed only has to be unique.
@@ -210,7 +210,7 @@ fn response(group: GroupId, shared: &Shared, waiting: Vec<Response>, outcome: Ou
             for (waiting, output) in waiting.into_iter().zip(response.data.0) {
                 shared.gauges.propose_seconds.record(waiting.since.elapsed());
                 // The caller may have given up. Its proposal was applied regardless.
-                let _ = waiting.to.send(Ok((index, output)));
+                let _ = waiting.to.send(output.map(|bytes| (index, bytes)).ok_or(Error::SetAside { group }));
             }
             return;
         }

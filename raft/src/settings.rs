@@ -46,6 +46,9 @@ pub struct Settings {
     /// Whether to start although acknowledged log entries or votes are lost. This is a last resort
     /// when there is no backup.
     pub accept_loss: bool,
+    /// A failpoint for tests that run several nodes in one process: on this node, a command that
+    /// contains one of these byte strings panics after it has made its changes.
+    pub failing_markers: Vec<[u8; 8]>,
 }
 
 impl Settings {
@@ -70,6 +73,7 @@ impl Settings {
             propose_wait_ms: 8_000,
             read_index_timeout_ms: 2_000,
             accept_loss: false,
+            failing_markers: Vec::new(),
         }
     }
 }

@@ -406,6 +406,7 @@ pub(crate) fn installed(group: GroupId, applied: &Applied) -> Batch {
     let mut batch = Batch::new();
     batch.put(Family::RaftMeta, keys::meta(group, Meta::Applied), codec::encode_applied(applied));
     batch.delete(Family::RaftMeta, keys::meta(group, Meta::Installing));
+    batch.delete(Family::RaftMeta, keys::meta(group, Meta::Stalled));
     batch
 }
 

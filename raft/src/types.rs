@@ -11,6 +11,7 @@ use openraft::raft::responder::Responder;
 use openraft::{OptionalSend, RaftTypeConfig};
 use tokio::sync::OwnedSemaphorePermit;
 
+use crate::containment::Directive;
 use crate::state::StateMachine;
 use crate::{NewBlob, NodeId};
 
@@ -81,6 +82,8 @@ pub(crate) struct Commands {
     pub(crate) time_ms: u64,
     pub(crate) seed: [u8; 16],
     pub(crate) list: Vec<Command>,
+    /// An entry with a directive has no commands.
+    pub(crate) directive: Option<Directive>,
 }
 
 /// One command and the hashes of its blobs.
@@ -113,9 +116,10 @@ impl fmt::Display for EntryData {
     }
 }
 
-/// The state machine's responses to the commands of an entry, in order.
+/// The state machine's responses to the commands of an entry, in order. A command that was set
+/// aside has none.
 #[derive(Debug, Default)]
-pub(crate) struct Responses(pub(crate) Vec<Bytes>);
+pub(crate) struct Responses(pub(crate) Vec<Option<Bytes>>);
 
 /// The responder that openraft calls when an entry is committed, and again when it is applied or
 /// rejected.

@@ -146,34 +146,33 @@ async fn a_refused_command_leaves_nothing_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_machine_that_fails_or_panics_stops_its_group_alone() {
-    for poison in [POISON, PANIC] {
-        let folder = tempfile::tempdir().unwrap();
-        let (store, node, group) = one(folder.path(), settings(folder.path())).await;
-        let other = node.open(GroupId::shard(1), Box::new(Counter::new(8))).await.unwrap();
-        other.ready().await.unwrap();
-        group.propose(command(1)).await.unwrap();
-        let error = group.propose(command(poison)).await.unwrap_err();
-        assert!(error.is_fatal() && matches!(error, Error::Machine { .. }), "{error}");
-        let later = group.propose(command(2)).await.unwrap_err();
-        assert!(later.is_fatal(), "{later}");
-        assert!(!group.status().running);
-        // All acknowledged writes remain readable.
-        group.read_barrier().await.unwrap();
-        assert_eq!(count(&store, 7, poison), 0);
-        other.propose(command(3)).await.unwrap();
-        node.shutdown().await;
-        drop((node, group, other));
-        // The failing command is in the log, so the group fails again after a restart.
-        let node = Node::start(store.clone(), NodeId(1), settings(folder.path())).unwrap();
-        let ready = match node.open(GroupId::shard(0), Box::new(Counter::new(7))).await {
-            Ok(group) => group.ready().await,
-            Err(error) => Err(error),
-        };
-        assert!(matches!(ready, Err(Error::Machine { .. })), "{ready:?}");
-        assert_eq!(count(&store, 7, 1), 1);
-        node.shutdown().await;
-    }
+async fn an_error_of_the_disk_stops_its_group_alone_and_sets_nothing_aside() {
+    let folder = tempfile::tempdir().unwrap();
+    let (store, node, group) = one(folder.path(), settings(folder.path())).await;
+    let other = node.open(GroupId::shard(1), Box::new(Counter::new(8))).await.unwrap();
+    other.ready().await.unwrap();
+    group.propose(command(1)).await.unwrap();
+    let error = group.propose(command(UNREADABLE)).await.unwrap_err();
+    assert!(error.is_fatal() && matches!(error, Error::Storage(_)), "{error}");
+    let later = group.propose(command(2)).await.unwrap_err();
+    assert!(later.is_fatal(), "{later}");
+    assert!(!group.status().running);
+    // All acknowledged writes remain readable.
+    group.read_barrier().await.unwrap();
+    assert_eq!(count(&store, 7, UNREADABLE), 0);
+    other.propose(command(3)).await.unwrap();
+    node.shutdown().await;
+    drop((node, group, other));
+    // The failing command is in the log, so the group fails again after a restart.
+    let node = Node::start(store.clone(), NodeId(1), settings(folder.path())).unwrap();
+    let ready = match node.open(GroupId::shard(0), Box::new(Counter::new(7))).await {
+        Ok(group) => group.ready().await,
+        Err(error) => Err(error),
+    };
+    assert!(matches!(ready, Err(Error::Storage(_))), "{ready:?}");
+    assert_eq!(count(&store, 7, 1), 1);
+    assert!(estafette_raft::commands_set_aside(&store, GroupId::shard(0)).unwrap().is_empty());
+    node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -3,6 +3,7 @@
 //! Failpoints are global to a process, so these tests need nextest, which runs each in its own.
 
 mod cluster;
+mod containment;
 mod counter;
 mod crash;
 mod full_disk;

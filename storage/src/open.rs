@@ -28,9 +28,9 @@ use crate::store::{Behind, FolderLock, Settings, make_dir};
 use crate::watermark::{Watermark, WatermarkFile};
 
 /// The format version of a data directory that this build supports. An older directory is refused.
-pub const FORMAT: u32 = 4;
+pub const FORMAT: u32 = 6;
 /// The version of a data directory that may hold packed chunks. It is otherwise equal to [`FORMAT`].
-pub(crate) const FORMAT_PACKED: u32 = 5;
+pub(crate) const FORMAT_PACKED: u32 = 7;
 
 pub(crate) struct Opened {
     pub(crate) database: Database,

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 const VARIABLE: &str = "ESTAFETTE_PLANTED";
 
 /// The names of all planted bugs.
-pub const NAMES: [&str; 16] = [
+pub const NAMES: [&str; 17] = [
     "answer-before-write",
     "applied-not-noted",
     "body-not-sent",
@@ -23,6 +23,7 @@ pub const NAMES: [&str; 16] = [
     "repair-never-rewinds",
     "snapshot-without-queue",
     "sync-left-out",
+    "verdict-ignored",
     "vote-not-stored",
 ];
 

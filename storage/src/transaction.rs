@@ -157,6 +157,14 @@ impl Transaction {
         self.fault.is_none() && self.overlays.iter().all(Overlay::is_empty)
     }
 
+    /// Checks that all operations so far were valid.
+    ///
+    /// # Errors
+    /// The first invalid operation, which [`Store::apply`] would report.
+    pub fn validate(&self) -> Result<(), Error> {
+        self.fault.as_ref().map_or(Ok(()), |(_, error)| Err(error.clone()))
+    }
+
     /// Returns the store that the transaction reads from.
     #[must_use]
     pub fn store(&self) -> &Store {
@@ -238,9 +246,7 @@ impl Transaction {
 
     /// Converts all writes to one RocksDB write batch.
     pub(crate) fn to_write(&self, database: &Database, now_ms: u64) -> Result<WriteBatch, Error> {
-        if let Some((_, error)) = &self.fault {
-            return Err(error.clone());
-        }
+        self.validate()?;
         let mut out = WriteBatch::default();
         for (family, overlay) in Family::ALL.into_iter().zip(&self.overlays) {
             let handle = database.handle(family);

@@ -25,10 +25,10 @@ test('the operator creates a plan and a domain', async () => {
   const page = await site.signIn('operator', '/operator/plans');
   await press(page, 'New plan');
   await field(page, 'Name').fill('Large');
-  await field(page, 'Mailboxes').fill('4');
+  await field(page, 'Mailboxes').fill('3');
   await press(page, 'Create');
   await page.locator('input[name=name][aria-invalid=true]').waitFor();
-  expect(await field(page, 'Mailboxes').inputValue()).toBe('4');
+  expect(await field(page, 'Mailboxes').inputValue()).toBe('3');
   await field(page, 'Name').fill('<b>Studio</b>');
   await axe(page);
   await screenshot(page, 'accounts-plan');
@@ -80,10 +80,14 @@ test('an alias delivers, and a loop shows its path', async () => {
     await field(page, 'Destinations').fill(destinations);
     await press(page, 'Create');
   };
+  await site.api('POST', '/aliases', { address: `sales@${DOMAIN}`, destinations: [zoe.address] });
   await create('team', `${zoe.username} sales@${DOMAIN}`);
   await page.getByRole('table').getByText(`team@${DOMAIN}`).waitFor();
   await site.send({ to: `team@${DOMAIN}`, subject: 'To the team', text: 'Hello' });
   await site.received(zoe, 'To the team');
+  await site.api('DELETE', `/aliases/sales@${DOMAIN}`);
+  await page.reload();
+  await page.getByRole('row', { name: 'team@' }).getByText('Dead:').waitFor();
 
   await press(page, `Actions for team@${DOMAIN}`);
   await page.getByRole('menuitem', { name: 'Test' }).click();
@@ -91,8 +95,12 @@ test('an alias delivers, and a loop shows its path', async () => {
   await page.getByText('No such address').waitFor();
   await axe(page);
   await screenshot(page, 'accounts-address-test');
-  await create('sales', `team@${DOMAIN}`);
-  await page.getByText(`sales@${DOMAIN} → team@${DOMAIN} → sales@${DOMAIN}`).waitFor();
+  await create('help', `zo@${DOMAIN}`);
+  await page.locator('.field-error').getByText(zoe.address).waitFor();
+  await press(page, `Remove zo@${DOMAIN}`);
+  await field(page, 'Destinations').fill(`help@${DOMAIN}`);
+  await press(page, 'Create');
+  await page.getByText(`help@${DOMAIN} → help@${DOMAIN}`).waitFor();
   await axe(page);
 });
 
@@ -101,6 +109,9 @@ test('a deleted account comes back with its mail', async () => {
   await press(page, 'Delete the account');
   const question = page.getByRole('alertdialog');
   await question.getByText(/This removes \d+ messages/).waitFor();
+  await question.getByText(`team@${DOMAIN}`).waitFor();
+  await question.getByLabel('Successor').selectOption(admin.address);
+  await axe(page);
   await question.getByRole('textbox').fill(zoe.username);
   await screenshot(page, 'accounts-delete');
   await press(page, 'Delete');
@@ -108,7 +119,9 @@ test('a deleted account comes back with its mail', async () => {
   await expect(site.send({ to: zoe.address, subject: 'Refused', text: 'Hello' })).rejects.toThrow(
     /550/,
   );
+  await site.send({ to: `team@${DOMAIN}`, subject: 'Taken over', text: 'Hello' });
   await press(page, 'Undo');
+  await site.received(admin, 'Taken over');
   await page.getByRole('link', { name: zoe.address }).waitFor();
   await site.received(zoe, 'First');
 });

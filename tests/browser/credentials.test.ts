@@ -132,7 +132,8 @@ test('an owner secures the account, and mail apps then need an app password', as
 
   await press(page, 'Set up');
   await fill(page, 'Current password', PHRASE);
-  expect(await enrol(page, 'enrol')).toHaveLength(10);
+  const codes = await enrol(page, 'enrol');
+  expect(codes).toHaveLength(10);
   await sees(page, 'Your mail apps cannot connect');
   await check(page, 'security');
   await expect(site.messages({ ...bob, password: PHRASE })).rejects.toThrow();
@@ -152,6 +153,17 @@ test('an owner secures the account, and mail apps then need an app password', as
   await press(page, 'Revoke');
   await sees(page, 'No app passwords');
   await expect(site.messages(app)).rejects.toThrow();
+
+  await page.getByRole('tab').first().click();
+  await press(page, 'Switch off');
+  await fill(page, 'Current password', PHRASE);
+  await fill(page, 'Code', '12345');
+  await press(page, 'Switch off');
+  await page.locator('.field-error').getByText('This code is wrong').waitFor();
+  await check(page, 'switch-off');
+  await fill(page, 'Code', codes[0]);
+  await press(page, 'Switch off');
+  await sees(page, 'The second factor is off');
 });
 
 test('a sign-in leads through a required password and a required second factor', async () => {

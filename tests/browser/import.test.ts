@@ -1,6 +1,8 @@
 // An import over IMAP from another account of the same server, an export, a move and a renaming.
 
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
 import { axe, screenshot, useSite, type Page } from './harness';
 import { append, message } from './webmail';
 
@@ -50,7 +52,7 @@ test('an owner downloads an export', async () => {
 });
 
 test('the operator moves an account and renames its new domain', async () => {
-  site.cli('domain', 'create', 'first.test', '--plan', 'large');
+  await site.cli('domain', 'create', 'first.test', '--plan', 'large');
   const { username } = await site.createAccount(`zoe@${site.domain}`, { quota: 1_000_000 });
   const page = await site.signIn('operator', `/domains/${site.domain}/accounts/${username}`);
   await page.getByLabel('New address').fill('zoe@first.test');
@@ -61,4 +63,21 @@ test('the operator moves an account and renames its new domain', async () => {
   await press(page, 'Rename');
   await page.waitForURL(/second\.test/);
   expect(await site.api('GET', '/accounts/zoe@second.test')).toMatchObject({ username });
+});
+
+test('an import beyond the share of its customer is shown as waiting', async () => {
+  const silent = createServer((socket) => socket.on('error', () => undefined));
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void silent.close());
+  const { port } = silent.address() as AddressInfo;
+  await site.api('POST', '/domains', { name: 'busy.test', plan: 'large' });
+  for (let number = 0; number < 4 * site.nodes.length; number++) {
+    const { address: account, password } = await site.createAccount(`user${number}@busy.test`);
+    await site.api('POST', '/imap-imports', { host: '127.0.0.1', port, account, password });
+  }
+  const page = await site.signIn('operator', '/domains/busy.test/import');
+  await page.getByText('Running', { exact: true }).nth(2).waitFor();
+  await page.getByText('Waiting', { exact: true }).first().waitFor();
+  await axe(page);
+  await screenshot(page, 'import-waiting');
 });

@@ -1,6 +1,7 @@
 // Reading in the webmail: the frame's isolation, attachments, warnings, unsubscribing and snooze.
 
 import { execFileSync } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -44,10 +45,21 @@ const [outside, internal] = [await listen('127.0.0.1'), await listen('127.0.0.2'
 beforeEach(() => void asked.splice(0));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** A name server that has no records. */
+const { privateKey, publicKey } = generateKeyPairSync('rsa', {
+  modulusLength: 2048,
+  publicKeyEncoding: { type: 'spki', format: 'der' },
+  privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+});
+
+/** A name server whose only records are that DKIM key. */
 const dns = createSocket('udp4', (query, { port, address }) => {
-  const header = Buffer.from([query[0], query[1], 0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0]);
-  dns.send([header, query.subarray(12, query.indexOf(0, 12) + 5)], port, address);
+  const question = query.subarray(12, query.indexOf(0, 12) + 5);
+  const count = Number(/_domainkey/i.test(question.toString('latin1')));
+  const header = Buffer.from([query[0], query[1], 0x81, 0x80, 0, 1, 0, count, 0, 0, 0, 0]);
+  const strings = `v=DKIM1; k=rsa; p=${publicKey.toString('base64')}`.match(/.{1,255}/g) ?? [];
+  const data = [...strings].flatMap((text) => [text.length, ...Buffer.from(text)]);
+  const txt = [0xc0, 12, 0, 16, 0, 1, 0, 0, 0, 60, data.length >> 8, data.length & 255, ...data];
+  dns.send(Buffer.concat([header, question, Buffer.from(count ? txt : [])]), port, address);
 });
 await once(dns.bind(0, '127.0.0.1'), 'listening');
 afterAll(() => void dns.close());
@@ -154,6 +166,33 @@ describe('one node', () => {
     await page.getByText('bob@example.com').first().waitFor();
   });
 
+  test('styles load the parts of their message, and nothing else from the server', async () => {
+    const login = await newUser(site);
+    const html = `<style>#logo { background: \\75rl(cid:logo@x) }
+      #path { background: \\75rl(/health/live) }
+      #variable { --image: \\75rl(/health/live); background: var(--image) }</style>
+      <p id="logo">Logo</p><p id="path">Path</p><p id="variable">Variable</p>
+      <p id="absolute" style="background: url(${site.url}/health/live)">Absolute</p>`;
+    const attachments = [{ filename: 'logo.png', cid: 'logo@x', content: PIXEL }];
+    await append(site, login, [message({ subject: 'Styles', html, attachments })]);
+    const page = await openMail(site, login);
+    await openMessage(page, 'Styles');
+    const frame = page.frameLocator('.wm-body iframe');
+    const imageOf = (id: string) =>
+      frame.locator(id).evaluate((one) => getComputedStyle(one).backgroundImage);
+    expect(await imageOf('#logo')).toContain('/jmap/download/');
+    for (const id of ['#path', '#variable', '#absolute']) expect(await imageOf(id)).toBe('none');
+    expect(await page.getByRole('button', { name: 'Load images' }).count()).toBe(0);
+    expect(site.problems).toEqual([]);
+
+    await page.locator('.wm-body iframe').evaluate((element: HTMLIFrameElement) => {
+      (element.contentDocument as Document).body.innerHTML = '<img src="/health/live">';
+    });
+    await waitFor('the refusal', () => site.problems.some((one) => /live.*img-src/s.test(one)));
+    await settled(page);
+    site.problems.splice(0);
+  });
+
   test('attachments are previewed, unpacked and downloaded', async () => {
     const login = await newUser(site);
     const inner = await message({ subject: 'Inner', text: 'Inner text' });
@@ -257,18 +296,24 @@ describe('one node', () => {
 
   test('one click unsubscribes, but only with a signature, and never inside the network', async () => {
     const login = await newUser(site);
-    const list = (subject: string, url: string, result: string) =>
+    await site.api('PATCH', `/accounts/${login.username}/filter`, { threshold: 20 });
+    const list = (subject: string, url: string) =>
       [
-        `Authentication-Results: mx.example.org; dkim=${result} header.d=example.net`,
-        'DKIM-Signature: v=1; d=example.net; h=from:list-unsubscribe:list-unsubscribe-post',
         `List-Unsubscribe: <${url}/leave?id=7>\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click`,
         `From: news@example.net\r\nSubject: ${subject}\r\n\r\nNews.\r\n`,
       ].join('\r\n');
-    await append(site, login, [
-      list('Genuine', outside, 'pass'),
-      list('Forged', outside, 'fail'),
-      list('Inside', internal, 'pass'),
-    ]);
+    const headerFieldNames = 'from:subject:list-unsubscribe:list-unsubscribe-post';
+    const dkim = { domainName: 'example.net', keySelector: 'key', privateKey, headerFieldNames };
+    const envelope = { from: 'news@example.net', to: login.address };
+    for (const raw of [list('Genuine', outside), list('Inside', internal)]) {
+      await site.send({ envelope, raw, dkim });
+    }
+    const forged = [
+      'Authentication-Results: mx.example.org; dkim=pass header.d=example.net',
+      `DKIM-Signature: v=1; d=example.net; h=${headerFieldNames}`,
+      list('Forged', outside),
+    ];
+    await append(site, login, [forged.join('\r\n')]);
     const page = await openMail(site, login);
     for (const subject of ['Forged', 'Inside', 'Genuine']) {
       await openMessage(page, subject);

@@ -197,6 +197,27 @@ describe('one server', () => {
 describe('a cluster', () => {
   const site = useSite({ nodes: 3, settings: { node: { shards: 2 } } });
 
+  test('a failed command is shown, and a declined order is explained', async () => {
+    const page = await site.signIn('operator', '/operator/cluster');
+    const command = {
+      id: 'shard-1:9.0',
+      state: 'set-aside',
+      nodes: [1, 2, 3],
+      kind: 'Deliver',
+      usernames: ['ann@example.org'],
+      cause: 'the state machine panicked',
+    };
+    const json = { ...(await site.api('GET', '/cluster')), failed_commands: [command] };
+    await page.route('**/api/v1/cluster', (route) => route.fulfill({ json }));
+    await page.reload();
+    const table = page.getByRole('table', { name: 'Failed commands' });
+    await table.getByText('ann@example.org').waitFor();
+    await axe(page);
+    await choose(page, command.id, 'Discard');
+    await agree(page);
+    await page.getByText('does not allow this now').waitFor();
+  });
+
   test('the operator maintains it, and sees a node fail', async () => {
     const page = await site.signIn('operator', '/operator/cluster');
     const nodes = page.getByRole('table', { name: 'Nodes' });

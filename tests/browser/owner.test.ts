@@ -226,13 +226,16 @@ test('the script of a mail app displaces the rules, until the owner takes them b
 
 test('a disposable address delivers until it is switched off', async () => {
   const { login, page } = await open('shopper', '/addresses');
-  const address = `shoes@${site.domain}`;
+  const address = `shopper.shoes@${site.domain}`;
   await press(page, 'New address');
   await field(page, 'Note').fill(MARKUP);
   await field(page, 'Address').fill('admin');
   await press(page, 'Create');
   await page.locator('.field-error').getByText('This name is reserved').waitFor();
   await field(page, 'Address').fill('shoes');
+  await press(page, 'Create');
+  await page.locator('.field-error').getByText('shopper.shoes').waitFor();
+  await field(page, 'Address').fill('shopper.shoes');
   await press(page, 'Create');
   await page.getByRole('cell', { name: MARKUP }).waitFor();
   await screenshot(page, 'owner-addresses');

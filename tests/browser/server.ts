@@ -78,7 +78,7 @@ export class Node {
         listen: `${host}:${await freePort(host)}`,
         ...(nodes > 1 && { zone: `zone${number}` }),
       },
-      login: { argon2_memory: '64KiB', argon2_passes: 1 },
+      login: { argon2_memory: '64KiB', argon2_passes: 1, announce_changes: false },
       limits: { enabled: false },
       delivery: { direct: false },
     };

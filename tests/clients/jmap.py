@@ -11,7 +11,7 @@ CONFIG = ('[login]\nfailure_delay = "1ms"\nmax_failure_delay = "1ms"\nfailures_p
 
 
 def basic(account):
-    return {"authorization": "Basic " + base64.b64encode(f"{account['address']}:{account['password']}".encode()).decode()}
+    return {"authorization": "Basic " + base64.b64encode(f"{account.get('address') or account['username']}:{account['password']}".encode()).decode()}
 
 
 class Jmap:

@@ -66,7 +66,8 @@ class Node:
         if number is not None:
             host = f"127.0.0.{number}"
             lines += ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'zone = "node{number}"']
-        self.config_file.write_text("\n".join(lines) + "\n" + without_direct_delivery(with_cheap_hash(without_limits(config))))
+        config = without_announcements(without_limits(config))
+        self.config_file.write_text("\n".join(lines) + "\n" + without_direct_delivery(with_cheap_hash(config)))
         self.process = None
 
     @property
@@ -288,6 +289,14 @@ def without_direct_delivery(config):
 def without_limits(config):
     """Switches sending limits and hijack detection off, unless the settings have a section for them."""
     return config if "[limits]" in config else config + "\n[limits]\nenabled = false\n"
+
+
+def without_announcements(config):
+    """Keeps security notices out of the inboxes whose messages a test counts, unless the settings ask for them."""
+    if "announce_changes" in config:
+        return config
+    section = "[login]\nannounce_changes = false\n"
+    return config.replace("[login]\n", section) if "[login]\n" in config else config + "\n" + section
 
 
 def with_cheap_hash(config):

@@ -39,6 +39,7 @@ TABLE = [
     ("GET /session", "cookie"),
     ("DELETE /session", "public"),
     ("POST /session/account", "cookie", {"account": "nobody"}),
+    ("POST /session/confirmation", "cookie", {"password": PHRASE}),
     ("POST /session/second-factor", "cookie", {"code": "000000"}),
 
     # These answer with the caller's own part.
@@ -121,6 +122,7 @@ TABLE = [
     (f"PUT {A}/sieve-scripts/{{=mine}}", OWN, ("application/sieve", b"keep;")),
     (f"GET {A}/sieve-scripts/{{=mine}}", OWN),
     (f"DELETE {A}/sieve-scripts/{{=none}}", OWN),
+    (f"GET {A}/references", "accounts"),
     (f"GET {A}/send-as", OWN),
     (f"PUT {A}/send-as/{{alias}}", "administrator"),
     (f"DELETE {A}/send-as/{{=none@elsewhere.test}}", "accounts"),
@@ -250,6 +252,14 @@ TABLE = [
     ("PATCH /filter", "operator", {}),
     ("POST /filter/explain?domain={domain}", "filter", MESSAGE),
     ("DELETE /filter/training", "operator"),
+    # The customer of a target has the name of its domain.
+    ("GET /customers", "administrator"),
+    ("GET /customers/{domain}", "administrator"),
+    ("GET /customers/{domain}/sending", "administrator"),
+    ("PATCH /customers/{domain}/sending", "operator", {}),
+    ("POST /customers", "operator", {"name": "{new}", "plan": "large"}),
+    ("PATCH /customers/{domain}", "operator", {}),
+    ("DELETE /customers/{domain}", "operator"),
     ("GET /plans", "administrator"),
     ("GET /plans/{=large}", "administrator"),
     ("POST /plans", "operator", {"name": "{new}"}),
@@ -291,6 +301,9 @@ TABLE = [
     ("PATCH /cluster", "operator", {}),
     ("GET /cluster/activity", "operator"),
     ("GET /cluster/comparison", "operator"),
+    ("POST /cluster/failed-commands/{=none}/set-aside", "operator"),
+    ("POST /cluster/failed-commands/{=none}/retry", "operator"),
+    ("DELETE /cluster/failed-commands/{=none}", "operator"),
     ("POST /cluster/migrations", "operator", {"account": "nobody"}),
     ("DELETE /cluster/migrations/{account}", "operator"),
     ("POST /cluster/rebalance", "operator", {}),
@@ -299,6 +312,7 @@ TABLE = [
     ("DELETE /cluster/nodes/{=99}", "operator"),
     ("POST /cluster", "operator"),
 
+    (f"POST {A}/take-back", "accounts"),
     (f"PUT {A}/password", OWN, {"password": PHRASE, "current_password": PHRASE}),
     (f"DELETE {A}/password", OWN),
 ]

@@ -104,8 +104,8 @@ def test_deleted_mail_outlives_a_restart_until_its_time_is_up(new_server):
 
 
 def test_csv_rows_are_judged_before_anything_is_created(server, tenant, tmp_path):
-    server.command("plan", "create", "five", "--mailboxes", "5")
-    server.command("domain", "change", tenant.name, "--plan", "five")
+    server.command("plan", "create", "four", "--mailboxes", "4")
+    server.command("domain", "change", tenant.name, "--plan", "four")
     rows = ["\ufeffAdresse;Nom;quota;password", "zoe;Zoé;1,5 Go;", "ZOE;;;", "ann;;;", "x y;;;", "q;;500;", "w;;;short",
             "o@demo.test;;;", "yan;;;a rather long phrase", "sixth;;;"]
     text = "\r\n".join(rows)
@@ -130,14 +130,17 @@ def test_csv_rows_are_judged_before_anything_is_created(server, tenant, tmp_path
 def test_an_address_test_ends_at_other_customers(server, tenant):
     other, team = Tenant(server), f"team@{tenant.name}"
     console(server, "PUT", f"/accounts/{other.ann['username']}/forward", {"to": ["private@elsewhere.test"]})
-    server.command("alias", "create", team, f"ann+x@{tenant.name}", other.ann["address"], f"gone@{tenant.name}")
+    gone = f"gone@{tenant.name}"
+    server.command("alias", "create", gone, tenant.bob["address"])
+    server.command("alias", "create", team, f"ann+x@{tenant.name}", other.ann["address"], gone)
+    status, error = call(server, tenant.admin, "PATCH", f"/aliases/{gone}", {"destinations": [team]})
+    assert error["values"]["path"] == f"{gone} → {team} → {gone}"
+    server.command("alias", "delete", gone)
     status, test = call(server, tenant.admin, "GET", f"/domains/{tenant.name}/address-test?address=team")
     assert test["verdict"] == "accepted"
     assert [(step["parent"], step["matched"], step["outcome"]) for step in test["steps"]] == [
         (None, None, "passed"), (0, "subaddress", "mailbox"), (0, None, "hidden"), (0, None, "unknown")]
     assert "    forward → private@elsewhere.test: outside" in server.command("alias", "test", team).stdout
-    status, error = call(server, tenant.admin, "POST", "/aliases", {"address": f"gone@{tenant.name}", "destinations": [team]})
-    assert error["values"]["path"] == f"gone@{tenant.name} → {team} → gone@{tenant.name}"
 
 
 def test_an_overcommitted_plan_defers_mail_once_it_is_used_up(server, tenant):

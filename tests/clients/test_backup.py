@@ -199,11 +199,47 @@ def test_mail_is_restored_in_place_and_beside(start, repository):
     assert node.command("check", check=False).returncode == 0
 
 
+def test_a_purged_customer_returns_with_what_the_operator_imposed(start, repository):
+    node = start()
+    tenant = Tenant(node)
+    node.command("customer", "change", tenant.name, "--extra-mailboxes", "3")
+    node.command("domain", "create", "second.test", "--customer", tenant.name)
+    node.command("account", "disable", tenant.ann["address"])
+    assert call(node, tenant.admin, "PATCH", f"/accounts/{tenant.bob['address']}", {"disabled": True})[0] == 200
+    repository(node, "create")
+    for name in "second.test", tenant.name:
+        node.command("domain", "delete", name, "--confirm", name, "--purge")
+    for name in tenant.name, "second.test":
+        repository(node, "restore", "--domain", name)
+    customer = console(node, "GET", f"/customers/{tenant.name}")
+    assert (customer["extra_mailboxes"], customer["domain_names"]) == (3, [tenant.name, "second.test"])
+    accounts = [console(node, "GET", f"/accounts/{who['address']}") for who in (tenant.ann, tenant.bob)]
+    assert [(one["disabled"], one["imposed"]) for one in accounts] == [(True, ["login"]), (True, [])]
+
+
+@pytest.mark.parametrize("kind", ["customer", "domain"])
+def test_a_purged_domain_returns_with_its_suspension_and_its_mail(start, repository, kind):
+    node = start()
+    tenant = fill(node)
+    ann = {**tenant.ann, "username": tenant.ann["address"]}
+    before = contents(node, ann)
+    node.command(kind, "suspend", tenant.name)
+    repository(node, "create")
+    node.command("domain", "delete", tenant.name, "--confirm", tenant.name, "--purge")
+    repository(node, "restore", "--domain", tenant.name)
+    assert console(node, "GET", f"/domains/{tenant.name}")["domain"]["suspended"]
+    node.command(kind, "resume", tenant.name)
+    assert contents(node, ann) == before
+
+
 def test_a_purged_domain_returns_but_not_to_the_new_holder_of_an_address(start, repository):
     node = start()
     tenant = fill(node)
     ann, bob = ({**who, "username": who["address"]} for who in (tenant.ann, tenant.bob))
-    console(node, "POST", "/aliases", {"address": f"team@{tenant.name}", "destinations": [ann["username"], tenant.bob["username"]]})
+    # The older alias names the newer one.
+    console(node, "POST", "/aliases", {"address": f"team@{tenant.name}", "destinations": [ann["username"]]})
+    console(node, "POST", "/aliases", {"address": f"inner@{tenant.name}", "destinations": [tenant.bob["username"]]})
+    console(node, "PATCH", f"/aliases/team@{tenant.name}", {"add": [f"inner@{tenant.name}"]})
     before = [contents(node, who) for who in (ann, bob)]
     node.command("domain", "permissions", tenant.name, "--forward-outside", "no")
     permissions = console(node, "GET", f"/domains/{tenant.name}/permissions")
@@ -224,6 +260,27 @@ def test_a_purged_domain_returns_but_not_to_the_new_holder_of_an_address(start, 
     stranger = tenant.create("bob")
     [problem] = repository(node, "restore", "--domain", tenant.name, code="damaged")["problems"]
     assert "belongs to another account" in problem["reason"] and contents(node, stranger) == {}
+
+
+def test_a_purged_domain_is_not_restored_to_another_customer(start, repository):
+    node = start()
+    tenant = Tenant(node)
+    append(node, tenant.ann, "INBOX", message("private"))
+    repository(node, "create")
+
+    def recreate(*options):
+        node.command("domain", "delete", tenant.name, "--confirm", tenant.name, "--purge")
+        if "--customer" in options:
+            node.command("customer", "create", options[1], "--plan", "large")
+        node.command("domain", "create", tenant.name, *options)
+
+    for options in ("--plan", "large"), ("--customer", "stranger"):
+        recreate(*options)
+        for what in ("--domain", tenant.name), ("--account", tenant.ann["address"]):
+            assert "another customer" in repository(node, "restore", *what, code="invalid-argument")["error"]
+        assert node.command("account", "show", tenant.ann["address"], check=False).returncode != 0
+    recreate("--customer", tenant.name)
+    assert repository(node, "restore", "--account", tenant.ann["address"])["messages"] == 1
 
 
 def test_a_purged_account_returns_with_its_settings_and_restrictions(start, repository, tmp_path):

@@ -214,6 +214,16 @@ def test_an_administrator_revokes_credentials_but_adds_none(server, tenant):
     assert call(server, tenant.admin, "PUT", at(tenant.ann, "recovery-address"), {"address": None})[1]["recovery_address"] is None
 
 
+def test_a_hosted_recovery_address_lapses_with_its_account(server, tenant):
+    with_recovery_address(server, tenant)
+    server.command("account", "delete", tenant.bob["username"], "--confirm", tenant.bob["username"])
+    tenant.bob = tenant.create("bob")
+    assert cli(server, "account", "credentials", tenant.ann["username"])["recovery_address"] is None
+    assert public(server, "/password-reset", login=tenant.ann["address"]) == (202, {})
+    # The first message to the new holder is the request for a new confirmation, and not a reset link.
+    with_recovery_address(server, tenant)
+
+
 def test_a_forgotten_password_is_replaced_once_and_with_the_second_factor(server, tenant):
     with_recovery_address(server, tenant)
     phone, (code, _) = app_password(server, tenant.ann), enable(server, tenant.ann)

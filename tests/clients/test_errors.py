@@ -40,6 +40,7 @@ def test_every_code_has_a_message(language):
 
 def test_errors_name_their_field_and_values(server, tenant):
     name, ann = tenant.name, tenant.ann["address"]
+    console(server, "POST", "/aliases", {"address": f"b@{name}", "destinations": [ann]})
     console(server, "POST", "/aliases", {"address": f"a@{name}", "destinations": [f"b@{name}"]})
     for method, path, body, code, field, values in [
         ("POST", "/accounts", {"address": "no address"}, "invalid-address", "address", {"text": "no address"}),
@@ -63,6 +64,6 @@ def test_errors_name_their_field_and_values(server, tenant):
     ]:
         _, error = local(server, method, "/api/v1" + path, body)
         assert (error["code"], error.get("field")) == (code, field) and values.items() <= error.get("values", {}).items(), error
-    _, error = local(server, "POST", "/api/v1/aliases", {"address": f"b@{name}", "destinations": [f"a@{name}"]})
+    _, error = local(server, "PATCH", f"/api/v1/aliases/b@{name}", {"destinations": [f"a@{name}"]})
     assert (error["code"], error["field"]) == ("alias-loop", "destinations")
     assert set(error["values"]["path"].split(" → ")) == {f"a@{name}", f"b@{name}"}

@@ -1,6 +1,7 @@
 """Tests virus scanning against a real clamd with a custom test signature."""
 
 import os
+import smtplib
 import subprocess
 import time
 from email.message import EmailMessage
@@ -72,3 +73,15 @@ def test_clamd_finds_a_virus_and_its_outage_is_reported(new_server, clamd):
     send("unscanned", b"\0\1" + SIGNED.encode())
     assert any(finding["effect"] == "failed" for finding in trace("unscanned")["results"])
     assert count(node, account, "INBOX") == 3
+
+
+def test_clamd_refuses_a_submitted_virus(new_server, clamd):
+    node = new_server(accounts=2, config=f'[filter]\nantivirus = "{clamd[0]}"\n[relay]\nhost = "127.0.0.1:9"\n')
+    node.command("domain", "create", "other.test", "--plan", "large")
+    for to, padding in (("a@far.test", 10), ("postmaster@other.test", 10), ("a@far.test", 1_500_000)):
+        sample = EmailMessage()
+        sample["From"], sample["To"] = node.accounts[1]["address"], to
+        sample.add_attachment(bytes(padding) + SIGNED.encode(), maintype="application", subtype="octet-stream")
+        with mail.submission(node, node.accounts[1]) as client, pytest.raises(smtplib.SMTPDataError, match="554.*virus"):
+            client.send_message(sample)
+    assert ask(node, "GET", "/queue")["items"] == []

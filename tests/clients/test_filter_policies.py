@@ -70,10 +70,11 @@ def test_one_accounts_policy_does_not_affect_others(new_server):
     for person in (own, sending):
         send(node, person["address"], "shared", SPAM, sender="x@other.test")
     assert [count(node, person, "Junk") for person in (member, other, colleague)] == [1, 1, 1]
-    # What the address is of still has its own lists.
+    # An allowlist applies to the copy of its own account alone.
     policy(node, sending, allow=["friend@ok.test"])
     send(node, sending["address"], "wanted", SPAM, sender="friend@ok.test")
-    assert [count(node, person, "INBOX") for person in (sending, colleague)] == [1, 1]
+    assert [count(node, person, "INBOX") for person in (sending, colleague)] == [1, 0]
+    assert count(node, colleague, "Junk") == 2
 
 
 def test_a_delete_policy_spares_other_accounts_with_the_same_forward(node):

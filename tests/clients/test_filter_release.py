@@ -21,6 +21,7 @@ import mail
 from nodes import Server
 from test_filter import ask, count, await_directory, until
 from test_filter_senders import TEMPLATE, key, names  # noqa: F401: fixtures
+from test_limits import reached, run, wait_counted, wait_held
 from test_relay import Relay
 
 LETTERS = "abdefghkmnprtwxy"
@@ -65,10 +66,8 @@ def fetch(url, answer=None):
         return error.code, error.read()
 
 
-@pytest.mark.parametrize("allows", [True, False])
-def test_a_sender_releases_a_message(tmp_path, names, allows):  # noqa: F811
-    relay = Relay()
-    config = f"""
+def settings(relay, names):  # noqa: F811
+    return f"""
 [relay]
 host = "127.0.0.1:{relay.port}"
 [filter]
@@ -78,8 +77,43 @@ dns = ["127.0.0.1:{names.port}"]
 dnsbl = []
 uribl = ["links.test", "more.test"]
 release_url = "http://pages.test/"
-allowlist_on_release = {str(allows).lower()}
 """
+
+
+def test_challenges_obey_holds_and_limits(new_server, names):  # noqa: F811
+    relay = Relay()
+    node = new_server(accounts=3, config=settings(relay, names) + "[limits]\n")
+    free, limited, held = node.accounts
+    for account in node.accounts:
+        ask(node, "PATCH", f"/accounts/{account['username']}/filter", {"mode": "quarantine", "threshold": 2.0})
+    run(node, "sender", "limit", limited["address"], "--forwarded-recipients-per-hour", "1")
+    run(node, "sender", "hold", held["address"])
+
+    def send(name, account):
+        text = TEMPLATE.format(domain="good.test", subject=name, number=name, text="See http://www.bad-links.test/1")
+        with mail.smtp(node.nodes[0]) as client:
+            client.ehlo("mail.good.test")
+            client.sendmail(f"{name}@good.test", [account["address"]], text.encode())
+
+    send("ann", limited)
+    wait_counted(node, limited, forwarded_recipients=1)
+    for name, account in ("bob", limited), ("carl", held), ("dora", free):
+        send(name, account)
+    wait_held(node, held, 1)
+    mail.wait_for(lambda: reached(relay) == {"ann@good.test", "dora@good.test"}, "the challenges")
+    # A challenge that was only deferred would leave now, before the next one.
+    run(node, "sender", "limit", limited["address"], "--forwarded-recipients-per-hour", "9")
+    send("emil", limited)
+    run(node, "sender", "release", held["address"])
+    mail.wait_for(lambda: {"carl@good.test", "emil@good.test"} <= reached(relay), "the later challenges")
+    assert "bob@good.test" not in reached(relay)
+    relay.close()
+
+
+@pytest.mark.parametrize("allows", [True, False])
+def test_a_sender_releases_a_message(tmp_path, names, allows):  # noqa: F811
+    relay = Relay()
+    config = settings(relay, names) + f"allowlist_on_release = {str(allows).lower()}\n"
     node = Server(tmp_path, accounts=3, config=config).start()
     try:
         account = node.accounts[1]

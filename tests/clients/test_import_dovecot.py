@@ -265,7 +265,7 @@ def test_imap_jobs_copy_everything_in_two_passes(old, new, difficult_mail, tmp_p
     (tmp_path / "password.txt").write_text(joe["password"] + "\n")
     (tmp_path / "master.txt").write_text(MASTER[1] + "\n")
     (tmp_path / "accounts.csv").write_text("account;login\njoe@example.org;\n")
-    ended = lambda: wait_for(lambda: (job := cli(new, "import", "imap", "show", joe["address"]))["state"] != "running" and job,
+    ended = lambda: wait_for(lambda: (job := cli(new, "import", "imap", "show", joe["address"]))["state"] not in ("waiting", "running") and job,
                              "the end of the job", 120)
     follow(new, "Mail from an IMAP server", tmp_path, [("--host old.example.org", " ".join(old.host()))])
     job = ended()

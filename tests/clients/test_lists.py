@@ -85,7 +85,7 @@ def test_storage_use_and_activity(server, tenant):
     usage = console(server, "GET", f"/domains/{tenant.name}/usage")
     assert usage == {"used_bytes": small["used_bytes"], "plan_used_bytes": small["used_bytes"], "nearly_full": 1}
     [listed] = call(server, tenant.admin, "GET", "/domains")[1]["items"]
-    assert usage.items() <= listed.items() and listed["accounts"] == listed["mailboxes"]["used"] == 5
+    assert usage.items() <= listed.items() and (listed["accounts"], listed["mailboxes"]["used"]) == (5, 4)
 
     user = tenant.create("user")
     mail.imap(server, user).logout()

@@ -90,7 +90,8 @@ def test_a_token_needs_the_password_and_ends_with_its_reset(server, tenant):
     assert create(current_password="wrong")["code"] == "wrong-password"
     ask = bearer(server, create(current_password=admin["password"])["secret"])
     assert browser.headers["cache-control"] == "no-store"
-    browser.do("PUT", path_of(admin, "/password"), {"password": NEW_PASSWORD, "current_password": admin["password"]})
+    browser.do("PUT", path_of(admin, "/password"),
+               {"password": NEW_PASSWORD, "current_password": admin["password"], "keep_credentials": True})
     assert ask("GET", "/me") == 200
     console(server, "PUT", path_of(admin, "/password"), {})
     assert ask("GET", "/me") == 401

@@ -16,7 +16,8 @@ from tenants import Tenant, call, console
 RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
 UNPREFIXED = ("/health/", "/metrics", "/release/")
 PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")
-CREDENTIALS = re.compile("password|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in")
+CREDENTIALS = re.compile("password|take-back|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in")
+CONTENT = re.compile(r"/(mailboxes|messages|files|storage|mail-history|quarantine/\{)")
 MAIL = re.compile("/(mailboxes|messages|files|storage|mail-history/restore|rules/preview|rules/apply)")
 # An answer with one of these codes says nothing about the caller's rights.
 MALFORMED = {"invalid-json", "invalid-query", "invalid-path", "no-such-path", "method-not-allowed"}
@@ -165,7 +166,7 @@ class World:
         if others:
             yield "delegate without the right", self.delegate(*others), self.open, False
         yield "app password", self.app_password, self.phone, on_phone or path in ("/me", "/me/access")
-        yield "read-only token", self.token, self.open, by_administrator and is_read and is_plain
+        yield "read-only token", self.token, self.open, by_administrator and is_read and is_plain and not CONTENT.search(path)
         yield "owner", owner, self.own, by_owner
         for right in rights[:1] if who & {"staff", "user"} else rights:
             yield f"delegate with {right}", self.delegate(right), self.open, True

@@ -30,7 +30,7 @@ def test_no_request_breaks_the_server_or_the_document(new_server, role):
     operator = console(node, "POST", "/operators", {"username": "tester"})
     login = ("tester", operator["password"]) if role == "operator" else (tenant.ann["username"], tenant.ann["password"])
     # Generated names would nearly always be unknown.
-    known = {"domain": tenant.name, "account": tenant.ann["username"], "alias": f"sales@{tenant.name}", "plan": "large"}
+    known = {"customer": tenant.name, "domain": tenant.name, "account": tenant.ann["username"], "alias": f"sales@{tenant.name}", "plan": "large"}
     document = reference.openapi()
     origin = "http://%s:%d" % node.address("http")
     failures, succeeded = {}, set()

@@ -47,7 +47,7 @@ class Browser:
         headers = {"x-requested-with": "estafette", "content-type": "application/json", "cookie": self.cookie,
                    **(headers or {})}
         connection.request(method, path if path == "/metrics" else f"/api/v1{path}",
-                           None if body is None else json.dumps(body),
+                           body if body is None or isinstance(body, bytes) else json.dumps(body),
                            {name: value for name, value in headers.items() if value is not None})
         response = connection.getresponse()
         self.headers, text = response.headers, response.read()

@@ -8,7 +8,7 @@ from test_filter_policies import policy
 
 SENDER = "shop@sender.test"
 LATE_DOMAIN = "late.test"
-LATE = f"postmaster@{LATE_DOMAIN}"
+LATE = f"abuse@{LATE_DOMAIN}"
 MESSAGE = (f"From: <{SENDER}>\nSubject: furniture\nDate: Fri, 18 Dec 2026 10:00:00 +0000\n"
            f"Message-ID: <retried@sender.test>\n\n{PITCH}\n")
 

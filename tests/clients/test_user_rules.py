@@ -325,6 +325,14 @@ def test_spam_that_one_account_accepts_stays_spam_for_others(node, people):
     assert (subjects(node, person), subjects(node, other)) == (["let through"], [])
 
 
+def make_room(node, person):
+    """Raises the quota, and retries the copies that wait for the mailbox."""
+    ask(node, "PATCH", f"/accounts/{person['username']}", {"quota": 10_000_000})
+    for item in ask(node, "GET", "/queue")["items"]:
+        if person["address"] in str(item["recipients"]):
+            local(node, "POST", f"/api/v1/queue/{item['id']}/retry")
+
+
 def test_filing_twice_is_all_or_nothing(node, people):
     """Regression: the first copy was stored before the second caused a refusal, so every retry
     added a duplicate.
@@ -344,11 +352,13 @@ def test_filing_twice_is_all_or_nothing(node, people):
     client.quit()
     assert answers == [250, 452]
     # The inbox also gets a quota warning.
-    assert subjects(node, person, "Kept").count("long") == subjects(node, person).count("long") == 1
+    assert ask(node, "GET", f"/accounts/{person['username']}")["used_bytes"] < 35_000, "the second copy waits"
+    make_room(node, person)
+    assert until(lambda: subjects(node, person).count("long") == subjects(node, person, "Kept").count("long") == 1)
     assert str(ask(node, "GET", "/queue")).count("twice@outside.test") == 1
 
 
-def test_a_full_mailbox_gets_copies_and_defers_no_other_recipient(node, people):
+def test_a_full_mailbox_gets_its_copy_later_and_defers_no_other_recipient(node, people):
     person, full = people(2)
     run("--data", node.data, "account", "bcc", person["address"], full["address"])
     ask(node, "PATCH", f"/accounts/{full['username']}", {"quota": 1000})
@@ -359,7 +369,9 @@ def test_a_full_mailbox_gets_copies_and_defers_no_other_recipient(node, people):
     assert client.data("From: a@x.test\r\nSubject: for both\r\n\r\n" + "The meeting is at ten. " * 100 + "\r\n")[0] == 250
     assert client.getreply()[0] == 250
     client.quit()
-    # The quota warning follows in the background.
+    assert "for both" not in subjects(node, full)
+    make_room(node, full)
+    assert until(lambda: "for both" in subjects(node, full))
     copies = [subject for subject in subjects(node, full) if not subject.startswith("Your mailbox is")]
     assert subjects(node, person) == copies == ["for both"]
 

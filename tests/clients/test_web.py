@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import plistlib
+import select
 import signal
 import socket
 import ssl
@@ -26,6 +27,8 @@ CONFIG = f"""
 hostname = "{HOST}"
 mx = ["mx2.provider.test", "mx1.provider.test"]
 pop3s_port = 0
+[tls]
+hsts_max_age = "2d"
 [login]
 failure_delay = "10ms"
 failures_per_address = 3
@@ -50,11 +53,15 @@ def connect(node, listener="https", source="127.0.0.1"):
     return socket.create_connection(node.address(listener), 60, (source, 0))
 
 
-def fetch(node, path, host=HOST, body=None, login=None, listener="https", stream=None):
-    """Returns the response to a request, with its body in `text`."""
-    connection, headers = http.client.HTTPConnection(host), {}
+def open_stream(node, listener, stream=None):
     stream = stream or connect(node, listener)
-    connection.sock = node.tls().wrap_socket(stream, server_hostname="localhost") if listener == "https" else stream
+    return node.tls().wrap_socket(stream, server_hostname="localhost") if listener == "https" else stream
+
+
+def fetch(node, path, host=HOST, body=None, login=None, listener="https", stream=None, headers=()):
+    """Returns the response to a request, with its body in `text`."""
+    connection, headers = http.client.HTTPConnection(host), dict(headers)
+    connection.sock = open_stream(node, listener, stream)
     if login:
         headers["authorization"] = "Basic " + base64.b64encode(":".join(login).encode()).decode()
     with contextlib.closing(connection):
@@ -113,6 +120,76 @@ def test_connections_and_sizes_are_limited(node):
     with connect(node, "http_public") as stream:
         stream.sendall(b"GET / HTTP/1.1\r\nx: ".ljust(16 * 1024, b"x"))
         assert stream.recv(100).startswith(b"HTTP/1.1 431")
+
+
+def test_only_https_sends_strict_transport_security(node):
+    for path in ("/", "/api/v1/me", "/api/nothing", "/mail/config-v1.1.xml"):
+        values = [fetch(node, path, listener=listener).headers["strict-transport-security"]
+                  for listener in ("https", "http", "http_public")]
+        assert values == ["max-age=172800", None, None], path
+
+
+@pytest.mark.parametrize("listener", ["https", "http"])
+def test_only_message_parts_are_served_as_images(node, listener):
+    def status(path, destination):
+        return fetch(node, path, login=user(node), listener=listener, headers={"sec-fetch-dest": destination}).status
+
+    for path in ("/api/v1/me", "/api/v1/session", "/.well-known/jmap", "/dav/", "/metrics"):
+        assert [status(path, destination) for destination in ("image", "font", "style")] == [403] * 3, path
+    assert [status("/api/v1/me", destination) for destination in ("empty", "document")] == [200, 200]
+    assert status("/jmap/download/none/none/name", "image") == 404
+
+
+@pytest.mark.parametrize("listener", ["https", "http"])
+def test_bodies_are_small_before_a_login(node, listener):
+    def post(path, body, media_type="application/json", login=None):
+        headers = {"content-type": media_type} | ({} if login else {"x-requested-with": "estafette"})
+        return fetch(node, path, body=body, login=login, listener=listener, headers=headers).status
+
+    padded = b'{"using": ["urn:ietf:params:jmap:core"], "methodCalls": []}'.ljust(8 * 1024 + 1)
+    # A list is sent in chunks, without a length.
+    for body in (padded, [padded[:5000], padded[5000:]]):
+        assert post("/api/v1/session", body) == 413
+        assert post("/release/0", body, "application/x-www-form-urlencoded") == 413
+        assert post("/autodiscover/autodiscover.xml", body, "text/xml") == 413
+        assert post("/jmap/api", body) == 401
+        assert post("/jmap/api", body, login=user(node)) == 200
+    assert post("/api/v1/session", padded[:-1]) == 422
+
+
+@pytest.mark.parametrize("method, path", [("PUT", "/dav/card.vcf"), ("POST", "/jmap/upload/none")])
+def test_a_client_that_sends_a_large_body_first_is_asked_to_log_in(node, method, path):
+    with contextlib.closing(http.client.HTTPConnection(HOST)) as connection:
+        connection.sock = open_stream(node, "https")
+        connection.request(method, path, b"x" * 1_000_000)
+        response = connection.getresponse()
+        assert response.status == 401 and "Basic" in response.headers["www-authenticate"]
+
+
+def test_stalled_clients_are_disconnected_on_every_listener(node):
+    sign_in = (b"POST /api/v1/session HTTP/1.1\r\nhost: a\r\nx-requested-with: estafette\r\n"
+               b"content-type: application/json\r\ncontent-length: %d\r\n\r\n{")
+    request = f"GET /mail/config-v1.1.xml HTTP/1.1\r\nhost: autoconfig.{node.domain}\r\n\r\n".encode()
+    with contextlib.ExitStack() as held:
+        unfinished, unread = [], []
+        for listener in ("https", "http"):
+            for length, status in ((1_000_000, b"413"), (100, b"408")):
+                stream = held.enter_context(open_stream(node, listener))
+                stream.sendall(sign_in % length)
+                unfinished.append((stream, status))
+        for listener in ("https", "http", "http_public"):
+            stream = held.enter_context(open_stream(node, listener))
+            stream.settimeout(1)
+            with pytest.raises(TimeoutError):
+                while True:
+                    stream.sendall(request * 100)
+            unread.append(stream)
+        for stream, status in unfinished:
+            assert stream.recv(12) == b"HTTP/1.1 " + status
+        for stream in unread:
+            closed = select.poll()
+            closed.register(stream, select.POLLRDHUP)
+            assert closed.poll(120_000)
 
 
 def test_slow_clients_are_disconnected(node):

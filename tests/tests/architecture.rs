@@ -103,7 +103,7 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "smtp-server",
-        "auth delivery directory dmarc-tlsrpt machine mailbox mailstore message message-log model node \
+        "auth delivery directory dmarc-tlsrpt machine mailstore message message-log model node \
         queue raft reactor record sending-limits smtp spam-checks spam-filter storage types",
     ),
     (
@@ -113,8 +113,8 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "jmap-server",
-        "delivery directory egress http-proxy jmap mailbox mailstore message-log mime node raft reactor \
-        record smtp-server storage types",
+        "delivery directory egress http-proxy jmap mailbox mailstore message-log mime model node raft \
+        reactor record smtp-server storage types",
     ),
     // engine/admin
     (

@@ -10,7 +10,7 @@ use estafette_mailbox::{
     AccountRef, Action, DeliveryId, Edit, FlagChange, Flags, HeldBlob, MailboxName, MailboxRef, NewMessage,
     Object, ObjectKind, Outcome, Patch, Refusal, Response, SystemFlags, Target,
 };
-use estafette_mailstore::{Error, NewQueueEntry, NewRecipient};
+use estafette_mailstore::{Author, Error, NewQueueEntry, NewRecipient};
 use estafette_queue::{EntryId, EntryKey};
 use estafette_raft::NewBlob;
 use estafette_storage::BlobHash;
@@ -56,6 +56,7 @@ fn sort<T>(answer: Option<Result<T, Error>>) -> Answer<T> {
             Answer::Refused
         }
         Some(Err(Error::NoShard(_) | Error::NoQueue | Error::ShardMoveInProgress(_))) => Answer::Refused,
+        Some(Err(error)) if error.is_set_aside() => Answer::Refused,
         Some(Err(_)) | None => Answer::Unknown,
     }
 }
@@ -404,6 +405,9 @@ impl Client {
         let bytes = self.message();
         let Some(body) = self.body(live, &bytes) else { return };
         let message = self.name();
+        let Some(cleared) = live.queue.clear(Author::Nobody, [(address.clone(), None)].into()) else {
+            return;
+        };
         let recipient = NewRecipient {
             address,
             local: None,
@@ -427,6 +431,7 @@ impl Client {
             dsn_envelope_id: None,
             submitter: None,
             generated: false,
+            clearance: cleared.clearance,
         };
         let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };
         self.cluster.history().items.insert(EntryId(message), there);

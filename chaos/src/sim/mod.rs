@@ -12,6 +12,7 @@
 mod activity;
 mod client;
 mod cluster;
+mod containment;
 mod convergence;
 mod disk;
 mod history;

@@ -178,6 +178,8 @@ async fn start_services(
     endpoint: Arc<Endpoint>,
 ) -> Result<(Arc<MailStore>, Jobs), estafette_controller::Error> {
     let (id, settings) = (NodeId(endpoint.id), plan.raft_settings(&folder.join("snapshots")));
+    let settings =
+        estafette_raft::Settings { failing_markers: super::containment::markers(plan, id.0), ..settings };
     let raft = Arc::new(Node::connected(store.clone(), id, Arc::clone(&endpoint) as _, settings)?);
     endpoint.network.join(&endpoint, &raft);
     let bootstrap = id == FIRST_NODE && life == 0;

@@ -9,7 +9,7 @@ use super::nemesis::Nemesis;
 use super::plan::Plan;
 use super::trace::Trace;
 use super::violation::{Rule, Violation};
-use super::{client, operator, setup, verify};
+use super::{client, containment, operator, setup, verify};
 use crate::error::ChaosError;
 use crate::random::Random;
 use clap::Args;
@@ -17,6 +17,7 @@ use estafette_types::AccountId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -78,7 +79,7 @@ impl Seed {
         let clock = std::fs::OpenOptions::new().write(true).open(&clock).map_err(ChaosError::file(&clock))?;
         let plan = Plan::new(self.seed, Disks::new(&self.folder.join(JOURNAL)));
         let nodes = plan.nodes;
-        let disks = std::sync::Arc::clone(&plan.disks);
+        let disks = Arc::clone(&plan.disks);
         let trace = Trace::new(self.trace);
         let cluster = Cluster::new(plan, &self.folder, trace.clone());
         let observer = Observer::default();
@@ -91,8 +92,12 @@ impl Seed {
             Ok(accounts) => {
                 tokio::spawn(observer.clone().sample_membership(cluster.clone()));
                 let run = async {
-                    faults = load(&cluster, &accounts, clock).await;
+                    let clock = Arc::new(clock);
+                    faults = load(&cluster, &accounts, Arc::clone(&clock)).await;
                     verify::verify(&cluster, &accounts).await;
+                    if Box::pin(containment::run(&cluster, &accounts, clock)).await {
+                        faults.insert("FailingCommands".to_owned(), 1);
+                    }
                 };
                 tokio::select! {
                     biased;
@@ -123,7 +128,7 @@ impl Seed {
 }
 
 /// Runs the clients, the operator and the nemesis to their end. Returns the number of each fault.
-async fn load(cluster: &Cluster, accounts: &[AccountId], clock: std::fs::File) -> BTreeMap<String, u64> {
+async fn load(cluster: &Cluster, accounts: &[AccountId], clock: Arc<std::fs::File>) -> BTreeMap<String, u64> {
     let plan = cluster.plan();
     let mut random = Random::new(plan.seed ^ 0x6c6f_6164);
     let (stop, stopped) = watch::channel(false);
@@ -142,7 +147,7 @@ async fn load(cluster: &Cluster, accounts: &[AccountId], clock: std::fs::File) -
             }
         });
     }
-    let mut faults = Nemesis::new(cluster.clone(), random.fork(), clock.into()).run(plan.load).await;
+    let mut faults = Nemesis::new(cluster.clone(), random.fork(), clock).run(plan.load).await;
     faults.extend(plan.node_event.map(|event| (format!("{event:?}"), 1)));
     stop.send_replace(true);
     while running.join_next().await.is_some() {}

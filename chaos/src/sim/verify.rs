@@ -52,6 +52,11 @@ pub(super) async fn verify(cluster: &Cluster, accounts: &[AccountId]) {
     while Instant::now() < end && !cluster.all().iter().all(is_clean) {
         tokio::time::sleep(CLEANUP_POLL_INTERVAL).await;
     }
+    replicas(cluster, accounts).await;
+}
+
+/// Waits for convergence, and checks every replica against the history and against the others.
+pub(super) async fn replicas(cluster: &Cluster, accounts: &[AccountId]) {
     if !converged(cluster).await {
         return;
     }
@@ -171,6 +176,12 @@ fn consistent(cluster: &Cluster, live: &Live) {
     let mut problems: Vec<String> = Vec::new();
     for shard in live.shard_ids() {
         let mut reference = |hash, _size| references.push(Ok((shard.0, hash)));
+        match estafette_raft::commands_set_aside(&view, GroupId::shard(shard.0)) {
+            Ok(kept) => {
+                kept.into_iter().flat_map(|one| one.blobs).for_each(|(hash, len)| reference(hash, len))
+            }
+            Err(error) => problems.push(error.to_string()),
+        }
         match queue::check(&view, shard, &mut reference) {
             Ok(report) => problems.extend(report.problems.iter().map(|problem| format!("{problem:?}"))),
             Err(error) => problems.push(error.to_string()),

@@ -4,7 +4,6 @@
 use crate::config::Config;
 use crate::node::StartError;
 use crate::services::Services;
-use estafette_delivery::Acceptor;
 use estafette_node::job::Jobs;
 use estafette_outbound::{LeaseSettings, Router, Sender};
 use estafette_reactor::tls::Certificates;
@@ -21,7 +20,7 @@ pub(crate) fn start(
     jobs: &mut Jobs,
 ) -> Result<Sender, StartError> {
     let Services { peers, mail, auth, spam_filter, cluster, membership, hostname, .. } = &**services;
-    let acceptor = Acceptor::of(mail, hostname);
+    let acceptor = services.notifier.acceptor().clone();
     let router = Router::new(services.net.clone(), config.relay.routing(hostname, &config.delivery)?)?;
     let settings = estafette_outbound::Settings {
         hostname: hostname.to_string(),
@@ -47,7 +46,7 @@ pub(crate) fn start(
     cluster.start(jobs);
     membership.start(jobs);
     services.keyring.start(jobs);
-    services.notifier.start(jobs);
+    estafette_api::send_notices(api, jobs);
     estafette_api::watch_overcommitted(api, jobs);
     estafette_api::expire_disposables(peers, jobs);
     services.backups.start(jobs);

@@ -8,7 +8,6 @@ mod background;
 mod bootstrap;
 mod commands;
 mod config;
-mod descriptors;
 mod listeners;
 mod logging;
 mod node;

@@ -6,7 +6,6 @@
 
 use crate::bootstrap;
 use crate::config::{Config, ConfigError};
-use crate::descriptors::{Descriptors, SessionLimits};
 use crate::listeners::{self, Bound, Protocols};
 use crate::ready::Ready;
 use crate::reload::{Reloader, Source};
@@ -17,7 +16,7 @@ use estafette_controller::{ConnectionCounts, Shutdown, StoreFailure, is_dispensa
 use estafette_node::job::Jobs;
 use estafette_node::{FIRST_NODE, MeshNetwork, NodeIdentity};
 use estafette_outbound::Sender;
-use estafette_reactor::{Io, Threads, tls};
+use estafette_reactor::{Descriptors, Io, SessionLimits, Threads, tls};
 use estafette_storage::Store;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

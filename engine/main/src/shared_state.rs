@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use estafette_auth::{FailureMachine, WebSessionMachine};
 use estafette_dmarc_tlsrpt::StateMachine as ReportMachine;
-use estafette_raft::{Context, Machine, MachineError};
+use estafette_raft::{Context, Machine, MachineError, Subject};
 use estafette_sending_limits::UsageMachine;
 use estafette_spam_filter::StateMachine;
 use estafette_storage::{BlobHash, Family, Read, Transaction};
@@ -19,6 +19,19 @@ pub(crate) struct SharedStateMachine {
     pub(crate) web: WebSessionMachine,
 }
 
+impl SharedStateMachine {
+    /// Returns the name of the part that handles `command`, and an empty instance of that part.
+    fn part(command: &[u8]) -> (&'static str, Box<dyn Machine>) {
+        match command {
+            _ if ReportMachine::handles(command) => ("Reports", Box::new(ReportMachine)),
+            _ if StateMachine::handles(command) => ("FilterEvents", Box::<StateMachine>::default()),
+            _ if UsageMachine::handles(command) => ("SendingCounts", Box::<UsageMachine>::default()),
+            _ if WebSessionMachine::handles(command) => ("WebSession", Box::<WebSessionMachine>::default()),
+            _ => ("Login", Box::<FailureMachine>::default()),
+        }
+    }
+}
+
 impl Machine for SharedStateMachine {
     fn apply(
         &mut self,
@@ -27,26 +40,26 @@ impl Machine for SharedStateMachine {
         blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        if ReportMachine::handles(command) {
-            return ReportMachine.apply(context, command, blobs, tx);
-        }
-        match StateMachine::handles(command) {
-            true => self.spam_filter.apply(context, command, blobs, tx),
-            false if UsageMachine::handles(command) => self.limits.apply(context, command, blobs, tx),
-            false if WebSessionMachine::handles(command) => self.web.apply(context, command, blobs, tx),
-            false => self.auth.apply(context, command, blobs, tx),
+        match command {
+            _ if ReportMachine::handles(command) => ReportMachine.apply(context, command, blobs, tx),
+            _ if StateMachine::handles(command) => self.spam_filter.apply(context, command, blobs, tx),
+            _ if UsageMachine::handles(command) => self.limits.apply(context, command, blobs, tx),
+            _ if WebSessionMachine::handles(command) => self.web.apply(context, command, blobs, tx),
+            _ => self.auth.apply(context, command, blobs, tx),
         }
     }
 
+    fn subject(&self, command: &[u8], _: &dyn Read) -> Subject {
+        Subject::named(Self::part(command).0)
+    }
+
+    fn scratch(&self, command: &[u8]) -> Option<Box<dyn Machine>> {
+        Some(Self::part(command).1)
+    }
+
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
-        [
-            self.spam_filter.ranges(),
-            self.auth.ranges(),
-            self.limits.ranges(),
-            ReportMachine.ranges(),
-            self.web.ranges(),
-        ]
-        .concat()
+        let all: [&dyn Machine; 5] = [&self.spam_filter, &self.auth, &self.limits, &ReportMachine, &self.web];
+        all.iter().flat_map(|part| part.ranges()).collect()
     }
 
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {

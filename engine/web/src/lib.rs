@@ -15,6 +15,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, he
 use axum::response::{IntoResponse, Response};
 use std::borrow::Cow;
 
+/// The path of JMAP's downloads, from which the HTML of a message loads its parts.
+pub const PARTS_PATH: &str = "/jmap/download/";
 const START_PAGE: &str = "index.html";
 /// The first segments of the paths that belong to the server, whether or not they exist.
 const RESERVED: [&str; 8] =
@@ -102,11 +104,15 @@ fn respond(
 }
 
 /// The page for a message, which can neither run a script nor send a form.
+///
+/// The header holds two policies, and an image must satisfy both (CSP 3 §8.1). The first names the
+/// origin and the second the path, because the server may not know its own name behind a proxy.
 fn frame(remote: &str) -> Response {
     let policy = format!(
         "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data: blob:{remote}; \
          font-src data:{remote}; base-uri 'none'; form-action 'none'; frame-ancestors 'self'; \
-         sandbox allow-same-origin allow-popups allow-popups-to-escape-sandbox"
+         sandbox allow-same-origin allow-popups allow-popups-to-escape-sandbox, \
+         img-src http://*:*{PARTS_PATH} https://*:*{PARTS_PATH} data: blob:{remote}"
     );
     let page = file(Cow::Borrowed(FRAME.as_bytes()), "text/html; charset=utf-8", "public, max-age=3600");
     (FRAME_HEADERS, [(header::CONTENT_SECURITY_POLICY, policy)], page).into_response()

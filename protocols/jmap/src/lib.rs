@@ -32,7 +32,7 @@ pub mod tnef;
 pub use error::{Error, Problem};
 pub use fields::{Fields, Object, object};
 pub use id::{BlobId, BlobRoot, CreatedIds, Id};
-pub use limits::{Budget, Pool};
+pub use limits::Budget;
 pub use patch::patched;
 pub use query::{COLLATION, Comparator, Filter, Page, QueryChanges, Window, collation_key};
 pub use range::byte_range;

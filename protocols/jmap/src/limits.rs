@@ -3,8 +3,6 @@
 use crate::Error;
 use serde_json::Value;
 use std::cell::Cell;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// `maxSizeRequest`, in bytes.
 pub const REQUEST_MAX_BYTES: usize = 10_000_000;
@@ -38,44 +36,22 @@ pub const DELAY_MAX_SECONDS: u64 = 30 * 24 * 3600;
 /// The approximate size of a node of a map, which holds several members.
 const MAP_NODE_BYTES: usize = 640;
 
-/// The bytes that a request can spend without its [`Pool`], so that small ones always succeed.
+/// The bytes that a request can spend without its pool, so that small ones always succeed.
 const UNPOOLED_BYTES: usize = 1 << 20;
 
-/// The memory that the large responses of all requests share.
-#[derive(Debug)]
-pub struct Pool {
-    max_bytes: usize,
-    used_bytes: AtomicUsize,
-}
+/// Takes so many more bytes from the memory that all large responses share, if they are free.
+type Reserve = Box<dyn Fn(usize) -> bool + Send>;
 
-impl Pool {
-    /// Creates a pool of so many bytes.
-    pub fn new(max_bytes: usize) -> Arc<Pool> {
-        Arc::new(Pool { max_bytes, used_bytes: AtomicUsize::new(0) })
-    }
-
-    fn take(&self, bytes: usize) -> Result<(), Error> {
-        if self.used_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= self.max_bytes {
-            return Ok(());
-        }
-        self.used_bytes.fetch_sub(bytes, Ordering::Relaxed);
-        Err(Error::new("serverUnavailable", "the server is busy; ask for less, or try again later"))
-    }
-}
-
-/// The memory that the responses to a request may use. Dropping it returns that memory to its pool.
-#[derive(Debug)]
+/// The memory that the responses to a request may use.
 pub struct Budget {
     max_bytes: usize,
     spent_bytes: Cell<usize>,
-    pool: Option<Arc<Pool>>,
+    pool: Option<Reserve>,
 }
 
-impl Drop for Budget {
-    fn drop(&mut self) {
-        if let Some(pool) = &self.pool {
-            pool.used_bytes.fetch_sub(pooled(self.spent_bytes.get()), Ordering::Relaxed);
-        }
+impl std::fmt::Debug for Budget {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Budget({} of {} bytes)", self.spent_bytes.get(), self.max_bytes)
     }
 }
 
@@ -95,9 +71,10 @@ impl Budget {
         Budget { max_bytes: bytes, spent_bytes: Cell::new(0), pool: None }
     }
 
-    /// Creates a budget of [`RESPONSE_MAX_BYTES`] that draws on a pool.
-    pub fn of(pool: &Arc<Pool>) -> Budget {
-        Budget { max_bytes: RESPONSE_MAX_BYTES, spent_bytes: Cell::new(0), pool: Some(Arc::clone(pool)) }
+    /// Creates a budget of [`RESPONSE_MAX_BYTES`] that draws on a pool. `reserve` takes bytes from the
+    /// pool if they are free, and returns them when it is dropped.
+    pub fn of(reserve: impl Fn(usize) -> bool + Send + 'static) -> Budget {
+        Budget { max_bytes: RESPONSE_MAX_BYTES, spent_bytes: Cell::new(0), pool: Some(Box::new(reserve)) }
     }
 
     /// Subtracts bytes.
@@ -109,8 +86,12 @@ impl Budget {
         if after > self.max_bytes {
             return Err(Error::too_large("the response would be too large; ask for less in one request"));
         }
-        if let Some(pool) = self.pool.as_ref().filter(|_| pooled(after) > 0) {
-            pool.take(pooled(after) - pooled(before))?;
+        let more = pooled(after) - pooled(before);
+        if more > 0 && self.pool.as_ref().is_some_and(|reserve| !reserve(more)) {
+            return Err(Error::new(
+                "serverUnavailable",
+                "the server is busy; ask for less, or try again later",
+            ));
         }
         self.spent_bytes.set(after);
         Ok(())
@@ -163,14 +144,12 @@ mod tests {
 
     #[test]
     fn large_responses_share_a_pool_and_small_ones_need_none() {
-        let pool = Pool::new(100);
-        let (first, second) = (Budget::of(&pool), Budget::of(&pool));
+        let (first, second) = (Budget::of(|bytes| bytes == 100), Budget::of(|_| false));
         first.spend(UNPOOLED_BYTES + 100).unwrap();
         second.spend(UNPOOLED_BYTES).unwrap();
         assert_eq!(second.spend(1).unwrap_err().kind, "serverUnavailable");
         assert_eq!(second.spend(RESPONSE_MAX_BYTES).unwrap_err().kind, "requestTooLarge");
-        drop(first);
-        second.spend(100).unwrap();
+        first.spend(100).unwrap();
     }
 
     #[test]

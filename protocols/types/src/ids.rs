@@ -25,6 +25,10 @@ number!(
     AccountId, u64
 );
 number!(
+    /// The ID of a customer. It is never reused.
+    CustomerId, u64
+);
+number!(
     /// The ID of a domain. It is never reused.
     DomainId, u64
 );

@@ -25,8 +25,8 @@ mod uid_set;
 pub use address::{Address, AddressError, DOMAIN_MAX, Domain, LOCAL_PART_MAX, LocalPart};
 pub use envelope::{BodyType, DsnNotify, DsnReturn, Envelope, ForwardPath, Recipient, ReversePath};
 pub use ids::{
-    AccountId, DomainId, EmailId, MailboxId, ModSeq, ShardId, ThreadId, Uid, UidValidity, Username,
-    UsernameError,
+    AccountId, CustomerId, DomainId, EmailId, MailboxId, ModSeq, ShardId, ThreadId, Uid, UidValidity,
+    Username, UsernameError,
 };
 pub use keyword::{KEYWORD_MAX_BYTES, Keyword, KeywordError};
 pub use mailbox_name::{LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES, NameError, SEPARATOR};

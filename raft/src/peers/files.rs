@@ -129,6 +129,7 @@ impl PeerClient {
         group: GroupId,
         vote: VoteRow,
         file: File,
+        rebuild: bool,
     ) -> Result<VoteRow, SendSnapshotError> {
         let file = Arc::new(file);
         let mut number = [0; 8];
@@ -138,7 +139,7 @@ impl PeerClient {
         loop {
             let (bytes, last) = read_part(&self.store, Arc::clone(&file), offset).await?;
             let end = offset + bytes.len() as u64;
-            let call = Rpc::SnapshotPart(SnapshotPart { transfer, offset, last, vote });
+            let call = Rpc::SnapshotPart(SnapshotPart { transfer, offset, last, vote, rebuild });
             match self.call::<Reply<Option<VoteRow>>>(to, Channel::Bulk, group, call, [bytes]).await? {
                 Reply::Value(Some(vote)) => return Ok(vote),
                 Reply::Value(None) if !last => offset = end,

@@ -43,6 +43,7 @@ pub(crate) async fn propose(
         };
         match response {
             Proposed::Applied { index, response } => return Ok((index, response.into())),
+            Proposed::SetAside => return Err(Error::SetAside { group }),
             Proposed::Full => return Err(Error::Full),
             Proposed::Interrupted => return Err(Error::Interrupted { group }),
             Proposed::Refused(Refused::NotLeader(leader)) => return Err(not_leader(leader)),

@@ -141,10 +141,12 @@ impl Peer {
         }
     }
 
-    async fn send_snapshot(
+    /// Writes a snapshot file and sends it. `rebuild` says that a stalled replica has asked for it.
+    pub(crate) async fn send_snapshot(
         &self,
         vote: Vote,
         source: Source,
+        rebuild: bool,
     ) -> Result<SnapshotResponse<Types>, SendSnapshotError> {
         let rows = match source {
             Source::Rows(rows) => rows,
@@ -166,7 +168,7 @@ impl Peer {
             SendSnapshotError::Unreadable
         })?;
         tracing::info!(%group, to = %self.target, path = %path.display(), "sending snapshot");
-        let vote = self.client.send_file(self.target, group, VoteRow::from(&vote), file).await?;
+        let vote = self.client.send_file(self.target, group, VoteRow::from(&vote), file, rebuild).await?;
         metrics::counter!("estafette_raft_snapshots_sent_total").increment(1);
         Ok(SnapshotResponse::new(vote.into()))
     }
@@ -226,7 +228,7 @@ impl RaftNetworkV2<Types> for Peer {
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         tokio::select! {
             closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = self.send_snapshot(vote, snapshot.snapshot) => sent.map_err(|error| match error {
+            sent = self.send_snapshot(vote, snapshot.snapshot, false) => sent.map_err(|error| match error {
                 SendSnapshotError::TransportError(TransportError::NoResponse) => StreamingError::Network(NetworkError::new(&error)),
                 other => StreamingError::Unreachable(Unreachable::new(&other)),
             }),

@@ -92,10 +92,11 @@ fn of_group<'a>(
                 }
                 reply(index.map_err(|error| refused(&error)))
             }
+            Rpc::Rebuild { applied } => reply(group.accept_rebuild(from, applied)),
             Rpc::Status => reply(Ok(group.status())),
             Rpc::Checksum => reply(group.checksum().await.map_err(|error| refused(&error))),
             Rpc::Members(change) => reply(reconfigure_as_leader(group, change).await),
-            Rpc::SnapshotPart(part) => reply(snapshot_part(client, inner, from, part, tail).await),
+            Rpc::SnapshotPart(part) => reply(snapshot_part(client, group, from, part, tail).await),
             Rpc::BlobPart(_) | Rpc::BlobRead { .. } | Rpc::BlobsRead { .. } | Rpc::HasAllBlobs => {
                 reply::<()>(Err(Refused::Unknown))
             }
@@ -221,6 +222,7 @@ async fn proposed(
     let _using = client.blob_cache.using(heads);
     match group.propose_as_leader(proposal, Some(from)).await {
         Ok((index, response)) => Proposed::Applied { index, response: response.to_vec() },
+        Err(Error::SetAside { .. }) => Proposed::SetAside,
         Err(Error::Full) => Proposed::Full,
         Err(Error::Interrupted { .. }) => Proposed::Interrupted,
         // The proposal may have been in flight when the group stopped.
@@ -254,12 +256,12 @@ pub(crate) fn reconfigure_as_leader(group: &Group, change: Reconfiguration) -> B
 
 async fn snapshot_part(
     client: &Arc<PeerClient>,
-    inner: &Inner,
+    replica: &Group,
     from: NodeId,
     part: SnapshotPart,
     bytes: Bytes,
 ) -> Result<Option<VoteRow>, Refused> {
-    let (keep, group) = (Arc::clone(client), inner.shared.group);
+    let (keep, group) = (Arc::clone(client), replica.id());
     let add = move || {
         let received = keep.files.add(from, group, &part, &bytes)?;
         let Some(file) = received else { return Ok(None) };
@@ -270,8 +272,14 @@ async fn snapshot_part(
         return Ok(None);
     };
     let meta = SnapshotMeta { last_log_id: applied.log_id, last_membership: applied.membership };
+    if part.rebuild {
+        // A separate task completes the installation even if the request is cancelled.
+        let rebuilt = tokio::spawn(replica.clone().rebuild(Vote::from(part.vote).leader_id.term, meta, file));
+        rebuilt.await.map_err(|_| Refused::Stopped)?.map_err(|error| refused(&error))?;
+        return Ok(Some(part.vote));
+    }
     let snapshot = Snapshot { meta, snapshot: Source::File(file.path().to_owned()) };
-    let raft = inner.raft.clone();
+    let raft = replica.0.raft.clone();
     // A separate task keeps the file alive if the request is cancelled while openraft is using its
     // path.
     let installing = tokio::spawn(async move {

@@ -62,6 +62,8 @@ pub(crate) enum Rpc {
     #[n(11)] Checksum,
     /// Reads those of the listed blobs that are small and present. → [`Reply<Vec<SmallBlob>>`]
     #[n(12)] BlobsRead { #[cbor(n(0), with = "as_bytes")] hashes: Vec<[u8; 32]> },
+    /// Asks the leader for a snapshot, because the sender is stalled after entry `applied`. → [`Done`]
+    #[n(13)] Rebuild { #[n(0)] applied: u64 },
 }
 
 /// The head of [`Rpc::Append`].
@@ -124,6 +126,8 @@ pub(crate) struct SnapshotPart {
     #[n(2)] pub(crate) last: bool,
     /// The vote of the sending leader.
     #[n(3)] pub(crate) vote: VoteRow,
+    /// Whether the snapshot answers an [`Rpc::Rebuild`].
+    #[cbor(n(4), default)] pub(crate) rebuild: bool,
 }
 
 /// The response to [`Rpc::Append`].
@@ -164,6 +168,8 @@ pub(crate) enum Proposed {
     /// The outcome of the proposal is unknown.
     #[n(4)] Interrupted,
     #[n(5)] Refused(#[n(0)] Refused),
+    /// The state machine fails on the command, which had no effect.
+    #[n(6)] SetAside,
 }
 
 /// A generic response: a value or a rejection.
@@ -298,6 +304,7 @@ mod tests {
             running: true,
             joint: true,
             full: true,
+            failure: None,
         };
         let requests = calls.map(|call| fixture::record(&call.clone(), &Request { group: 16, call }));
         let replies = [Reply::Value(status), Reply::Refused(Refused::NotLeader(Some(2)))];

@@ -64,6 +64,8 @@ pub const POISON: u64 = u64::MAX;
 pub const PANIC: u64 = u64::MAX - 1;
 /// A command that writes a row, rolls back and is rejected.
 pub const REFUSED: u64 = u64::MAX - 2;
+/// A command that meets an error of the disk.
+pub const UNREADABLE: u64 = u64::MAX - 4;
 /// A command that blocks while the [`Hold`] exists.
 pub const HELD: u64 = u64::MAX - 3;
 
@@ -88,6 +90,7 @@ impl Machine for Counter {
         tx.put(Family::Row, key, row);
         match id {
             POISON => return Err(MachineError::Inconsistent("poison")),
+            UNREADABLE => return Err(estafette_storage::Error::Database { reason: "I/O".into() }.into()),
             HELD => {
                 let (begins, let_go) = self.held.take().unwrap();
                 // Let the runtime move this thread's other tasks and timers elsewhere.
@@ -108,6 +111,10 @@ impl Machine for Counter {
         }
         self.now += u64::from(count == 0);
         Ok(Bytes::copy_from_slice(&(count + 1).to_be_bytes()))
+    }
+
+    fn scratch(&self, _: &[u8]) -> Option<Box<dyn Machine>> {
+        Some(Box::new(Self::new(self.scope)))
     }
 
     fn written(&mut self) {

@@ -58,7 +58,7 @@ fn messages_shrink_and_come_back_to_the_bit() {
     assert_eq!(recompress(&store).blobs, 0);
     drop(store);
 
-    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "5\n");
+    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "7\n");
     let store = open(dir.path());
     for (message, hash) in messages.iter().zip(&hashes) {
         assert_eq!(store.blob_with_len(*hash, message.len() as u64).all().unwrap().concat(), *message);
@@ -75,7 +75,7 @@ fn a_store_without_due_blobs_keeps_its_format() {
     let hashes = put(&store, &[message(1, 5000)]);
     store.release_unreferenced(&hashes).unwrap();
     assert_eq!(store.recompress(0, &|| false).unwrap().blobs, 0);
-    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "4\n");
+    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "6\n");
 }
 
 #[test]

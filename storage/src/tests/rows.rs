@@ -209,7 +209,7 @@ fn newer_format_and_second_opener_are_refused() {
     assert!(
         matches!(Store::open(dir.path(), settings()), Err(Error::NewerFormat { found, known, .. }) if found == known + 1)
     );
-    for older in 1..=3 {
+    for older in 1..=5 {
         std::fs::write(dir.path().join("FORMAT"), format!("{older}\n")).unwrap();
         let error = Store::open(dir.path(), settings()).unwrap_err();
         assert!(matches!(error, Error::OlderFormat { found, .. } if found == older), "{error}");

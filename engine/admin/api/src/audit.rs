@@ -93,7 +93,10 @@ fn domain_query(api: &Api, caller: Caller, params: &wire::AuditQuery) -> Result<
     query_of(&directory, caller, scope, params)
 }
 
-async fn read(api: &Api, query: AuditQuery) -> Result<(Vec<wire::AuditEntry>, Option<(u64, u64)>), ApiError> {
+pub(crate) async fn read(
+    api: &Api,
+    query: AuditQuery,
+) -> Result<(Vec<wire::AuditEntry>, Option<(u64, u64)>), ApiError> {
     let store = api.mail.store().clone();
     let AuditPage { entries, next } =
         tokio::task::spawn_blocking(move || audit(&StoreRows(&store.view()), &query)).await??;

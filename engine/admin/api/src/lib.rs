@@ -46,7 +46,7 @@ pub use http::proxy::serve_proxied;
 pub use http::public::PublicServer;
 pub use http::startup::{Phase, Startup};
 pub use listings::{Listings, refresh_listings};
-pub use login::credentials::first_setup_link;
+pub use login::credentials::{first_setup_link, send_notices};
 pub use state::{ClusterServices, DomainServices, MailServices, Server, Services};
 
 use async_recursion::async_recursion as boxed;
@@ -118,6 +118,7 @@ pub(crate) fn router(
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
         .layer(middleware::from_fn(http::authentication::challenge))
+        .layer(middleware::from_fn(http::subresource::refuse))
         .with_state(api)
         .merge(documents)
 }
@@ -184,6 +185,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(login::operators::routes())
         .merge(accounts::own_account::routes())
         .merge(domains::plans::routes())
+        .merge(domains::customers::routes())
         .merge(mail::quarantine::list_routes())
         .merge(domains::reports::routes())
         .merge(accounts::send_as::routes())

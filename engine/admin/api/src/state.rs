@@ -9,19 +9,27 @@ use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
 use estafette_mailstore::MailStore;
-use estafette_node::{BlockingPool, Peers};
+use estafette_node::Peers;
+use estafette_node::admission::{Pool, RateLimit, Shares, Workers};
 use estafette_raft::Group;
 use estafette_sending_limits::Limiter;
 use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
 use std::ops::Deref;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
+use std::time::Duration;
 
-/// The maximum number of concurrent password hashes. Each needs about 20 MiB.
-const CONCURRENT_HASHES_MAX: usize = 2;
-/// The memory budget for the bodies of all imports in progress, in KiB.
-pub(crate) const IMPORT_BUDGET_KIB: usize = 256 * 1024;
+/// The memory for the bodies of all imports in progress, in bytes.
+const IMPORT_BODIES: Shares = Shares::new(512 << 20, 192 << 20);
+/// The logins to other IMAP servers that are being tested.
+const IMPORT_TESTS: Shares = Shares::new(32, 4);
+/// The running exports. Each holds a thread and a snapshot of the store.
+const EXPORTS: Shares = Shares::new(16, 4).per_account(2);
+/// The scans of mailboxes for rules, storage and the history.
+const SCANS: Shares = Shares::new(8, 2).per_account(2);
+/// The changes of tickets that an account can make in a row, and the interval of further ones.
+const TICKET_BURST: u32 = 40;
+const TICKET_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The services that all groups of routes use.
 pub struct Services {
@@ -94,10 +102,13 @@ pub struct Server {
     for_mail: Arc<MailServices>,
     for_cluster: Arc<ClusterServices>,
     pub(crate) started_ms: u64,
-    pub(crate) hashes: BlockingPool,
-    pub(crate) import_budget: Semaphore,
+    pub(crate) import_bodies: Pool,
+    pub(crate) import_tests: Pool,
+    pub(crate) exports: Workers,
+    pub(crate) scans: Workers,
+    pub(crate) ticket_changes: RateLimit,
     /// Limits the rendering of CAPTCHAs.
-    pub(crate) captcha_rendering: BlockingPool,
+    pub(crate) captcha_rendering: Pool,
     pub(crate) attempts: mail::release::Attempts,
     pub(crate) recent_activity: audit::Recent,
     pub(crate) throttles: login::credentials::Throttles,
@@ -118,9 +129,12 @@ impl Server {
             for_mail: Arc::new(mail),
             for_cluster: Arc::new(cluster),
             started_ms: now_ms(),
-            hashes: BlockingPool::new(CONCURRENT_HASHES_MAX),
-            import_budget: Semaphore::new(IMPORT_BUDGET_KIB),
-            captcha_rendering: BlockingPool::new(1),
+            import_bodies: Pool::new("import-bodies", IMPORT_BODIES),
+            import_tests: Pool::new("imap-import-tests", IMPORT_TESTS),
+            exports: Workers::new("exports", EXPORTS),
+            scans: Workers::new("scans", SCANS),
+            ticket_changes: RateLimit::new("ticket-changes", TICKET_BURST, TICKET_INTERVAL),
+            captcha_rendering: Pool::new("captchas", Shares::new(1, 1)),
             attempts: mail::release::Attempts::default(),
             recent_activity: audit::Recent::default(),
             throttles: login::credentials::Throttles::default(),

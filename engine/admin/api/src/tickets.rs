@@ -14,6 +14,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_delivery::Author;
 use estafette_delivery::notices::Notice;
 use estafette_directory::{Directory, Permission, Refusal, Right};
 use estafette_directory_index::fold;
@@ -332,6 +333,7 @@ fn new_comment(
 }
 
 async fn change(api: &Api, caller: Caller, command: &Command) -> Result<Json<wire::Ticket>, ApiError> {
+    check_rate(api, caller, command)?;
     match api.mail.change_ticket(command).await? {
         Response::Ticket(ticket) => {
             Box::pin(announce(api, caller, &ticket)).await;
@@ -340,6 +342,14 @@ async fn change(api: &Api, caller: Caller, command: &Command) -> Result<Json<wir
         Response::Refused(refusal) => Err(refused(refusal).into()),
         Response::Done => Err(ApiError::Unexpected),
     }
+}
+
+/// Counts a change in its author's rate limit. Staff answer any number of tickets.
+fn check_rate(api: &Api, caller: Caller, command: &Command) -> Result<(), estafette_node::Error> {
+    let is_answer = matches!(command, Command::Comment { comment, .. } if comment.is_staff);
+    let is_exempt = is_answer || caller.is_operator(&api.directory());
+    let is_admitted = is_exempt || caller.own().is_none_or(|author| api.ticket_changes.admit(author));
+    if is_admitted { Ok(()) } else { Err(estafette_node::Error::TooManyChanges) }
 }
 
 fn refused(refusal: tickets::Refusal) -> Coded {
@@ -376,6 +386,7 @@ async fn announce(api: &Api, caller: Caller, tickets::Ticket { summary, comments
         let provider = settings(api).await.ok().and_then(|settings| Address::parse(&settings.address?).ok());
         recipients.extend(provider.map(|address| (address, None)));
     }
+    let author = api.author(caller, Author::Account);
     for (to, about) in recipients {
         let domain = about.and_then(|id| api.directory().account(id)?.domain);
         let values = vec![
@@ -385,7 +396,9 @@ async fn announce(api: &Api, caller: Caller, tickets::Ticket { summary, comments
             ("text", last.text.lines().map(|line| format!("> {line}")).collect::<Vec<_>>().join("\n")),
             ("url", api.notifier.url(domain, &format!("/tickets/{}", summary.number))),
         ];
-        if let Err(error) = api.notifier.send(Notice { to, about, domain, template, values }).await {
+        if let Err(error) =
+            api.notifier.send_for(author, Notice { to, about, domain, template, values }).await
+        {
             tracing::warn!(ticket = summary.number, %error, "cannot announce a comment");
         }
     }

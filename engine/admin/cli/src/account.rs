@@ -62,7 +62,12 @@ pub enum AccountCommand {
         /// Remove the mail at once, so that the deletion cannot be undone
         #[arg(long)]
         purge: bool,
+        /// Give its places in aliases, groups, forwards and catch-alls to this account
+        #[arg(long, value_name = "ACCOUNT")]
+        successor: Option<String>,
     },
+    /// List the aliases, groups, forwards and catch-alls that lead to an account
+    References(AccountArgument),
     /// Set a password, and end the account's sessions and app passwords; by default one is generated and shown
     Password {
         #[command(flatten)]
@@ -189,7 +194,7 @@ const COLUMNS: [Column<wire::AccountDetails>; 7] = [
     ("STATE", state),
 ];
 
-pub(super) const FIELDS: [Column<wire::AccountDetails>; 18] = [
+pub(super) const FIELDS: [Column<wire::AccountDetails>; 20] = [
     ("username", |v| v.account.username.clone()),
     ("domain", |v| optional(v.account.domain.as_ref())),
     ("addresses", addresses),
@@ -202,15 +207,20 @@ pub(super) const FIELDS: [Column<wire::AccountDetails>; 18] = [
     ("quota", |v| limit(v.account.quota_bytes.map(bytes))),
     ("messages", |v| optional(v.messages)),
     ("services", services),
+    ("imposed", |v| joined(&v.account.imposed)),
     ("forwards to", |v| joined(&v.account.forward_to)),
     ("keeps a copy", |v| {
         optional(v.account.forward_to.first().map(|_| yes_no(v.account.forward_keeps_copy)))
     }),
     ("members", |v| joined(&v.account.members)),
+    ("dead destinations", |v| joined(&v.account.dead_destinations)),
     ("shard", |v| optional(v.account.shard)),
     ("created", |v| timestamp(v.account.created_ms)),
     ("password set", |v| timestamp(v.account.password_ms)),
 ];
+
+const REFERENCES: [Column<wire::AccountReference>; 2] =
+    [("KIND", |v| v.kind.to_string()), ("NAME", |v| v.name.clone())];
 
 fn addresses(details: &wire::AccountDetails) -> String {
     joined(details.account.addresses.iter().map(|address| {
@@ -228,6 +238,7 @@ fn state(details: &wire::AccountDetails) -> String {
         (account.disabled, "disabled"),
         (account.locked, "locked"),
         (!account.has_password, "no password"),
+        (!account.dead_destinations.is_empty(), "dead destination"),
     ])
 }
 
@@ -277,9 +288,10 @@ impl AccountCommand {
             AccountCommand::Change(change) => change.run(context, client),
             AccountCommand::Import(import) => import.run(context, client),
             AccountCommand::Move { account, address } => relocate(context, client, &account, address),
-            AccountCommand::Delete { account, confirm, purge } => {
-                delete(context, client, &account, confirm, purge)
+            AccountCommand::Delete { account, confirm, purge, successor } => {
+                delete(context, client, &account, confirm, purge, successor)
             }
+            AccountCommand::References(one) => context.output.list(&references(client, &one)?, &REFERENCES),
             AccountCommand::Password { account, stdin, none, must_change } => {
                 password(context, client, &account, stdin, none, must_change)
             }
@@ -354,12 +366,18 @@ impl Change {
     }
 }
 
+fn references(client: &mut Client, one: &AccountArgument) -> Result<Vec<wire::AccountReference>, CliError> {
+    let page: wire::Page<wire::AccountReference> = client.get(&format!("{}/references", one.path()))?;
+    Ok(page.items)
+}
+
 fn delete(
     context: &Context,
     client: &mut Client,
     one: &AccountArgument,
     confirmed: Option<String>,
     purge: bool,
+    successor: Option<String>,
 ) -> Result<(), CliError> {
     let details: wire::AccountDetails = client.get(&one.path())?;
     let username = &details.account.username;
@@ -369,11 +387,19 @@ fn delete(
         optional(details.messages),
         bytes(details.used_bytes.unwrap_or(0))
     );
-    confirm::confirm(username, &what, confirmed)?;
-    let query = wire::DeleteQuery { confirm: username.clone(), purge };
+    let places = references(client, one)?;
+    let list = joined(places.iter().map(|place| format!("{} ({})", place.name, place.kind)));
+    let warning = match &successor {
+        _ if places.is_empty() => String::new(),
+        Some(successor) => format!(".\nMail reaches it through {list}.\nIts successor is {successor}"),
+        None => format!(".\nMail reaches it through {list}.\nUse --successor to pass that mail on"),
+    };
+    confirm::confirm(username, &format!("{what}{warning}"), confirmed)?;
+    let query = wire::AccountDeleteQuery { confirm: username.clone(), purge, successor };
     let path = with_query(&format!("/accounts/{}", escape(username)), &query)?;
     let deletion: wire::Deletion = client.delete(&path)?;
-    context.output.done(&deletion, &crate::deleted::sentence(&deletion, &what))
+    let note = if places.is_empty() { String::new() } else { format!("\nmail reached it through {list}") };
+    context.output.done(&deletion, &format!("{}{note}", crate::deleted::sentence(&deletion, &what)))
 }
 
 fn password(
@@ -389,8 +415,11 @@ fn password(
         let details: wire::AccountDetails = client.delete(&path)?;
         return context.output.done(&details, &format!("{} has no password now", details.account.username));
     }
-    let body =
-        wire::NewPassword { password: password_from_stdin(stdin)?, current_password: None, must_change };
+    let body = wire::NewPassword {
+        password: password_from_stdin(stdin)?,
+        must_change,
+        ..wire::NewPassword::default()
+    };
     let login: wire::Credentials = client.put(&path, &body)?;
     let sentence = match &login.password {
         Some(generated) => format!("{} has the new password {generated}", login.username),

@@ -72,10 +72,16 @@ pub struct Options {
 
 const COLUMNS: [Column<wire::AliasInfo>; 4] = [
     ("ADDRESS", |v| v.address.clone()),
-    ("DESTINATIONS", |v| joined(&v.destinations)),
+    ("DESTINATIONS", destinations),
     ("OPTIONS", options),
     ("DEFAULT", |v| yes_no(v.default)),
 ];
+
+fn destinations(alias: &wire::AliasInfo) -> String {
+    let marked =
+        |to: &String| if alias.dead_destinations.contains(to) { format!("{to} (dead)") } else { to.clone() };
+    joined(alias.destinations.iter().map(marked))
+}
 
 fn options(alias: &wire::AliasInfo) -> String {
     let wire::AliasOptions { deliver_locally, bounce, everyone } = alias.options;

@@ -9,13 +9,14 @@ use estafette_api_types::socket::{SOCKET_NAME, SocketDirectory, socket_path};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::{Method, Request, Response};
+use hyper::{Method, Request, Response, StatusCode, header};
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 use tokio::net::UnixStream;
 use tokio::runtime::{Builder, Runtime};
 
@@ -23,6 +24,9 @@ use tokio::runtime::{Builder, Runtime};
 const RESPONSE_MAX_BYTES: usize = 256 * 1024 * 1024;
 /// The number of entries to request per page.
 pub(crate) const PAGE: usize = 1000;
+/// How long a request is repeated while the server has no room for it, and at which interval.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(900);
+const BUSY_INTERVAL: Duration = Duration::from_secs(1);
 
 const JSON: &str = "application/json";
 
@@ -152,7 +156,30 @@ impl Client {
         self.collect(response)
     }
 
+    /// Sends a request, and repeats it while the customer's share is used up.
     fn begin(
+        &mut self,
+        method: Method,
+        path: &str,
+        content_type: &str,
+        body: Bytes,
+    ) -> Result<Response<Incoming>, CliError> {
+        let began = Instant::now();
+        while began.elapsed() < BUSY_TIMEOUT {
+            let response = self.attempt(method.clone(), path, content_type, body.clone())?;
+            let is_busy = response.status() == StatusCode::SERVICE_UNAVAILABLE
+                && response.headers().contains_key(header::RETRY_AFTER);
+            if !is_busy {
+                return Ok(response);
+            }
+            // The connection can be used again only after the response has been read.
+            let _ = self.collect(response);
+            std::thread::sleep(BUSY_INTERVAL);
+        }
+        self.attempt(method, path, content_type, body)
+    }
+
+    fn attempt(
         &mut self,
         method: Method,
         path: &str,

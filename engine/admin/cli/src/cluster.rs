@@ -1,6 +1,7 @@
 //! `estafette cluster`: manages the cluster through a running node.
 
 use crate::client::Client;
+use crate::failed_commands::{self, FailedCommands};
 use crate::output::{Column, joined, optional, print_json, yes_no};
 use crate::{CliError, Context, shard_move, units};
 use clap::Subcommand;
@@ -32,6 +33,9 @@ pub enum ClusterCommand {
     Activity,
     /// Compare the replicas of all Raft groups by checksum
     Compare,
+    /// Show and resolve the commands that a Raft group cannot apply
+    #[command(subcommand)]
+    FailedCommands(FailedCommands),
     /// Remove a node from the cluster, and wait until its replicas have moved
     Leave {
         /// The node ID [default: this node]
@@ -132,6 +136,7 @@ impl ClusterCommand {
             }
             ClusterCommand::Status => status(context, client),
             ClusterCommand::Activity => crate::activity::nodes(context, client),
+            ClusterCommand::FailedCommands(command) => command.run(context, client),
             ClusterCommand::Compare => compare(context, client),
             ClusterCommand::Leave { node, no_wait } => leave(context, client, node, no_wait, was_removed),
             ClusterCommand::Migrate { account, abort: true, .. } => {
@@ -192,7 +197,7 @@ fn status(context: &Context, client: &mut Client) -> Result<(), CliError> {
         context.output.line("")?;
         context.output.list(&status.migrations, &shard_move::IN_PROGRESS)?;
     }
-    Ok(())
+    failed_commands::append(context, &status.failed_commands)
 }
 
 /// Interprets a poll of the node that is itself leaving; `None` means that it has left. A removed

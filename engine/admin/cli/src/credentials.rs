@@ -13,6 +13,15 @@ use hyper::Method;
 pub enum CredentialCommand {
     /// Show the state of the password, the second factor and the recovery address
     Credentials(AccountArgument),
+    /// Take a hijacked account back: replace its password, revoke all other credentials, delete its
+    /// queued and scheduled mail, and list its forwards and rules
+    TakeBack {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Require a new password at the next sign-in
     MustChangePassword {
         #[command(flatten)]
@@ -165,6 +174,7 @@ impl CredentialCommand {
             CredentialCommand::Credentials(one) => {
                 output.fields(&client.get(&format!("{}/credentials", one.path()))?, &FIELDS)
             }
+            CredentialCommand::TakeBack { account, yes } => take_back(context, client, &account, yes),
             CredentialCommand::MustChangePassword { account, no } => {
                 let body = wire::PasswordUpdate { must_change: !no };
                 output.fields(&client.patch(&format!("{}/password", account.path()), &body)?, &FIELDS)
@@ -191,6 +201,50 @@ impl CredentialCommand {
             CredentialCommand::AppPassword(command) => command.run(context, client),
         }
     }
+}
+
+fn take_back(
+    context: &Context,
+    client: &mut Client,
+    one: &AccountArgument,
+    yes: bool,
+) -> Result<(), CliError> {
+    if !yes {
+        let name = &one.account;
+        crate::confirm::ask(&format!("{name} loses all its credentials, and its queued and scheduled mail"))?;
+    }
+    let done: wire::TakenBack = client.post(&format!("{}/take-back", one.path()), &wire::Empty {})?;
+    context.output.done(&done, &format!("{} has the temporary password {}", done.username, done.password))?;
+    let mut lines = vec![
+        "revoked: sessions, API tokens, app passwords, links, second factor and recovery address".to_owned(),
+        format!("deleted: {} queued and {} scheduled messages", done.queued, done.scheduled),
+    ];
+    lines.extend(done.held.then(|| "outgoing mail stays held until `estafette sender release`".to_owned()));
+    lines.extend(done.forwards.iter().map(|forward| {
+        let state = if forward.enabled { "still in effect" } else { "switched off" };
+        format!("review: {} to {} ({state})", forward.kind, forward.to)
+    }));
+    lines.extend(done.active_script.iter().map(|name| format!("review: the active Sieve script {name}")));
+    lines.extend(done.recent_changes.iter().flatten().map(|entry| {
+        let (time, changes) = (timestamp(entry.time_ms), entry.changes());
+        format!("changed: {time} {} by {} from {}: {changes}", entry.action, entry.actor, entry.origin)
+    }));
+    lines.extend(done.more_changes.then(|| "`estafette audit` shows the earlier changes".to_owned()));
+    context.output.lines(&lines)?;
+    if done.complete {
+        return Ok(());
+    }
+    let nodes = &done.unreachable_nodes;
+    let omissions = [
+        (!done.purged).then(|| "queued or scheduled mail may remain".to_owned()),
+        (!nodes.is_empty()).then(|| format!("sessions may remain on these nodes: {}", joined(nodes))),
+        (!done.identities_read).then(|| "the identities could not be read".to_owned()),
+        done.recent_changes.is_none().then(|| "the audit log could not be read".to_owned()),
+    ];
+    let omissions = omissions.into_iter().flatten().collect::<Vec<_>>().join("; ");
+    let message =
+        format!("the result is incomplete: {omissions}; see `estafette cluster status`, then repeat");
+    Err(CliError::Refused { code: "incomplete".to_owned(), message })
 }
 
 pub(super) fn print_link(context: &Context, link: &wire::CreatedSingleUseLink) -> Result<(), CliError> {

@@ -63,7 +63,7 @@ pub enum DomainCommand {
         #[arg(long)]
         purge: bool,
     },
-    /// Defer all mail for a domain, reject its logins and end its sessions
+    /// Defer all mail for a domain and its subdomains, reject their logins and end their sessions
     Suspend {
         /// The name of the domain
         name: String,
@@ -113,9 +113,12 @@ pub enum DomainCommand {
 pub struct Create {
     /// The name of the domain
     name: String,
-    /// The plan (see `estafette plan list`); a subdomain uses that of its parent
-    #[arg(long, required_unless_present = "subdomain_of", conflicts_with = "subdomain_of")]
+    /// Make a new customer with this plan for the domain (see `estafette plan list`)
+    #[arg(long, required_unless_present_any = ["subdomain_of", "customer"], conflicts_with = "subdomain_of")]
     plan: Option<String>,
+    /// Add the domain to this customer, whose administrator it gets unless options describe another
+    #[arg(long, conflicts_with_all = ["plan", "subdomain_of"])]
+    customer: Option<String>,
     /// Create it as a subdomain that shares this domain's plan
     #[arg(long, value_name = "DOMAIN")]
     subdomain_of: Option<String>,
@@ -131,12 +134,12 @@ pub struct Create {
     /// The quota of accounts that are created without one
     #[arg(long, value_name = "SIZE", value_parser = units::size)]
     default_quota: Option<u64>,
-    /// Use this account of the parent domain as the administrator of a subdomain
+    /// Use this account of the same customer as the administrator
     #[arg(long, value_name = "ACCOUNT", conflicts_with_all = ["administrator_address", "administrator_name"])]
     administrator: Option<String>,
-    /// The local part of the new administrator's address
-    #[arg(long, value_name = "NAME", default_value = "admin")]
-    administrator_address: String,
+    /// The local part of the new administrator's address [default: admin]
+    #[arg(long, value_name = "NAME")]
+    administrator_address: Option<String>,
     /// The administrator's real name
     #[arg(long, value_name = "TEXT", default_value = "")]
     administrator_name: String,
@@ -163,7 +166,7 @@ pub struct Change {
     /// The quota of accounts that are created without one
     #[arg(long, value_name = "SIZE", value_parser = units::size)]
     default_quota: Option<u64>,
-    /// The new plan
+    /// The new plan, for all domains of the customer
     #[arg(long)]
     plan: Option<String>,
     /// The new administrator, who also gets the mail for postmaster and the other default addresses
@@ -207,10 +210,11 @@ const COLUMNS: [Column<wire::DomainOverview>; 9] = [
     ("DESCRIPTION", |v| v.domain.description.clone()),
 ];
 
-const FIELDS: [Column<wire::DomainDetails>; 18] = [
+const FIELDS: [Column<wire::DomainDetails>; 19] = [
     ("name", |v| v.domain.name.clone()),
     ("domain aliases", |v| joined(&v.domain.aliases)),
     ("prefix", |v| v.domain.prefix.clone()),
+    ("customer", |v| v.domain.customer.clone()),
     ("plan", |v| v.domain.plan.clone()),
     ("subdomain of", |v| optional(v.domain.subdomain_of.as_ref())),
     ("description", |v| v.domain.description.clone()),
@@ -228,7 +232,7 @@ const FIELDS: [Column<wire::DomainDetails>; 18] = [
     ("default addresses", default_addresses),
 ];
 
-fn usage(usage: wire::PlanUsage, render: fn(u64) -> String) -> String {
+pub(crate) fn usage(usage: wire::PlanUsage, render: fn(u64) -> String) -> String {
     match usage.allowed {
         Some(allowed) => format!("{} of {}", render(usage.used), render(allowed)),
         None => format!("{} (unlimited)", render(usage.used)),
@@ -250,6 +254,15 @@ fn rename(context: &Context, client: &mut Client, old: &str, name: String) -> Re
     let details: wire::DomainDetails =
         client.post(&format!("{}/rename", path(old)), &wire::DomainRename { name })?;
     context.output.done(&details, &sentence)
+}
+
+fn resumed(details: wire::DomainDetails) -> (wire::DomainDetails, String) {
+    let name = &details.domain.name;
+    let sentence = match &details.domain.suspended_with {
+        Some(cause) => format!("{name} stays suspended until its customer or parent {cause} is resumed"),
+        None => format!("{name} resumed"),
+    };
+    (details, sentence)
 }
 
 impl DomainCommand {
@@ -301,9 +314,7 @@ impl DomainCommand {
             DomainCommand::Suspend { name } => {
                 (client.patch(&path(&name), &suspended(true))?, format!("{name} suspended"))
             }
-            DomainCommand::Resume { name } => {
-                (client.patch(&path(&name), &suspended(false))?, format!("{name} resumed"))
-            }
+            DomainCommand::Resume { name } => resumed(client.patch(&path(&name), &suspended(false))?),
             DomainCommand::Alias(DomainAliasCommand::Add { name, alias }) => (
                 client.call(Method::PUT, &alias_path(&name, &alias))?,
                 format!("{alias} is now an alias of {name}"),
@@ -327,8 +338,12 @@ impl DomainCommand {
 
 impl Create {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let is_described = self.administrator_address.is_some()
+            || !self.administrator_name.is_empty()
+            || self.administrator_quota != wire::Quota::Named(wire::NamedQuota::Default)
+            || self.password_stdin;
         let new_administrator = wire::NewAdministrator {
-            local: self.administrator_address,
+            local: self.administrator_address.unwrap_or_else(|| "admin".to_owned()),
             real_name: self.administrator_name,
             quota: Some(self.administrator_quota),
             password: password_from_stdin(self.password_stdin && self.administrator.is_none())?.map(Some),
@@ -338,11 +353,12 @@ impl Create {
             name: self.name,
             prefix: self.prefix,
             plan: self.plan,
+            customer: self.customer,
             subdomain_of: self.subdomain_of,
             description: self.description,
             contact: self.contact,
             default_quota_bytes: self.default_quota,
-            new_administrator,
+            new_administrator: is_described.then_some(new_administrator),
             onboarding: self.onboarding.body(),
             administrator: self.administrator,
         };

@@ -28,11 +28,13 @@ mod client;
 mod cluster;
 mod confirm;
 mod credentials;
+mod customer;
 mod deleted;
 mod domain;
 mod domain_dns;
 mod error;
 mod export;
+mod failed_commands;
 mod filter;
 mod history;
 mod import;
@@ -96,9 +98,12 @@ pub struct GlobalOptions {
 /// The top-level commands that only need a running server.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Manage plans, which limit the resources of domains
+    /// Manage plans, which limit the resources of customers
     #[command(subcommand)]
     Plan(plan::PlanCommand),
+    /// Manage customers, which own domains and hold a plan
+    #[command(subcommand)]
+    Customer(customer::CustomerCommand),
     /// Manage domains
     #[command(subcommand)]
     Domain(domain::DomainCommand),
@@ -191,6 +196,7 @@ impl Command {
     pub fn run(self, context: &Context) -> Result<(), CliError> {
         match self {
             Command::Plan(command) => command.run(context),
+            Command::Customer(command) => command.run(context),
             Command::Domain(command) => command.run(context),
             Command::Account(command) => command.run(context),
             Command::Alias(command) => command.run(context),

@@ -55,7 +55,9 @@ impl Search {
         if context.output.is_json() {
             return print_json(&found);
         }
-        let more = found.domains.more || found.accounts.more || found.aliases.more;
+        let more = found.customers.more || found.domains.more || found.accounts.more || found.aliases.more;
+        let customers =
+            found.customers.items.into_iter().map(|v| ["customer".into(), v.name, v.domain_names.join(", ")]);
         let domains = found.domains.items.into_iter().map(|v| ["domain".into(), v.name, v.description]);
         let accounts = found.accounts.items.into_iter().map(|v| {
             let address = v.addresses.into_iter().next().map(|primary| primary.address);
@@ -63,7 +65,9 @@ impl Search {
         });
         let aliases =
             found.aliases.items.into_iter().map(|v| ["alias".into(), v.address, v.destinations.join(", ")]);
-        context.output.list(&domains.chain(accounts).chain(aliases).collect::<Vec<_>>(), &MATCHES)?;
+        context
+            .output
+            .list(&customers.chain(domains).chain(accounts).chain(aliases).collect::<Vec<_>>(), &MATCHES)?;
         if more { context.output.line("more entries match; raise --limit to see them") } else { Ok(()) }
     }
 }

@@ -72,6 +72,9 @@ pub struct PermissionOptions {
     /// Change the settings of the spam filter and the virus scan
     #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
     change_filter: Option<Choice<bool>>,
+    /// Give a disposable alias a name that does not contain the owner's
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    choose_alias_names: Option<Choice<bool>>,
     /// The number of aliases that an owner may create
     #[arg(long, value_name = "NUMBER|inherit", value_parser = count)]
     aliases: Option<Choice<u32>>,
@@ -108,12 +111,13 @@ const ADMINISTRATORS: [Column<wire::DomainAdministrator>; 4] = [
     ("ASSIGNED", |v| yes_no(v.assigned)),
 ];
 
-const PERMISSIONS: [Column<wire::PermissionSettings>; 7] = [
+const PERMISSIONS: [Column<wire::PermissionSettings>; 8] = [
     ("manager", |v| shown(yes_no(v.effective.manager), v.own.manager)),
     ("change-password", |v| shown(yes_no(v.effective.change_password), v.own.change_password)),
     ("forward-outside", |v| shown(yes_no(v.effective.forward_outside), v.own.forward_outside)),
     ("switch-services", |v| shown(yes_no(v.effective.switch_services), v.own.switch_services)),
     ("change-filter", |v| shown(yes_no(v.effective.change_filter), v.own.change_filter)),
+    ("choose-alias-names", |v| shown(yes_no(v.effective.choose_alias_names), v.own.choose_alias_names)),
     ("aliases", |v| shown(v.effective.aliases.to_string(), v.own.aliases)),
     ("note", |v| if v.unrestricted { "an administrator has every permission" } else { "" }.to_owned()),
 ];
@@ -173,6 +177,7 @@ impl PermissionOptions {
             forward_outside,
             switch_services,
             change_filter,
+            choose_alias_names,
             aliases,
         } = self;
         let update = wire::PermissionsUpdate {
@@ -181,6 +186,7 @@ impl PermissionOptions {
             forward_outside,
             switch_services,
             change_filter,
+            choose_alias_names,
             aliases,
         };
         let path = format!("{path}/permissions");
@@ -215,6 +221,7 @@ const ACCESS: [Column<Shown>; 5] = [
             (permissions.forward_outside, "forward-outside"),
             (permissions.switch_services, "switch-services"),
             (permissions.change_filter, "change-filter"),
+            (permissions.choose_alias_names, "choose-alias-names"),
         ])
     }),
     ("own aliases", |v| format!("up to {}", v.access.permissions.aliases)),

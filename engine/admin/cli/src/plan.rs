@@ -46,6 +46,9 @@ pub struct Limits {
     /// Number of mailboxes, or 'unlimited'
     #[arg(long, value_name = "N", value_parser = units::count_limit)]
     mailboxes: Option<Limit<u32>>,
+    /// Number of domains of one customer, or 'unlimited'
+    #[arg(long, value_name = "N", value_parser = units::count_limit)]
+    domains: Option<Limit<u32>>,
     /// Number of subdomains, or 'unlimited'
     #[arg(long, value_name = "N", value_parser = units::count_limit)]
     subdomains: Option<Limit<u32>>,
@@ -57,11 +60,12 @@ pub struct Limits {
     overcommit: Option<bool>,
 }
 
-const COLUMNS: [Column<wire::PlanInfo>; 7] = [
+const COLUMNS: [Column<wire::PlanInfo>; 8] = [
     ("NAME", |v| v.name.clone()),
     ("STORAGE", |v| limit(v.storage_bytes.map(bytes))),
     ("OVERCOMMIT", |v| crate::output::yes_no(v.overcommit)),
     ("MAILBOXES", |v| limit(v.mailboxes)),
+    ("MAX DOMAINS", |v| limit(v.max_domains)),
     ("SUBDOMAINS", |v| limit(v.subdomains)),
     ("ALIASES", |v| limit(v.aliases)),
     ("DOMAINS", |v| v.domains.to_string()),
@@ -80,6 +84,7 @@ impl PlanCommand {
                     subdomains: limits.subdomains.and_then(|limit| limit.0),
                     aliases: limits.aliases.and_then(|limit| limit.0),
                     overcommit: limits.overcommit.unwrap_or(false),
+                    max_domains: limits.domains.and_then(|limit| limit.0),
                 };
                 let plan: wire::PlanInfo = client.post("/plans", &body)?;
                 context.output.done(&plan, &format!("plan {} created", body.name))
@@ -96,6 +101,7 @@ impl PlanCommand {
                     subdomains: limits.subdomains.map(|limit| limit.0),
                     aliases: limits.aliases.map(|limit| limit.0),
                     overcommit: limits.overcommit,
+                    max_domains: limits.domains.map(|limit| limit.0),
                 };
                 let plan: wire::PlanInfo = client.patch(&path(&name), &update)?;
                 context.output.done(&plan, &format!("plan {} changed", plan.name))

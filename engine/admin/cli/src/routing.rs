@@ -10,10 +10,11 @@ use std::time::Duration;
 const POLLS_MAX: usize = 160;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-const WARNINGS: [Column<wire::DomainWarnings>; 5] = [
+const WARNINGS: [Column<wire::DomainWarnings>; 6] = [
     ("nearly full mailboxes", |v| v.nearly_full.to_string()),
     ("storage used up", |v| yes_no(v.storage_full)),
     ("stuck messages", |v| v.stuck_messages.to_string()),
+    ("with dead destinations", |v| joined(&v.dead_destinations)),
     ("DNS", |v| optional(v.dns.map(wire::DnsStatus::as_str))),
     ("faulty records", |v| joined(v.dns_faults.iter().map(|purpose| purpose.title()))),
 ];

@@ -1,4 +1,4 @@
-//! `estafette sender` and `estafette domain sending`: sending limits, their use, and holds.
+//! `estafette sender`, `domain sending` and `customer sending`: sending limits, their use, and holds.
 
 use crate::account::AccountArgument;
 use crate::client::{Client, escape, with_query};
@@ -24,7 +24,7 @@ pub enum SenderCommand {
         #[arg(long, default_value = "50")]
         limit: usize,
     },
-    /// Show the limits of an account, their use, and the reason for a hold
+    /// Show the limits of an account, their use, its scheduled mail, and the reason for a hold
     Show(AccountArgument),
     /// Change the limits of an account; omitted options are unchanged
     Limit {
@@ -43,7 +43,7 @@ pub enum SenderCommand {
     },
     /// End the hold on an account, and send its held mail
     Release(AccountArgument),
-    /// Delete the queued mail of a held account without DSNs, and reset its counts; the hold stays
+    /// Delete the scheduled and queued mail of a held account, and reset its counts; the hold stays
     Purge {
         #[command(flatten)]
         account: AccountArgument,
@@ -74,6 +74,20 @@ pub struct Rates {
     /// First-time recipients in 24 hours
     #[arg(long, value_name = "LIMIT", value_parser = count)]
     new_recipients_per_day: Option<wire::LimitValue>,
+    /// Recipients of forwards and automatic mail in an hour
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    forwarded_recipients_per_hour: Option<wire::LimitValue>,
+    /// Recipients of forwards and automatic mail in 24 hours
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    forwarded_recipients_per_day: Option<wire::LimitValue>,
+}
+
+#[derive(Args, Debug)]
+pub struct CustomerSending {
+    /// The name of the customer
+    name: String,
+    #[command(flatten)]
+    rates: Rates,
 }
 
 #[derive(Args, Debug)]
@@ -135,13 +149,15 @@ impl Rates {
             ("recipients_per_day", self.recipients_per_day),
             ("new_recipients_per_hour", self.new_recipients_per_hour),
             ("new_recipients_per_day", self.new_recipients_per_day),
+            ("forwarded_recipients_per_hour", self.forwarded_recipients_per_hour),
+            ("forwarded_recipients_per_day", self.forwarded_recipients_per_day),
             ("max_message_size", size),
         ];
         all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
     }
 }
 
-const COLUMNS: [Column<wire::Sender>; 8] = [
+const COLUMNS: [Column<wire::Sender>; 9] = [
     ("USERNAME", |v| v.username.clone()),
     ("ADDRESS", |v| optional(v.address.as_ref())),
     ("MESSAGES", |v| v.day.messages.to_string()),
@@ -149,10 +165,11 @@ const COLUMNS: [Column<wire::Sender>; 8] = [
     ("NEW", |v| v.day.new_recipients.to_string()),
     ("BOUNCES", |v| v.day.bounces.to_string()),
     ("SPAM", |v| v.day.spam_recipients.to_string()),
+    ("FORWARDED", |v| v.day.forwarded_recipients.to_string()),
     ("HELD SINCE (UTC)", |v| optional(v.hold.as_ref().map(|hold| timestamp(hold.since_ms)))),
 ];
 
-const FIELDS: [Column<wire::Sender>; 9] = [
+const FIELDS: [Column<wire::Sender>; 10] = [
     ("username", |v| v.username.clone()),
     ("address", |v| optional(v.address.as_ref())),
     ("outgoing mail", |v| if v.hold.is_some() { "held" } else { "not held" }.to_owned()),
@@ -162,6 +179,14 @@ const FIELDS: [Column<wire::Sender>; 9] = [
     ("bounces", |v| format!("{} in the last hour, {} in 24 hours", v.hour.bounces, v.day.bounces)),
     ("spam", |v| format!("to {} new recipients in 24 hours", v.day.spam_recipients)),
     ("busiest day", |v| format!("{} new recipients", v.busiest_day)),
+    ("scheduled messages", |v| optional(v.scheduled_count)),
+];
+
+const SCHEDULED: [Column<wire::ScheduledMessage>; 4] = [
+    ("SCHEDULED FOR (UTC)", |v| timestamp(v.send_ms)),
+    ("SENDER", |v| v.sender.clone()),
+    ("RECIPIENTS", |v| v.recipient_count.to_string()),
+    ("TO", |v| v.recipients.join(", ")),
 ];
 
 const DOMAIN_FIELDS: [Column<wire::DomainSending>; 4] = [
@@ -174,8 +199,11 @@ const DOMAIN_FIELDS: [Column<wire::DomainSending>; 4] = [
 const LIMITS: [Column<wire::SendingLimit>; 4] = [
     ("LIMIT", |v| v.name.replace('_', "-")),
     ("USED", |v| optional(v.used)),
-    ("ALLOWED", |v| if v.used.is_some() { limit(v.limit) } else { limit(v.limit.map(bytes)) }),
-    ("SET BY", |v| v.source.clone()),
+    (
+        "ALLOWED",
+        |v| if v.used.is_some() { limit(v.shared_limit.or(v.limit)) } else { limit(v.limit.map(bytes)) },
+    ),
+    ("SET BY", |v| if v.shared_limit.is_some() { "parent or customer".to_owned() } else { v.source.clone() }),
 ];
 
 fn holder(hold: &wire::SendingHold) -> &str {
@@ -197,6 +225,11 @@ fn print_limits(context: &Context, limits: &[wire::SendingLimit], enforced: bool
 
 fn print_sender(context: &Context, sender: &wire::Sender) -> Result<(), CliError> {
     context.output.fields(sender, &FIELDS)?;
+    let scheduled = sender.scheduled.as_deref().unwrap_or_default();
+    if !scheduled.is_empty() && !context.output.is_json() {
+        context.output.line("")?;
+        context.output.list(scheduled, &SCHEDULED)?;
+    }
     print_limits(context, &sender.limits, sender.enforced)
 }
 
@@ -248,12 +281,12 @@ fn purge(
 ) -> Result<(), CliError> {
     let wire::Sender { username, hold, .. } = client.get(&path(account))?;
     if !yes && hold.is_some() {
-        confirm::ask(&format!("all queued mail of {username} would be deleted"))?;
+        confirm::ask(&format!("all scheduled and queued mail of {username} would be deleted"))?;
     }
     let query = wire::ConfirmQuery { confirm: username.clone() };
     let change: wire::SenderQueueChange =
         client.call(Method::POST, &with_query(&format!("{}/purge", path(account)), &query)?)?;
-    let deleted = messages(change.entries);
+    let deleted = messages(change.entries + change.scheduled);
     let sentence = format!("{deleted} deleted; the hold lasts until `estafette sender release {username}`");
     context.output.done(&change, &sentence)?;
     require_all_shards(change.missing_shards)
@@ -274,6 +307,18 @@ impl DomainSending {
             false => client.patch(&path, &update)?,
         };
         context.output.fields(&sending, &DOMAIN_FIELDS)?;
+        print_limits(context, &sending.limits, sending.enforced)
+    }
+}
+
+impl CustomerSending {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        const NAME: [Column<wire::CustomerSending>; 1] = [("customer", |v| v.customer.clone())];
+        let path = format!("/customers/{}/sending", escape(&self.name));
+        let update = wire::SenderUpdate { limits: self.rates.by_name(None) };
+        let sending: wire::CustomerSending =
+            if update.limits.is_empty() { client.get(&path)? } else { client.patch(&path, &update)? };
+        context.output.fields(&sending, &NAME)?;
         print_limits(context, &sending.limits, sending.enforced)
     }
 }

@@ -24,7 +24,7 @@ pub enum TokenCommand {
         #[arg(long)]
         read_only: bool,
         /// Allow only these areas: accounts, aliases, domains, filter, logs, mail, queue, cluster,
-        /// tickets, metrics, jmap [default: all but jmap]
+        /// tickets, metrics, jmap, dav [default: all but mail, jmap and dav]
         #[arg(long, value_enum, value_delimiter = ',')]
         area: Vec<wire::TokenArea>,
         /// Allow only this domain and its subdomains
@@ -83,7 +83,7 @@ const TOKENS: [Column<wire::ApiToken>; 7] = [
     ("ACCOUNT", |v| v.account.clone()),
     ("NAME", |v| v.name.clone()),
     ("READ-ONLY", |v| yes_no(v.read_only)),
-    ("AREAS", |v| v.areas.as_ref().map_or_else(|| "all".to_owned(), joined)),
+    ("AREAS", |v| v.areas.as_ref().map_or_else(|| "default".to_owned(), joined)),
     ("DOMAIN", |v| optional(v.domain.as_ref())),
     ("EXPIRES (UTC)", |v| optional(v.expires_ms.map(timestamp))),
 ];

@@ -71,6 +71,7 @@ pub(super) fn run(context: &Context) -> Result<(), CliError> {
     if !context.output.is_json() {
         context.output.line("")?;
         context.output.list(&status.groups, &GROUPS)?;
+        crate::failed_commands::append(context, &status.failed_commands)?;
     }
     if status.accepts_mail { Ok(()) } else { Err(CliError::Unhealthy(why_mail_is_deferred(&status))) }
 }

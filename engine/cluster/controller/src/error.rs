@@ -36,6 +36,9 @@ pub enum Error {
     /// The operating system's random number generator failed.
     #[error("the system's random number generator failed")]
     Random,
+    /// An order about a failed command was not carried out. The text says why.
+    #[error("{0}")]
+    FailedCommand(String),
     /// `cluster recover` is not possible, or has failed.
     #[error("cannot recover: {0}")]
     Recovery(String),

@@ -27,6 +27,7 @@
 
 mod connection_counts;
 mod error;
+mod failed_commands;
 mod failure;
 mod groups;
 mod init;
@@ -47,6 +48,7 @@ mod upgrade;
 
 pub use connection_counts::ConnectionCounts;
 pub use error::Error;
+pub use failed_commands::FailedCommandAction;
 pub use failure::{StoreFailure, is_dispensable};
 pub use init::{Membership, TOKEN_VALID_MS};
 pub use join::{Joined, join};
@@ -104,6 +106,7 @@ impl ClusterController {
 
     /// Starts the jobs of all controllers.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        failed_commands::serve(self);
         groups::start(self, jobs);
         reconciler::start(self, jobs);
         self.start_shard_moves(jobs);

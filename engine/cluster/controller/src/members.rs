@@ -132,6 +132,7 @@ mod tests {
                 .map(|node| MemberStatus { node, is_voter: true, match_index: None })
                 .collect(),
             quorum_ms: None,
+            failure: None,
             running: true,
         }
     }

@@ -12,16 +12,26 @@ use std::time::Duration;
 
 /// The interval between checks for deletions that have become final.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The most purges that one run attempts.
+const ATTEMPTS_MAX: usize = 16;
 
 pub(crate) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
     jobs.add(Job::every("account-purge", POLL_INTERVAL).on_control_leader(), mail, purge_next);
 }
 
+/// Makes one deletion final. A purge that fails does not hold up the following ones.
 async fn purge_next(mail: Arc<MailStore>) -> JobResult {
-    let Some(change) = mail.directory().read().due_purges(now_ms()).next() else { return Ok(Done) };
-    let Reply::Removed(removed) = mail.peers().system_change(Change::Hosting(change)).await? else {
-        return Err("unexpected reply from the directory".into());
-    };
-    mail.purge_accounts(removed).await;
-    Ok(Pause(Duration::ZERO))
+    let due: Vec<_> = mail.directory().read().due_purges(now_ms()).take(ATTEMPTS_MAX).collect();
+    let mut result = Ok(Done);
+    for change in due {
+        match mail.peers().system_change(Change::Hosting(change)).await {
+            Ok(Reply::Removed(removed)) => {
+                mail.purge_accounts(removed).await;
+                return Ok(Pause(Duration::ZERO));
+            }
+            Ok(_) => return Err("unexpected reply from the directory".into()),
+            Err(error) => result = Err(error.into()),
+        }
+    }
+    result
 }

@@ -286,7 +286,7 @@ async fn balance(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec
         if wanted == leader || !status.is_caught_up(wanted) || !cluster.peers.reaches(wanted) {
             continue;
         }
-        if cluster.peers.raft().status_at(wanted, group).await.is_some_and(|there| !there.full) {
+        if cluster.peers.raft().status_at(wanted, group).await.is_some_and(|there| there.can_lead()) {
             let order = cluster
                 .peers
                 .raft()

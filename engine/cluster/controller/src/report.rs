@@ -3,7 +3,8 @@
 
 use crate::{ClusterController, StoreFailure};
 use estafette_api_types::{
-    ClusterGroup, ClusterNode, ClusterStatus, GroupComparison, Migration, Replica, ReplicaChecksum,
+    ClusterGroup, ClusterNode, ClusterStatus, FailedCommand, FailedCommandState, GroupComparison, Migration,
+    Replica, ReplicaChecksum,
 };
 use estafette_directory::NodeState;
 use estafette_mailbox::{AccountRef, AccountState, read};
@@ -31,6 +32,7 @@ impl ClusterController {
         for group in ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0))) {
             groups.push((group, self.peers.leader_status(group).await));
         }
+        let failed_commands = self.failed_commands().await;
         let degraded = degraded(self, nodes.iter().map(|node| node.id)).await;
         let peers = self.peers.network().links();
         let formats = nodes.iter().map(async |node| (node.id, self.peers.format_of(node.id).await));
@@ -38,7 +40,7 @@ impl ClusterController {
         let reports = nodes.iter().map(|node| {
             let peer = peers.get(&node.id);
             let links = peer.map(|peer| peer.links.as_slice()).unwrap_or_default();
-            let (safe_to_stop, advice) = advice(self, node.id, &degraded, &groups);
+            let (safe_to_stop, advice) = advice(self, node.id, &degraded, &groups, &failed_commands);
             let (state, advice) = match degraded.get(&node.id) {
                 Some(Degraded::Failed) => ("failed".to_owned(), failure_advice(self, node.id, safe_to_stop)),
                 Some(Degraded::Full) => {
@@ -77,6 +79,7 @@ impl ClusterController {
             nodes,
             groups,
             migrations: moves,
+            failed_commands,
             migration_rate_kib: directory.shard_move_rate_kib(),
             format: directory.format(),
             auto_rebalance: directory.rebalancing().automatic,
@@ -258,6 +261,7 @@ fn advice(
     node: NodeId,
     degraded: &BTreeMap<NodeId, Degraded>,
     groups: &[(GroupId, Option<Status>)],
+    failed_commands: &[FailedCommand],
 ) -> (bool, String) {
     if cluster.peers.lacks_control_quorum() {
         return (false, "No: the quorum is lost; bring back the unreachable nodes.".to_owned());
@@ -269,6 +273,13 @@ fn advice(
         let voting = status.voter_ids();
         if !voting.contains(&node) {
             continue;
+        }
+        let name = group.to_string();
+        let mut of_group = failed_commands.iter().filter(|one| one.group == name);
+        if let Some(one) =
+            of_group.find(|one| one.state != FailedCommandState::SetAside && one.nodes != [node.0])
+        {
+            return (false, format!("No: a replica is stalled at the failed command {}.", one.id));
         }
         let good = |other: &&NodeId| {
             !degraded.contains_key(*other)

@@ -7,6 +7,7 @@
 //! no reader takes a late message for a damaged one.
 
 use crate::{Error, MailStore};
+use estafette_node::admission::while_idle;
 use estafette_raft::{GroupId, NodeId};
 use estafette_storage::{Batch, BlobHash, NewBlob};
 use futures_util::StreamExt;
@@ -62,7 +63,7 @@ impl MailStore {
         let (mail, runtime) = (Arc::clone(self), tokio::runtime::Handle::current());
         // A task is cancelled at shutdown, whereas a timer on this thread would panic.
         let task = runtime.spawn(async move { mail.fetch_batch(missing, BATCH_TIMEOUT).await });
-        runtime.block_on(task).unwrap_or(Err(Error::FetchFailed))
+        while_idle(|| runtime.block_on(task)).unwrap_or(Err(Error::FetchFailed))
     }
 
     /// Fetches and stores blobs. After a failure, those that have arrived are kept.

@@ -52,6 +52,9 @@ pub enum Error {
     /// No shard is available for a queue entry.
     #[error("no shard is available for the mail queue")]
     NoQueue,
+    /// A queue entry has a remote recipient that its clearance does not name.
+    #[error("a remote recipient has not passed the check of outgoing mail")]
+    NotCleared,
     /// The operating system's random number generator failed.
     #[error("the operating system's random number generator failed")]
     Random,
@@ -82,7 +85,7 @@ impl Error {
             Error::Mailbox(_) | Error::MessageLog(_) | Error::Tickets(_) | Error::Unexpected => true,
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
             Error::DiskFull | Error::NoShard(_) | Error::ShardMoveInProgress(_) | Error::NoQueue => false,
-            Error::FetchFailed | Error::Random => false,
+            Error::NotCleared | Error::FetchFailed | Error::Random => false,
         }
     }
 
@@ -111,6 +114,12 @@ impl Error {
             matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient);
         (transient || matches!(self, Error::NoShard(_) | Error::ShardMoveInProgress(_)))
             && !self.is_disk_full()
+            && !self.is_set_aside()
+    }
+
+    /// Whether the shard fails on this very command. A batch must then be split or dropped.
+    pub fn is_set_aside(&self) -> bool {
+        matches!(self, Error::Raft(error) if error.is_set_aside())
     }
 
     /// Whether the command may have taken effect although no response came.

@@ -29,8 +29,10 @@
 
 mod account;
 mod blob_fetch;
+mod clearance;
 mod error;
 mod history;
+mod import;
 mod indexer;
 mod jobs;
 mod line_endings;
@@ -49,6 +51,7 @@ mod shard;
 mod sharing;
 mod spool;
 mod store;
+mod subject;
 mod tickets;
 pub mod verify;
 
@@ -56,6 +59,7 @@ use async_recursion::async_recursion as boxed;
 
 pub use account::AccountWatch;
 pub use blob_fetch::HEDGE_DELAY;
+pub use clearance::{Author, Charge, Clearance, Cleared, RateLimits, Reservation, Stop};
 pub use error::Error;
 pub use estafette_search_index::{
     EmailFilter, EmailSearch, Filter, Snippet, SortAddress, SortFields, SortKeys, TextField,

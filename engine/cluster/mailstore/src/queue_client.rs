@@ -3,7 +3,7 @@
 //! An entry's ID is derived from the message's queue ID, so a retry in the same shard adds nothing.
 //! After an unknown outcome, no other shard is tried.
 
-use crate::{Error, Shards};
+use crate::{Clearance, Error, Shards};
 use estafette_message_log::Record;
 use estafette_queue::read::{self, Counters};
 use estafette_queue::{
@@ -50,6 +50,8 @@ pub struct NewQueueEntry {
     pub submitter: Option<AccountId>,
     /// Whether this server wrote the message, which entitles it to a DKIM signature.
     pub generated: bool,
+    /// The proof that the remote recipients have passed the check of outgoing mail.
+    pub clearance: Clearance,
 }
 
 /// A recipient of a queue entry.
@@ -108,6 +110,11 @@ impl NewQueueEntry {
     }
 
     fn entry(&self, recipients: Vec<Recipient>) -> Entry {
+        let remote = (0_u32..).zip(&recipients).filter(|(_, recipient)| recipient.local.is_none());
+        let forwarders = remote
+            .filter_map(|(index, to)| Some((index, self.clearance.recipients.get(&to.address)?.clone()?)))
+            .collect();
+        let (generated, author) = (self.generated, self.clearance.author);
         Entry {
             message: self.message,
             reverse_path: self.reverse_path.clone(),
@@ -125,7 +132,7 @@ impl NewQueueEntry {
             delay_dsn_sent: false,
             recipients,
             local_actions: BTreeMap::new(),
-            control: estafette_queue::Control { generated: self.generated, ..Default::default() },
+            control: estafette_queue::Control { generated, author, forwarders, ..Default::default() },
         }
     }
 }
@@ -133,7 +140,7 @@ impl NewQueueEntry {
 /// Adds and manages queue entries. Cloning is cheap.
 #[derive(Clone)]
 pub struct QueueClient {
-    shards: Shards,
+    pub(crate) shards: Shards,
 }
 
 impl QueueClient {
@@ -145,7 +152,8 @@ impl QueueClient {
     /// Queues a message durably. A retry with the same queue ID adds nothing.
     ///
     /// # Errors
-    /// [`Error::NoQueue`], [`Error::NoShard`] or [`Error::Raft`] if no shard accepts it.
+    /// [`Error::NoQueue`], [`Error::NoShard`] or [`Error::Raft`] if no shard accepts it;
+    /// [`Error::NotCleared`].
     #[crate::boxed]
     pub async fn enqueue(&self, entry: NewQueueEntry, blobs: Vec<NewBlob>) -> Result<(), Error> {
         self.enqueue_avoiding(entry, None, blobs, &[], self.shards.deadline()).await
@@ -198,6 +206,10 @@ impl QueueClient {
         blobs: &[NewBlob],
         deadline: Deadline,
     ) -> Result<(), Error> {
+        let cleared = &entry.clearance.recipients;
+        if entry.recipients.iter().any(|to| to.local.is_none() && !cleared.contains_key(&to.address)) {
+            return Err(Error::NotCleared);
+        }
         for (id, mut entry) in entry.entries() {
             entry.next_ms = now_ms();
             let command = Command::Enqueue { id, entry: Box::new(entry) }.encode();

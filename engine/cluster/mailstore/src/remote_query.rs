@@ -61,6 +61,8 @@ enum Query {
     #[n(13)] Lookups(#[n(0)] AccountId, #[n(1)] Vec<Lookup>),
     /// The IDs and names of an account's mailboxes, after a read barrier.
     #[n(14)] Names(#[n(0)] AccountId),
+    /// Whether one more copy can wait for the mailbox of each account.
+    #[n(15)] CanWait(#[n(0)] Vec<AccountId>),
 }
 
 #[rustfmt::skip]
@@ -88,6 +90,7 @@ pub(crate) enum Response {
     #[n(12)] QueueList(#[n(0)] estafette_queue::Listed),
     #[n(13)] Lookups(#[n(0)] Vec<Option<String>>),
     #[n(14)] Names(#[n(0)] Vec<(MailboxId, MailboxName)>),
+    #[n(15)] CanWait(#[n(0)] Vec<bool>),
 }
 
 impl MailStore {
@@ -103,6 +106,14 @@ impl MailStore {
     pub async fn activity(&self, accounts: &[AccountRef]) -> Vec<Option<AccountActivity>> {
         let unpack = |response| if let Response::Activity(all) = response { all } else { Vec::new() };
         self.query_accounts(accounts, Query::Activity, unpack).await
+    }
+
+    /// Returns whether the queue has room for one more waiting copy for any of the accounts. A shard that
+    /// does not respond has none.
+    #[crate::boxed]
+    pub async fn can_wait(&self, accounts: &[AccountRef]) -> bool {
+        let unpack = |response| if let Response::CanWait(all) = response { all } else { Vec::new() };
+        self.query_accounts(accounts, Query::CanWait, unpack).await.contains(&Some(true))
     }
 
     /// Asks all shards at once about their accounts.
@@ -318,6 +329,10 @@ impl MailStore {
                 Query::Usage(accounts) => {
                     let usage = accounts.into_iter().map(|account| mailboxes::usage(&view, at(account)));
                     Response::Usage(usage.collect::<Result<_, _>>()?)
+                }
+                Query::CanWait(accounts) => {
+                    let all = accounts.into_iter().map(|id| estafette_queue::can_wait(&view, shard, id));
+                    Response::CanWait(all.collect::<Result<_, _>>()?)
                 }
                 Query::Activity(accounts) => {
                     let all = accounts.into_iter().map(|account| activity(&view, at(account)));

@@ -14,7 +14,7 @@ use estafette_message_log::{self as message_log, Destination, Record, Writer};
 use estafette_queue as queue;
 use estafette_raft::{
     Context, Deadline, Group, GroupClient, GroupRoute, Machine, MachineError, NewBlob, NodeId, Proposal,
-    References, RemoteGroup, Retry, Timeouts,
+    References, RemoteGroup, Retry, Subject, Timeouts,
 };
 use estafette_record::AsBytes;
 use estafette_storage::{BlobHash, Family, Read, Transaction};
@@ -26,18 +26,18 @@ use std::ops::Range;
 use std::sync::Arc;
 
 /// The tag of a mailbox command.
-const MAILBOX: u8 = 1;
+pub(crate) const MAILBOX: u8 = 1;
 /// The tag of a queue command.
-const QUEUE: u8 = 2;
+pub(crate) const QUEUE: u8 = 2;
 /// The tag of a batch of mailbox commands, which delivers one message to many recipients.
-const MAILBOXES: u8 = 3;
+pub(crate) const MAILBOXES: u8 = 3;
 /// The tag of a command of the message log.
-const MESSAGE_LOG: u8 = 4;
+pub(crate) const MESSAGE_LOG: u8 = 4;
 /// The tag of a record of the message log, with its length. A batch of deliveries or a queue command
 /// follows, with its own tag. The record is stored as far as that command takes effect.
 const LOGGED: u8 = 5;
 /// The tag of a command about support tickets.
-const TICKETS: u8 = 6;
+pub(crate) const TICKETS: u8 = 6;
 /// The maximum number of commands in a batch.
 pub(crate) const MAILBOXES_MAX: usize = 256;
 
@@ -137,7 +137,7 @@ fn pack(parts: Vec<Vec<u8>>) -> Vec<u8> {
     estafette_record::encode(&AsBytes(parts))
 }
 
-fn unpack(bytes: &[u8]) -> Result<Vec<Vec<u8>>, MachineError> {
+pub(crate) fn unpack(bytes: &[u8]) -> Result<Vec<Vec<u8>>, MachineError> {
     estafette_record::decode(bytes)
         .map(|AsBytes(parts)| parts)
         .map_err(|_| MachineError::BadCommand { tag: MAILBOXES })
@@ -192,6 +192,14 @@ impl Machine for ShardMachine {
         }
     }
 
+    fn subject(&self, command: &[u8], rows: &dyn Read) -> Subject {
+        crate::subject::of(self.shard, command, rows).unwrap_or_default()
+    }
+
+    fn scratch(&self, _: &[u8]) -> Option<Box<dyn Machine>> {
+        Some(Box::new(ShardMachine::new(self.shard, Arc::default(), Arc::default())))
+    }
+
     fn written(&mut self) {
         self.quarantines.note(self.shard, &self.notifications);
         self.watchers.wake(&mut self.notifications);
@@ -219,6 +227,8 @@ impl Machine for ShardMachine {
     }
 
     fn load(&mut self, _: &dyn Read) -> Result<(), MachineError> {
+        self.notifications.clear();
+        self.queue_notices.clear();
         self.quarantines.forget(self.shard);
         self.watchers.wake_accounts(self.shard);
         self.wakeup.wake(self.shard);
@@ -235,6 +245,8 @@ pub struct Shards {
     known: Arc<RwLock<Known>>,
     timeouts: Timeouts,
     recorder: Arc<Recorder>,
+    /// The sending limits, once the node has created them.
+    pub(crate) limits: Arc<std::sync::OnceLock<std::sync::Weak<dyn crate::RateLimits>>>,
 }
 
 #[derive(Default)]
@@ -247,7 +259,7 @@ struct Known {
 impl Shards {
     /// Creates an empty table. `timeouts` applies to all groups that are added.
     pub fn new(timeouts: Timeouts) -> Shards {
-        Shards { known: Arc::default(), timeouts, recorder: Arc::default() }
+        Shards { timeouts, ..Shards::default() }
     }
 
     /// The timeouts of proposals and read barriers.
@@ -555,7 +567,7 @@ fn logged_proposal(record: Option<&Record>, part: u8, command: &[u8], blobs: Vec
 }
 
 /// Separates the record, if there is one, from the command that carries it.
-fn split_record(bytes: &[u8]) -> Result<(Option<Record>, &[u8]), MachineError> {
+pub(crate) fn split_record(bytes: &[u8]) -> Result<(Option<Record>, &[u8]), MachineError> {
     let Some(rest) = bytes.strip_prefix(&[LOGGED]) else { return Ok((None, bytes)) };
     let split = || {
         let (len, rest) = rest.split_first_chunk()?;

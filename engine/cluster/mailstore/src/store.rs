@@ -4,8 +4,8 @@ use crate::{AccountLocator, Error, Settings, ShardMachine, Shards, locate};
 use bytes::Bytes;
 use estafette_directory::View;
 use estafette_mailbox::{
-    AccountRef, Action, DeliveryId, FlagChange, Flags, Imported, Keyword, MailboxName, MailboxRef, Maildrops,
-    NewMessage, Response, Structures, UidMaps, Watchers, read,
+    AccountRef, Action, DeliveryId, FlagChange, Flags, Keyword, MailboxRef, Maildrops, Response, Structures,
+    UidMaps, Watchers, read,
 };
 use estafette_node::Peers;
 use estafette_queue::Wakeup;
@@ -224,38 +224,6 @@ impl MailStore {
     ) -> Result<(AccountRef, Response), Error> {
         self.peers.require_quorum()?;
         Box::pin(self.locator.mailbox(at, action, blobs)).await
-    }
-
-    /// Adds messages to a mailbox in order, all or none, creating the mailbox if necessary.
-    ///
-    /// # Errors
-    /// [`Error::Refused`], for example over quota; as [`MailStore::execute`].
-    #[crate::boxed]
-    pub async fn import(
-        &self,
-        at: AccountRef,
-        name: MailboxName,
-        messages: Vec<ImportedMessage>,
-    ) -> Result<Vec<Imported>, Error> {
-        let mut blobs: Vec<NewBlob> = Vec::with_capacity(messages.len());
-        let mut list = Vec::with_capacity(messages.len());
-        for ImportedMessage { id, flags, date_ms, body } in messages {
-            let blob = NewBlob::of(vec![body]);
-            list.push((id, NewMessage::of(&blob, flags, date_ms)?));
-            if !blobs.iter().any(|known| known.hash() == blob.hash()) {
-                blobs.push(blob);
-            }
-        }
-        let action = Action::Import { name, messages: list, quota: self.quota(at.account) };
-        match self.execute(at, action, blobs).await?.1 {
-            Response::Imported(imported) => {
-                let added = imported.iter().filter(|one| !one.duplicate).count();
-                metrics::counter!("estafette_imported_messages_total").increment(added as u64);
-                Ok(imported)
-            }
-            Response::Refused(refusal) => Err(refusal.into()),
-            _ => Err(Error::Unexpected),
-        }
     }
 
     /// Finds the node for the session of an account, and creates its default mailboxes at the first login.

@@ -6,8 +6,9 @@
 
 use crate::Error;
 use estafette_directory::Directory;
+use estafette_raft::{Failure, GroupId, commands_set_aside, stalled_at};
 use estafette_storage::{Problem, Progress, View};
-use estafette_types::ShardId;
+use estafette_types::{AccountId, ShardId};
 use serde::Serialize;
 
 /// The result of [`verify`].
@@ -68,15 +69,32 @@ pub struct ShardReport {
 /// An inconsistency or damage.
 #[derive(Debug, Serialize)]
 pub struct ProblemReport {
-    /// `mailbox`, `queue` or `blob`.
+    /// `mailbox`, `queue`, `blob`, `log` or `command`.
     pub part: &'static str,
-    /// The key of the row, or the hash of the blob.
+    /// The key of the row, the hash of the blob, or the ID of the failed command.
     pub location: String,
     /// What is wrong.
     pub description: String,
 }
 
 impl Report {
+    /// The totals and the result, as one sentence.
+    pub fn summary(&self) -> String {
+        let sum = |count: fn(&ShardReport) -> u64| self.shards.iter().map(count).sum::<u64>();
+        let result = match self.good {
+            true => "no problems found",
+            false if self.problems.iter().all(|problem| problem.part == "command") => "commands have failed",
+            false => "damaged",
+        };
+        format!(
+            "{} accounts, {} mailboxes, {} messages, {} blobs: {result}",
+            sum(|shard| shard.accounts),
+            sum(|shard| shard.mailboxes),
+            sum(|shard| shard.messages),
+            self.blobs,
+        )
+    }
+
     fn add(&mut self, part: &'static str, location: String, description: String) {
         self.problems.push(ProblemReport { part, location, description });
     }
@@ -92,7 +110,12 @@ pub fn verify(
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Report, Error> {
     let (mut report, mut references) = (Report::default(), Vec::new());
+    for group in [GroupId::CONTROL, GroupId::SHARED_STATE] {
+        check_commands(view, directory, group, &mut report);
+    }
     for shard in directory.shards() {
+        let kept = check_commands(view, directory, GroupId::shard(shard.0), &mut report);
+        references.extend(kept.into_iter().map(|hash| (shard.0, hash)));
         check_shard(view, *shard, &mut report, &mut references)?;
     }
     let blobs = view.verify(references.into_iter().map(Ok), progress)?;
@@ -112,6 +135,37 @@ pub fn verify(
         problem_count,
         ..report
     })
+}
+
+/// Reports the failed commands of a group, and returns the blobs of those that are set aside.
+fn check_commands(
+    view: &View,
+    directory: &Directory,
+    group: GroupId,
+    report: &mut Report,
+) -> Vec<estafette_storage::BlobHash> {
+    let (stalled, kept) = match (stalled_at(view, group), commands_set_aside(view, group)) {
+        (Ok(stalled), Ok(kept)) => (stalled, kept),
+        (Err(error), _) | (_, Err(error)) => {
+            report.problem_count += 1;
+            report.add("log", group.to_string(), error.to_string());
+            return Vec::new();
+        }
+    };
+    let name = |id: &u64| {
+        directory.account(AccountId(*id)).map_or_else(|| format!("#{id}"), |one| one.username.to_string())
+    };
+    let stalled = stalled.iter().map(|failure| (failure, "has stalled this replica"));
+    for (failure, state) in stalled.chain(kept.iter().map(|one| (&one.failure, "was set aside"))) {
+        let Failure { position, subject, cause, .. } = failure;
+        let names = subject.accounts.iter().map(name).collect::<Vec<_>>().join(", ");
+        let owner = if names.is_empty() { "the server" } else { names.as_str() };
+        let advice = "start the node, and see `estafette cluster failed-commands list`";
+        let description = format!("{} for {owner} {state} ({cause}); {advice}", subject.kind);
+        report.problem_count += 1;
+        report.add("command", format!("{group}:{position}"), description);
+    }
+    kept.into_iter().flat_map(|one| one.blobs).map(|(hash, _)| hash).collect()
 }
 
 fn check_shard(

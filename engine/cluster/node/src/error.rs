@@ -11,6 +11,9 @@ pub enum Error {
     /// The directory rejected a change.
     #[error(transparent)]
     Refused(#[from] Refusal),
+    /// An account has reached its rate limit of directory changes.
+    #[error("the account has made too many changes in a short time; wait a minute")]
+    TooManyChanges,
     /// The control group is unavailable or has failed.
     #[error(transparent)]
     Raft(#[from] estafette_raft::Error),
@@ -67,6 +70,7 @@ pub enum Error {
 impl Error {
     /// Whether a later retry may succeed.
     pub fn is_transient(&self) -> bool {
-        matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient)
+        matches!(self, Error::TooManyChanges)
+            || matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient)
     }
 }

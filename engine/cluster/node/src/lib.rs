@@ -15,7 +15,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
-mod admission;
+pub mod admission;
 mod call;
 mod error;
 mod format;
@@ -26,7 +26,6 @@ mod quorum;
 mod settings;
 mod transport;
 
-pub use admission::{BlockingPool, Permit};
 pub use call::{AsJson, CallError, PeerCall, PeerStream, StreamHead, StreamTask};
 pub use error::Error;
 pub use estafette_raft::{Channel, NodeId};
@@ -38,11 +37,12 @@ pub use network::{Handlers, JoinHandler, Network, RAFT_PREFIX};
 pub use settings::Settings;
 pub use transport::MeshNetwork;
 
+use admission::{ChangeLimits, Claimant};
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use estafette_directory::{Actor, Change, Command, FORMAT_FIRST, Origin, Reply, View};
 use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Status};
-use estafette_types::ShardId;
+use estafette_types::{AccountId, ShardId};
 use futures_util::future::join_all;
 use job::{Done, Job, JobResult, Jobs};
 use parking_lot::RwLock;
@@ -82,6 +82,7 @@ pub struct Peers {
     /// Round-robin counter for [`Peers::replicas_of`].
     next_replica: AtomicUsize,
     jobs: job::Registry,
+    changes: ChangeLimits,
 }
 
 impl Peers {
@@ -105,6 +106,7 @@ impl Peers {
             format,
             next_replica,
             jobs: job::Registry::default(),
+            changes: ChangeLimits::new(),
         });
         // The caller does not wait for a node that cannot catch up.
         peers.serve(CATCH_UP, &peers, |peers, _, ()| async move { drop(peers.directory_barrier().await) });
@@ -167,6 +169,11 @@ impl Peers {
         &self.directory
     }
 
+    /// The claimant of work in an account. The caller must not hold the directory's lock.
+    pub fn claimant(&self, account: AccountId) -> Claimant {
+        Claimant::account(&self.directory.read(), account)
+    }
+
     /// Whether `node` is this node or is connected to it.
     pub fn reaches(&self, node: NodeId) -> bool {
         node == self.id() || self.network.is_connected(node)
@@ -198,12 +205,13 @@ impl Peers {
     ///
     /// # Errors
     /// [`Error::Refused`] if the change is invalid or not permitted. [`Error::Raft`] if it was not
-    /// committed, or its outcome is unknown.
+    /// committed, or its outcome is unknown. [`Error::TooManyChanges`] if an owner is over the rate limit.
     #[crate::boxed]
     pub async fn change(&self, actor: Actor, origin: Origin, change: Change) -> Result<Reply, Error> {
         let by_person = actor != Actor::System;
         let command = Command { actor, origin, change };
         self.directory.read().validate(&command)?;
+        self.changes.admit(&self.directory, &command).await?;
         let proposal = Proposal { command: Bytes::from(command.encode()), blobs: Vec::new() };
         // A retry of a committed change would be rejected as a conflict, which would mislead its author.
         let response = self.control.propose(proposal, Retry::NotIdempotent).await?;

@@ -6,6 +6,7 @@
 
 use crate::limits::{Pair, Subject};
 use crate::{Authenticator, Outcome, report, report_failure};
+use estafette_node::admission::Claimant;
 use estafette_types::client_network;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -14,7 +15,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::runtime::Handle;
 
-/// The memory for the checks whose clients have left.
+/// One customer's memory for the checks whose clients have left.
 pub(crate) const ABANDONED_MAX_BYTES: usize = 1024 * 1024;
 /// The memory of a check, without its login name and its secret.
 const CHECK_BYTES: usize = 4096;
@@ -28,7 +29,7 @@ pub(crate) struct Attempt {
     pub(crate) subject: Subject,
     /// The counter of its failure; `None` for an exempt client.
     pub(crate) pair: Option<Pair>,
-    bytes: u32,
+    bytes: usize,
 }
 
 impl Authenticator {
@@ -43,13 +44,17 @@ impl Authenticator {
     ) -> Arc<Attempt> {
         let pair =
             (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
-        let bytes = u32::try_from(CHECK_BYTES + name.len() + secret_bytes).unwrap_or(u32::MAX);
+        let bytes = CHECK_BYTES + name.len() + secret_bytes;
         let (auth, name) = (Arc::clone(self), name.to_owned());
         Arc::new(Attempt { auth, listener, name, client, subject, pair, bytes })
     }
 }
 
 impl Attempt {
+    pub(crate) fn claimant(&self) -> Claimant {
+        self.auth.claimant(&self.name, self.pair)
+    }
+
     /// Runs `check` to its end. If the caller is dropped, `unclaimed` gets the result instead.
     pub(crate) async fn complete<T: 'static>(
         self: &Arc<Self>,
@@ -81,8 +86,9 @@ impl<T> Drop for Running<'_, T> {
         // A check that has panicked cannot be resumed.
         let Some(check) = self.check.take().filter(|_| !std::thread::panicking()) else { return };
         let (attempt, unclaimed) = (Arc::clone(self.attempt), self.unclaimed);
-        let memory = Arc::clone(&attempt.auth.abandoned).try_acquire_many_owned(attempt.bytes);
-        let (Ok(memory), Ok(runtime)) = (memory, Handle::try_current()) else {
+        let memory = (attempt.bytes <= ABANDONED_MAX_BYTES)
+            .then(|| attempt.auth.abandoned.try_acquire(attempt.claimant(), attempt.bytes));
+        let (Some(Ok(memory)), Ok(runtime)) = (memory, Handle::try_current()) else {
             attempt.auth.record_failure(attempt.pair);
             return attempt.conclude(&Outcome::RateLimited);
         };

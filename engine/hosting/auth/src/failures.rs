@@ -241,4 +241,25 @@ mod tests {
             assert_eq!(parse(&key(9, (ADDRESS, subject)), &[5]), Some((9, (ADDRESS, subject), 5)));
         }
     }
+
+    #[test]
+    fn no_command_fails_at_the_boundaries() {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = estafette_storage::Settings { min_free_bytes: 0, ..Default::default() };
+        let store = estafette_storage::Store::open(folder.path(), settings).unwrap();
+        let failures = vec![((ADDRESS, Subject::Account(AccountId(7))), u32::MAX); 2];
+        let script = [
+            FailureCommand::Add { id: BatchId::default(), window_ms: 1, failures },
+            FailureCommand::UseCode { step: 1, generator: [1; 16] },
+            FailureCommand::Reset(Selection { address: None, account: Some(AccountId(7)) }),
+        ];
+        for mut case in estafette_fixture::boundaries::cases(100) {
+            let (mut machine, mut tx) = (FailureMachine::default(), store.transaction());
+            for sample in script.iter().cycle().take(14) {
+                let context = Context { time_ms: case.time_ms(), index: 1, ordinal: 0, seed: [0; 16] };
+                machine.apply(&context, &case.vary(sample).encode(), &[], &mut tx).unwrap();
+            }
+            machine.load(&tx).unwrap();
+        }
+    }
 }

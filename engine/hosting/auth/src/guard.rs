@@ -66,7 +66,7 @@ impl Attempt {
     async fn limit(&self, wrong: SignInResult, check: BoxFuture<'_, bool>) -> Delayed<Guarded> {
         let auth = &self.auth;
         // The permit is held until a failure is counted, which bounds parallel guesses.
-        let _permit = auth.guard_permits.acquire().await;
+        let _permit = auth.guard_permits.acquire(self.claimant()).await;
         let before = auth.counts(self.pair);
         let delay = auth.delay(before.failures.max(before.subjects));
         // No address is familiar here: a client that guesses codes has passed the password already.
@@ -113,7 +113,7 @@ impl Attempt {
         password: Zeroizing<String>,
     ) -> Delayed<Guarded> {
         let hasher = self.auth.hasher();
-        let verified = self.auth.hashes.run(move || hasher.verify(hash.as_ref(), &password));
+        let verified = self.auth.hashes.run(self.claimant(), move || hasher.verify(hash.as_ref(), &password));
         self.limit(SignInResult::WrongPassword, Box::pin(async { verified.await.unwrap_or(false) })).await
     }
 

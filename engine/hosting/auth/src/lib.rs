@@ -54,8 +54,9 @@ use attempt::{ABANDONED_MAX_BYTES, Attempt, Undecided};
 use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
 use estafette_directory::{Account, Directory, Login};
+use estafette_node::Peers;
+use estafette_node::admission::{Claimant, Permit, Pool, Shares};
 use estafette_node::job::{Backlog, Done, Job, Jobs};
-use estafette_node::{BlockingPool, Peers, Permit};
 use estafette_raft::Group;
 use estafette_reactor::{Peer, Revocation};
 use estafette_storage::now_ms;
@@ -68,11 +69,10 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::Semaphore;
 use zeroize::Zeroizing;
 
 /// The maximum number of concurrent checks that end in a [`Guarded`].
-const GUARDED_CHECKS_MAX: usize = 4;
+const GUARDED_CHECKS: Shares = Shares::new(4, 2);
 /// The maximum number of pairs of address and account whose successful login is remembered.
 const FAMILIAR_MAX: usize = 200_000;
 /// The log shows at most this many bytes of a login name.
@@ -98,11 +98,13 @@ const EXPIRE_INTERVAL: Duration = Duration::from_secs(30);
 /// ```
 pub struct Authenticator {
     hasher: Hasher,
-    hashes: BlockingPool,
+    hashes: Pool,
+    /// Logins from unfamiliar addresses pass this pool first, so that few of them wait in `hashes`.
+    unfamiliar: Pool,
     undecided: Undecided,
-    /// The unused part of [`ABANDONED_MAX_BYTES`].
-    abandoned: Arc<Semaphore>,
-    guard_permits: Semaphore,
+    /// The memory of the checks whose clients have left.
+    abandoned: Pool,
+    guard_permits: Pool,
     wrong_codes: guard::WrongCodes,
     attempts: history::Attempts,
     verified: Arc<CredentialCache>,
@@ -176,10 +178,14 @@ impl Authenticator {
         peers.directory().observe(Arc::clone(&sessions) as _);
         Ok(Arc::new(Authenticator {
             hasher: Hasher::new(parameters)?,
-            hashes: BlockingPool::new(config.concurrent_hashes()),
+            hashes: Pool::new("hashes", Shares::of_processors(config.concurrent_hashes())),
+            unfamiliar: Pool::new("unfamiliar-logins", Shares::of_processors(config.concurrent_hashes())),
             undecided: Undecided::default(),
-            abandoned: Arc::new(Semaphore::new(ABANDONED_MAX_BYTES)),
-            guard_permits: Semaphore::new(GUARDED_CHECKS_MAX),
+            abandoned: Pool::new(
+                "abandoned-logins",
+                Shares::new(4 * ABANDONED_MAX_BYTES, ABANDONED_MAX_BYTES),
+            ),
+            guard_permits: Pool::new("confirmations", GUARDED_CHECKS),
             wrong_codes: guard::WrongCodes::default(),
             attempts: history::Attempts::default(),
             verified: cache,
@@ -241,9 +247,24 @@ impl Authenticator {
         self.hasher.clone()
     }
 
+    /// The pool in which all password hashes of the node are computed.
+    pub fn hashes(&self) -> &Pool {
+        &self.hashes
+    }
+
+    /// The claimant of an attempt. It does not depend on whether the login exists.
+    fn claimant(&self, name: &str, pair: Option<Pair>) -> Claimant {
+        Claimant::login(&self.peers.directory().read(), name, pair.map(|(network, _)| limits::site(network)))
+    }
+
     /// Whether passwords may be sent without TLS.
     pub fn allows_plaintext(&self) -> bool {
         self.settings().allow_plaintext
+    }
+
+    /// Whether changes to credentials and forwards are announced to the account's owner.
+    pub fn announces_changes(&self) -> bool {
+        self.settings().announce_changes
     }
 
     fn window_ms(&self) -> u64 {
@@ -331,7 +352,8 @@ impl Authenticator {
     ) -> BoxFuture<'a, bool> {
         Box::pin(async move {
             let login = Login { account: Arc::clone(account), block: None };
-            self.verify(&self.hashes.acquire().await, Some(&login), password).await
+            let permit = self.hashes.acquire(self.peers.claimant(account.id)).await;
+            self.verify(&permit, Some(&login), password).await
         })
     }
 
@@ -467,7 +489,13 @@ impl Authenticator {
                 .await;
         }
         let undecided = pair.filter(|_| !is_cached).map(|(network, _)| self.undecided.add(network));
-        let permit = self.hashes.acquire().await;
+        let claimant = self.claimant(name, pair);
+        let place = match pair.filter(|pair| self.familiar.peek(pair).is_none()) {
+            Some(_) => Some(self.unfamiliar.acquire(claimant).await),
+            None => None,
+        };
+        let permit = self.hashes.acquire(claimant).await;
+        drop(place);
         // Other logins may have failed during the wait for the permit.
         if self.is_blocked(pair, self.counts(pair)) {
             return Outcome::RateLimited;
@@ -486,7 +514,8 @@ impl Authenticator {
         }
         drop((undecided, permit));
         let outcome = self.recheck(listener, name, password, login, outcome).await;
-        if wrong && !matches!(outcome, Outcome::InvalidCredentials) {
+        // Without a quorum the right password still succeeds, so a wrong one must still count.
+        if wrong && !matches!(outcome, Outcome::InvalidCredentials | Outcome::Unavailable) {
             self.retract_failure(pair);
         }
         outcome
@@ -528,7 +557,8 @@ impl Authenticator {
         if facts(&before) == facts(&login) {
             return first;
         }
-        self.verify_and_cache(&self.hashes.acquire().await, login, password, credential).await
+        let permit = self.hashes.acquire(self.claimant(name, None)).await;
+        self.verify_and_cache(&permit, login, password, credential).await
     }
 
     async fn verify_and_cache(

@@ -158,7 +158,7 @@ impl Counts {
 }
 
 /// Returns an IPv4 address as it is, and the /48 of an IPv6 address.
-fn site(address: IpAddr) -> IpAddr {
+pub(crate) fn site(address: IpAddr) -> IpAddr {
     match address {
         IpAddr::V4(_) => address,
         IpAddr::V6(six) => IpAddr::V6((six.to_bits() & !(u128::MAX >> SITE_PREFIX_BITS)).into()),

@@ -46,7 +46,11 @@ impl Authenticator {
     pub async fn flush(&self) -> Result<(), estafette_raft::Error> {
         let _flushing = self.flushing.lock().await;
         let Some(command) = self.next_batch() else { return Ok(()) };
-        self.propose(&command).await?;
+        match self.propose(&command).await {
+            // A batch that cannot be applied is dropped, so that it does not block later ones.
+            Err(error) if error.is_set_aside() => tracing::error!(%error, "counts of failed logins dropped"),
+            outcome => outcome?,
+        }
         self.pending.lock().proposed = Tally::default();
         Ok(())
     }

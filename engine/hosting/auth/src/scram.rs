@@ -228,8 +228,12 @@ impl Authenticator {
             }
             let Some(parameters) = self.scram_parameters().await else { return };
             let (salt, password) = (account_salt(&parameters, account), Zeroizing::new(password.to_owned()));
-            let derived =
-                self.hashes.run(move || Verifier::derive(&password, &salt, parameters.iterations)).await;
+            let derived = self
+                .hashes
+                .run(self.peers.claimant(account), move || {
+                    Verifier::derive(&password, &salt, parameters.iterations)
+                })
+                .await;
             if let Ok(Some(Verifier { stored_key, server_key })) = derived {
                 let keys = ScramKeys { stored_key: Digest(stored_key), server_key: Digest(server_key) };
                 self.change_scram(ScramChange::Store(account, secret, keys)).await;

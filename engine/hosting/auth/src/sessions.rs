@@ -8,7 +8,7 @@
 //! check, or finds the session. The directory is always locked before the registry.
 
 use crate::Proof;
-use estafette_directory::{Account, AppProtocol, Change, CredentialChange, Directory, LoginBlock, Observer};
+use estafette_directory::{Account, AppProtocol, Change, Directory, LoginBlock, Observer, Touched};
 use estafette_reactor::{Peer, Revocation, RevocationSignal, SessionId};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::UNIX_EPOCH;
 
 /// The account, and the number of the session.
@@ -58,7 +59,11 @@ struct Entry {
 
 /// The authenticated IMAP, POP3, ManageSieve and submission sessions of this node.
 #[derive(Debug, Default)]
-pub struct SessionRegistry(Mutex<BTreeMap<Key, Entry>>);
+pub struct SessionRegistry {
+    entries: Mutex<BTreeMap<Key, Entry>>,
+    /// The position in the directory's journal up to which the sessions were checked.
+    journal_position: AtomicU64,
+}
 
 /// Returns why a login that was verified against `verified` is no longer valid in `directory`, or
 /// `None` if it is still valid.
@@ -83,7 +88,7 @@ fn keys_of(account: Option<AccountId>) -> RangeInclusive<Key> {
 impl SessionRegistry {
     /// The number of sessions.
     pub fn count(&self) -> usize {
-        self.0.lock().len()
+        self.entries.lock().len()
     }
 
     /// Returns the sessions of `account`, or of all accounts, that `wanted` selects.
@@ -92,7 +97,7 @@ impl SessionRegistry {
         account: Option<AccountId>,
         wanted: impl Fn(&SessionInfo) -> bool,
     ) -> Vec<SessionInfo> {
-        let entries = self.0.lock();
+        let entries = self.entries.lock();
         entries
             .range(keys_of(account))
             .filter(|(_, entry)| wanted(&entry.info))
@@ -110,7 +115,7 @@ impl SessionRegistry {
     }
 
     fn revoke(&self, account: Option<AccountId>, reason: impl Fn(&Entry) -> Option<Revocation>) -> usize {
-        let mut entries = self.0.lock();
+        let mut entries = self.entries.lock();
         let found = entries.range(keys_of(account)).filter_map(|(key, entry)| Some((*key, reason(entry)?)));
         let found: Vec<(Key, Revocation)> = found.collect();
         for (key, reason) in &found {
@@ -131,24 +136,23 @@ impl SessionRegistry {
     }
 }
 
+/// Follows the records that a command has written, because a command of any kind can revoke a
+/// credential. An appointment, for example, removes the password that a delegate had set.
 impl Observer for SessionRegistry {
-    fn applied(&self, directory: &Directory, change: &Change) {
-        match change {
-            Change::SetPassword { account, .. }
-            | Change::ChangeAccount { account, .. }
-            | Change::SetServices { account, .. }
-            | Change::MoveAccount { account, .. }
-            | Change::DeleteAccount { account } => self.revoke_invalid(directory, Some(*account)),
-            Change::Credential(CredentialChange::Account(account, _)) => {
-                self.revoke_invalid(directory, Some(*account))
+    fn applied(&self, directory: &Directory, _: &Change) {
+        let since = self.journal_position.swap(directory.journal_position(), Ordering::Relaxed);
+        let Some(records) = directory.touched_since(since) else { return self.replaced(directory) };
+        for record in records {
+            match record {
+                Touched::Account(account) => self.revoke_invalid(directory, Some(account)),
+                Touched::Domain(domain) if directory.is_suspended(domain) => return self.replaced(directory),
+                _ => {}
             }
-            Change::ChangeDomain { change, .. } if change.suspended != Some(true) => {}
-            Change::ChangeDomain { .. } | Change::DeleteDomain { .. } => self.revoke_invalid(directory, None),
-            _ => {}
         }
     }
 
     fn replaced(&self, directory: &Directory) {
+        self.journal_position.store(directory.journal_position(), Ordering::Relaxed);
         self.revoke_invalid(directory, None);
     }
 }
@@ -178,7 +182,7 @@ impl SessionLogin {
     /// Whether the session has logged in with a password that JMAP accepts too.
     pub fn is_valid_for_jmap(&self, directory: &Directory) -> bool {
         let Some(key) = self.key else { return false };
-        let proof = self.registry.0.lock().get(&key).map(|entry| entry.proof);
+        let proof = self.registry.entries.lock().get(&key).map(|entry| entry.proof);
         proof.is_some_and(|proof| match proof {
             Proof::Password => true,
             Proof::AppPassword(id) => {
@@ -192,7 +196,7 @@ impl SessionLogin {
     /// that the client ends without closing its connection.
     pub fn log_out(&mut self) {
         if let Some(key) = self.key.take() {
-            self.registry.0.lock().remove(&key);
+            self.registry.entries.lock().remove(&key);
         }
     }
 
@@ -228,7 +232,7 @@ impl SessionLogin {
             active_ms: 0,
         };
         self.registry
-            .0
+            .entries
             .lock()
             .insert(key, Entry { info, purpose: self.purpose, proof, signal: self.signal() });
         self.key = Some(key);

@@ -54,6 +54,13 @@ pub struct Settings {
     /// A web session ends this long after the sign-in if the user chose to stay signed in.
     /// Minimum: 1s.
     pub remembered_session_lifetime: TimeSpan,
+    /// For this time after a sign-in, a web session may take sensitive actions, such as forwarding or
+    /// exporting mail and most administration. Later it must give the password again. Minimum: 1s.
+    pub recent_sign_in: TimeSpan,
+    /// Announce changes to an account's credentials and forwards to its mailbox and its recovery
+    /// address. Changes that are made while this is off, for example during an import, are never
+    /// announced. Give all nodes the same value.
+    pub announce_changes: bool,
 }
 
 impl Default for Settings {
@@ -75,6 +82,8 @@ impl Default for Settings {
             session_idle_timeout: TimeSpan::minutes(120),
             session_lifetime: TimeSpan::days(1),
             remembered_session_lifetime: TimeSpan::days(30),
+            recent_sign_in: TimeSpan::minutes(30),
+            announce_changes: true,
         }
     }
 }
@@ -107,6 +116,7 @@ impl Settings {
             ("login.session_idle_timeout", self.session_idle_timeout),
             ("login.session_lifetime", self.session_lifetime),
             ("login.remembered_session_lifetime", self.remembered_session_lifetime),
+            ("login.recent_sign_in", self.recent_sign_in),
         ] {
             check_range(name, value >= TimeSpan::seconds(1), "at least 1s")?;
         }

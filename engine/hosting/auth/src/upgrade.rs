@@ -33,7 +33,8 @@ impl Authenticator {
             return Ok(Done);
         }
         let (hasher, text) = (self.hasher(), password.clone());
-        let hash = self.hashes.run(move || hasher.upgrade(&old, &text)).await??;
+        let hash =
+            self.hashes.run(self.peers.claimant(account), move || hasher.upgrade(&old, &text)).await??;
         let change = Change::Credential(CredentialChange::UpgradePassword(account, hash.clone()));
         self.peers.system_change(change).await?;
         self.store_scram_verifier(account, ScramSecret::Password(hash), &password).await;

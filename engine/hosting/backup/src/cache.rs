@@ -9,7 +9,7 @@
 use crate::Error;
 use crate::format::{self, Entries, Id, PackId, VERSION};
 use crate::repository::{DAMAGED, INDEX, PACKS, Repository};
-use crate::run::{parallel, random, threads};
+use crate::run::{parallel, random};
 use estafette_record::AsBytes;
 use estafette_storage::{Batch, Direction, Family, Key, Read, Settings, Store};
 use std::collections::{BTreeMap, BTreeSet};
@@ -140,7 +140,7 @@ impl Cache {
             }
         }
         let new: Vec<PackId> = present.into_iter().filter(|pack| !self.known.contains_key(pack)).collect();
-        for packs in new.chunks(threads()) {
+        for packs in new.chunks(repository.readers) {
             for (pack, entries) in packs.iter().zip(parallel(packs, |pack| read_entries(repository, pack))) {
                 match entries {
                     Err(error) if error.is_damage() => {

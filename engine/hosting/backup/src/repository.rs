@@ -49,6 +49,8 @@ pub(crate) struct Environment {
 pub(crate) struct Repository {
     /// The path or URL.
     pub(crate) name: String,
+    /// The number of packs that are decoded at once.
+    pub(crate) readers: usize,
     target: Target,
     key: Key,
     cancelled: Arc<AtomicBool>,
@@ -101,7 +103,8 @@ impl Environment {
         };
         let (name, cancelled) = (name.trim_end_matches('/').to_owned(), Arc::clone(&self.cancelled));
         let (lock, written_bytes) = (Mutex::default(), AtomicU64::new(0));
-        let repository = Repository { name, target, key, cancelled, lock, written_bytes };
+        let readers = crate::run::threads();
+        let repository = Repository { name, readers, target, key, cancelled, lock, written_bytes };
         repository.check_key()?;
         Ok(repository)
     }

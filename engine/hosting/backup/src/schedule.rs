@@ -35,7 +35,7 @@ pub(crate) async fn observe(backups: &Backups) -> Result<Vec<wire::Backup>, Erro
     let newest = metrics::gauge!("estafette_backup_last_timestamp_seconds");
     let verified = metrics::gauge!("estafette_backup_last_verified_timestamp_seconds");
     let size = metrics::gauge!("estafette_backup_last_size_bytes");
-    let items = backups.describe(wire::BackupLocation::default()).await?.items;
+    let items = backups.describe(wire::BackupLocation::default(), None).await?.items;
     let seconds = |backup: Option<&wire::Backup>| backup.map_or(0, |backup| backup.time_ms / 1000) as f64;
     newest.set(seconds(items.first()));
     verified.set(seconds(items.iter().find(|backup| backup.state == wire::BackupState::Verified)));

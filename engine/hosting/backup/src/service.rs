@@ -1,6 +1,7 @@
 //! The backup jobs of a node.
 //!
-//! Jobs run one at a time, in order, on a blocking thread. Requests that name no repository go to the
+//! An operator's jobs run alone and in order. Two jobs of accounts can run at once, because they only
+//! read the repository, and customers take turns. Requests that name no repository go to the
 //! *home node*: the reachable node with the lowest ID that has a repository in its settings.
 
 use crate::prune::{Retention, prune};
@@ -13,8 +14,9 @@ use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as
 use estafette_directory::{Actor, Origin};
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
+use estafette_node::admission::{Claimant, Permit, Pool, Shares, processor_share};
 use estafette_node::job::{self, Done, JobResult, Jobs, NotDue};
-use estafette_node::{AsJson, BlockingPool, Channel, PeerCall};
+use estafette_node::{AsJson, Channel, PeerCall};
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode};
 use estafette_storage::now_ms;
@@ -29,12 +31,18 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
-/// The most unfinished jobs. Accounts may fill only half of the places, with one job each.
+/// The most unfinished jobs of operators.
 const WAITING_MAX: usize = 16;
+/// The unfinished jobs of accounts.
+const QUEUE: Shares = Shares::new(32, 4).per_account(1);
+/// The running jobs. Each needs one of the two caches for itself.
+const RUNNING: Shares = Shares::new(2, 1);
+/// The subfolder of the caches for a job that runs beside another.
+const SECOND_CACHE: &str = "second";
 /// The number of jobs that are remembered for operators, and also for accounts.
 const JOBS_MAX: usize = 50;
 /// The most listings of a repository at once.
-const LISTINGS_MAX: usize = 2;
+const LISTINGS: Shares = Shares::new(4, 1);
 
 /// Asks whether a node has a repository in its settings.
 const IS_CONFIGURED: PeerCall<(), bool> = PeerCall::new("backup-configured", Channel::Bulk, CALL_TIMEOUT);
@@ -75,6 +83,11 @@ impl Task {
             Task::Browse(request) => (Kind::Browse, request.location.clone()),
             Task::Scheduled => (Kind::Scheduled, wire::BackupLocation::default()),
         }
+    }
+
+    /// The repository that the task names; the default stands for the configured one.
+    pub fn location(&self) -> wire::BackupLocation {
+        self.kind_and_location().1
     }
 
     /// Whether the task names nothing but a backup and the mail of an unnamed account.
@@ -126,6 +139,7 @@ struct JobRequest {
 struct Job {
     task: Task,
     by: Requester,
+    claimant: Claimant,
     progress: Progress,
     status: Mutex<wire::BackupJob>,
 }
@@ -166,7 +180,11 @@ pub struct Backups {
     /// Oldest first.
     jobs: Mutex<VecDeque<Arc<Job>>>,
     submitted: Arc<Notify>,
-    listings: BlockingPool,
+    listings: Pool,
+    queue: Pool,
+    running: Pool,
+    /// Held by the job that uses the first cache.
+    first_cache: Mutex<()>,
 }
 
 /// Stops the running job when the node stops.
@@ -192,7 +210,10 @@ impl Backups {
             caches: data.join("backup"),
             jobs: Mutex::default(),
             submitted: Arc::default(),
-            listings: BlockingPool::new(LISTINGS_MAX),
+            listings: Pool::new("backup-listings", LISTINGS),
+            queue: Pool::new("restore-queue", QUEUE),
+            running: Pool::new("backup-jobs", RUNNING),
+            first_cache: Mutex::default(),
         });
         backups.serve_peers();
         backups
@@ -236,7 +257,7 @@ impl Backups {
     /// # Errors
     /// [`Error::NotConfigured`], [`Error::Busy`] or [`Error::Remote`].
     #[crate::boxed]
-    pub async fn submit(&self, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
+    pub async fn submit(self: Arc<Self>, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
         let (peers, node) = (self.live.mail.peers(), self.node_for(&task.kind_and_location().1).await);
         if node == peers.id() {
             return self.submit_here(task, by);
@@ -305,9 +326,17 @@ impl Backups {
             .collect()
     }
 
-    pub(crate) async fn describe(&self, location: wire::BackupLocation) -> Result<wire::BackupList, Error> {
+    fn claimant(&self, only: Option<AccountId>) -> Claimant {
+        only.map_or(Claimant::UNRESTRICTED, |account| self.live.mail.peers().claimant(account))
+    }
+
+    pub(crate) async fn describe(
+        &self,
+        location: wire::BackupLocation,
+        only: Option<AccountId>,
+    ) -> Result<wire::BackupList, Error> {
         let environment = self.environment.clone();
-        let list = self.listings.run(move || environment.open(&location)?.describe());
+        let list = self.listings.run(self.claimant(only), move || environment.open(&location)?.describe());
         list.await.map_err(|_| Error::Cancelled)?
     }
 
@@ -315,7 +344,7 @@ impl Backups {
         let settings = &self.environment.settings;
         let is_own = location.repository.is_none() && self.is_configured();
         let repository = location.repository.clone().or_else(|| is_own.then(|| settings.repository.clone()));
-        let mut list = match self.describe(location).await {
+        let mut list = match self.describe(location, only).await {
             Ok(list) => list,
             Err(Error::NotConfigured) => wire::BackupList::default(),
             Err(error) => {
@@ -336,50 +365,62 @@ impl Backups {
         wire::BackupList { items: list.items, jobs: list.jobs, error, ..Default::default() }
     }
 
-    pub(crate) fn submit_here(&self, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
+    pub(crate) fn submit_here(self: &Arc<Self>, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
         let (kind, location) = task.kind_and_location();
         if location.repository.is_none() && !self.is_configured() {
             return Err(Error::NotConfigured);
         }
         let status =
             new_job(format!("{}-{}", self.live.mail.peers().id().0, hex::encode(random::<8>()?)), kind);
+        let claimant = self.claimant(by.only);
+        let place =
+            by.only.map(|_| self.queue.try_acquire(claimant, 1)).transpose().map_err(|_| Error::Busy)?;
         let mut jobs = self.jobs.lock();
-        let waiting: Vec<_> = jobs.iter().filter(|job| !job.is_finished()).collect();
-        let is_refused = match by.only {
-            Some(_) => waiting.len() >= WAITING_MAX / 2 || waiting.iter().any(|job| job.by.only == by.only),
-            None => {
-                waiting.len() >= WAITING_MAX
-                    || (kind == Kind::Scheduled
-                        && waiting.iter().any(|job| matches!(job.task, Task::Scheduled)))
-            }
-        };
-        if is_refused {
+        let waiting: Vec<_> = jobs.iter().filter(|job| job.by.only.is_none() && !job.is_finished()).collect();
+        let is_repeated =
+            kind == Kind::Scheduled && waiting.iter().any(|job| matches!(job.task, Task::Scheduled));
+        if is_repeated || (by.only.is_none() && waiting.len() >= WAITING_MAX) {
             return Err(Error::Busy);
         }
-        let is_alike = |job: &Arc<Job>| job.by.only.is_some() == by.only.is_some();
-        if jobs.iter().filter(|job| is_alike(job)).count() >= JOBS_MAX
-            && let Some(oldest) = jobs.iter().position(|job| is_alike(job) && job.is_finished())
-        {
-            jobs.remove(oldest);
+        if let Some(index) = job_to_forget(&jobs, by) {
+            jobs.remove(index);
         }
-        jobs.push_back(Arc::new(Job {
-            task,
-            by,
-            progress: Progress::default(),
-            status: Mutex::new(status.clone()),
-        }));
-        self.submitted.notify_one();
+        let progress = Progress::default();
+        let job = Arc::new(Job { task, by, claimant, progress, status: Mutex::new(status.clone()) });
+        jobs.push_back(Arc::clone(&job));
+        match place {
+            Some(place) => drop(self.live.runtime.spawn(Arc::clone(self).run_confined(job, place))),
+            None => self.submitted.notify_one(),
+        }
         Ok(status)
     }
 
-    /// Runs the oldest waiting job. Only a backup to the configured repository counts as a run, because
-    /// the other jobs can fail by the fault of their requesters.
+    /// Runs the job of an account when its customer's turn comes.
+    async fn run_confined(self: Arc<Self>, job: Arc<Job>, place: Permit) {
+        let (backups, running) = (Arc::clone(&self), Arc::clone(&job));
+        let work = move || {
+            running.status.lock().state = State::Running;
+            backups.execute(&running)
+        };
+        let result = self.running.run(job.claimant, work).await.unwrap_or(Err(Error::Cancelled));
+        if !matches!(job.task, Task::Browse(_)) {
+            log(&job, &result);
+        }
+        // A client that sees the end may submit its next job at once.
+        drop(place);
+        end_job(&mut job.status.lock(), &result);
+    }
+
+    /// Runs the oldest waiting job of an operator. Only a backup to the configured repository counts as
+    /// a run, because the other jobs can fail by the fault of their requesters.
     async fn run_next(self: Arc<Self>) -> JobResult {
-        let Some(job) = self.jobs.lock().iter().find(|job| !job.is_finished()).cloned() else {
+        let is_next = |job: &&Arc<Job>| job.by.only.is_none() && !job.is_finished();
+        let Some(job) = self.jobs.lock().iter().find(is_next).cloned() else {
             return Ok(NotDue);
         };
         // The next run finds out whether more jobs are waiting.
         self.submitted.notify_one();
+        let alone = self.running.acquire_many(Claimant::UNRESTRICTED, usize::MAX).await;
         let was_started = std::mem::replace(&mut job.status.lock().state, State::Running) == State::Running;
         if was_started {
             // A panic has interrupted the job. A restore must not be repeated unasked.
@@ -387,7 +428,8 @@ impl Backups {
             return Ok(Done);
         }
         let (backups, running) = (Arc::clone(&self), Arc::clone(&job));
-        let result = tokio::task::spawn_blocking(move || backups.execute(&running)).await;
+        let result = alone.run(move || backups.execute(&running)).await;
+        drop(alone);
         let result = result.inspect_err(|_| log(&job, &Err(Error::Cancelled)))?;
         let (kind, location) = job.task.kind_and_location();
         if kind != Kind::Browse {
@@ -411,8 +453,13 @@ impl Backups {
             daily: daily.unwrap_or(settings.keep_daily),
             weekly: weekly.unwrap_or(settings.keep_weekly),
         };
-        let repository = self.environment.open(&job.task.kind_and_location().1)?;
-        Run::with(repository, &self.caches, &job.progress, |run| match &job.task {
+        let mut repository = self.environment.open(&job.task.kind_and_location().1)?;
+        if !job.claimant.shares_with(Claimant::UNRESTRICTED) {
+            repository.readers = repository.readers.min(processor_share());
+        }
+        let first = self.first_cache.try_lock();
+        let caches = if first.is_some() { self.caches.clone() } else { self.caches.join(SECOND_CACHE) };
+        Run::with(repository, &caches, &job.progress, |run| match &job.task {
             Task::Create(_) => create(run, live, false),
             Task::Verify(request) => verify(run, request.backup.as_deref(), Depth::FULL),
             Task::Prune(request) if !request.forget.is_empty() => {
@@ -433,6 +480,19 @@ impl Backups {
             }
         })
     }
+}
+
+/// Chooses the job that makes room for a new one of `by`: the oldest finished job of the customer that
+/// has the most, so that one customer cannot push out the results of another.
+fn job_to_forget(jobs: &VecDeque<Arc<Job>>, by: Requester) -> Option<usize> {
+    let alike = jobs.iter().enumerate().filter(|(_, job)| job.by.only.is_some() == by.only.is_some());
+    if alike.clone().count() < JOBS_MAX {
+        return None;
+    }
+    let count =
+        |claimant: Claimant| alike.clone().filter(|(_, job)| job.claimant.shares_with(claimant)).count();
+    let finished = alike.clone().filter(|(_, job)| job.is_finished());
+    finished.min_by_key(|(_, job)| std::cmp::Reverse(count(job.claimant))).map(|(index, _)| index)
 }
 
 fn log(job: &Job, result: &Result<(), Error>) {

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::cache::{Buffer, Cache};
 use crate::format::{self, Check, Manifest, Node, VERSION};
 use crate::repository::{CHECKS, DAMAGED, INDEX, PACKS, object};
-use crate::run::{Run, parallel, threads};
+use crate::run::{Run, parallel};
 use crate::walk::Walk;
 use estafette_storage::now_ms;
 
@@ -78,7 +78,7 @@ fn read(run: &Run, manifest: &Manifest, depth: Depth) -> Result<bool, Error> {
 
 fn check_indexes(run: &Run, walk: &Walk<'_>, depth: Depth) -> Result<(), Error> {
     let repository = &run.repository;
-    for packs in Vec::from_iter(walk.read.iter().copied()).chunks(threads()) {
+    for packs in Vec::from_iter(walk.read.iter().copied()).chunks(repository.readers) {
         for (pack, index) in packs.iter().zip(parallel(packs, |pack| repository.index(pack))) {
             match index {
                 Err(error) if error.is_damage() && depth.records => {

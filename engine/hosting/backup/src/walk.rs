@@ -7,7 +7,7 @@ use crate::Error;
 use crate::cache::{Buffer, SCRATCH};
 use crate::format::{Id, Items, Node, PackId, Part};
 use crate::repository::{PACKS, object};
-use crate::run::{Run, parallel, threads};
+use crate::run::{Run, parallel};
 use bytes::Bytes;
 use estafette_storage::{Direction, Key, Read};
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,7 +118,7 @@ impl<'a> Walk<'a> {
         let Some(packs) = self.rounds.remove(&round) else { return Ok(()) };
         self.buffer.flush()?;
         let repository = &self.run.repository;
-        for packs in Vec::from_iter(packs).chunks(threads()) {
+        for packs in Vec::from_iter(packs).chunks(repository.readers) {
             for (pack, items) in packs.iter().zip(parallel(packs, |pack| repository.pack(pack))) {
                 match items {
                     Err(error) if !error.is_damage() => return Err(error),

@@ -11,6 +11,7 @@ use estafette_mailbox::{AccountView, KeywordTable, MailboxRef, MailboxRow, Syste
 use estafette_mailfile::write;
 use estafette_mailstore::{Error as StoreError, MailStore};
 pub use estafette_model::ExportFormat;
+use estafette_node::admission::{Worker, while_idle, yield_turn};
 use estafette_types::Uid;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -30,17 +31,17 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 const BLOCK_BYTES: u64 = 512;
 
 /// Starts an export on a blocking thread, and returns the pieces of the archive. `None` follows the
-/// last piece; a stream that closes without it has failed. `permit` is held until the end.
+/// last piece; a stream that closes without it has failed. While the reader is slow, the
+/// export keeps the place of `worker`, but no turn.
 pub fn export(
     mail: Arc<MailStore>,
     view: AccountView,
     format: ExportFormat,
-    permit: impl Send + 'static,
+    worker: Worker,
 ) -> mpsc::Receiver<Option<Bytes>> {
     let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
     let runtime = Handle::current();
-    tokio::task::spawn_blocking(move || {
-        let _permit = permit;
+    let write = move || {
         let sink = Sink { sender: Some(sender), runtime: runtime.clone(), piece: Vec::new() };
         let mut archive = Archive(tar::Builder::new(sink));
         let source = Source { mail: &mail, view: &view, runtime };
@@ -50,7 +51,8 @@ pub fn export(
             // The builder ends the archive when it is dropped, which nobody must see.
             archive.0.get_mut().sender = None;
         }
-    });
+    };
+    tokio::spawn(async move { worker.run(write).await });
     receiver
 }
 
@@ -63,8 +65,7 @@ struct Sink {
 impl Sink {
     fn send(&self, piece: Option<Bytes>) -> io::Result<()> {
         let sender = self.sender.as_ref().ok_or(io::ErrorKind::BrokenPipe)?;
-        self.runtime
-            .block_on(sender.send_timeout(piece, READER_TIMEOUT))
+        while_idle(|| self.runtime.block_on(sender.send_timeout(piece, READER_TIMEOUT)))
             .map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
 }
@@ -207,14 +208,14 @@ impl Source<'_> {
     }
 
     fn content(&self, Message { row, .. }: &Message) -> Result<Vec<Bytes>, Error> {
+        yield_turn();
         let read = match self.view.rows().blob_with_len(row.blob, row.size).read(0..row.size) {
             Err(missing @ estafette_storage::Error::Missing { .. }) => {
                 let fetch = async {
                     tokio::time::timeout(FETCH_TIMEOUT, self.mail.fetch_blob(row.blob, &|_| Instant::now()))
                         .await
                 };
-                self.runtime
-                    .block_on(fetch)
+                while_idle(|| self.runtime.block_on(fetch))
                     .ok()
                     .flatten()
                     .map_or(Err(missing), |blob| blob.read(0..row.size))

@@ -3,6 +3,9 @@
 //! A job runs on the leader of its account's shard, so the jobs spread over the cluster, and a new
 //! leader takes over after a failure. A job has no position to hand over: each run begins a new
 //! pass, which skips the messages that are there and fences the steps of the previous run.
+//!
+//! A job is `waiting` until it has a place in its customer's share. After its turn, it gives the place
+//! to a customer that has none, and waits again.
 
 use crate::Error;
 use crate::imap::Client;
@@ -13,6 +16,7 @@ use estafette_directory::{
 };
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
+use estafette_node::admission::{Permit, Pool, Shares};
 use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_types::AccountId;
 use parking_lot::Mutex;
@@ -24,7 +28,10 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 /// The most jobs that one node runs at once.
-const JOBS_MAX: usize = 4;
+const JOBS: Shares = Shares::new(8, 3);
+/// How long a job keeps its place at least. Each further turn is twice as long, because a pass begins
+/// by comparing the mail that is already there.
+const FIRST_TURN: Duration = Duration::from_secs(300);
 /// The interval at which a node looks for jobs to start or stop.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval at which progress is written to the directory.
@@ -36,7 +43,7 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most folders in a report.
 const REPORTED_FOLDERS_MAX: usize = 500;
 
-/// The tasks of the running imports, and their handles by run and account.
+/// The tasks of the running and waiting imports, and their handles by run and account.
 type Running = (JoinSet<()>, BTreeMap<(u64, AccountId), AbortHandle>);
 
 /// The IMAP imports of a node.
@@ -45,13 +52,33 @@ pub struct Importer {
     pub(crate) net: Net,
     pub(crate) message_max_bytes: u64,
     keys: Arc<Keys>,
+    places: Pool,
+}
+
+fn first_turn() -> Duration {
+    fail::fail_point!("imap-import::short-turn", |_| POLL_INTERVAL);
+    FIRST_TURN
+}
+
+/// Waits until `turn` has passed and another customer needs the place.
+async fn end_of_turn(place: &Permit, turn: Duration) {
+    sleep(turn).await;
+    while !place.is_wanted() {
+        sleep(POLL_INTERVAL).await;
+    }
 }
 
 impl Importer {
     /// Creates the importer, which keeps the keys of passwords in the folder `keys`.
     pub fn new(mail: &Arc<MailStore>, net: Net, keys: PathBuf, message_max_bytes: u64) -> Arc<Importer> {
         let keys = Keys::new(keys, mail.peers());
-        Arc::new(Importer { mail: Arc::clone(mail), net, message_max_bytes, keys })
+        Arc::new(Importer {
+            mail: Arc::clone(mail),
+            net,
+            message_max_bytes,
+            keys,
+            places: Pool::new("imap-imports", JOBS),
+        })
     }
 
     /// Starts running jobs and following their keys.
@@ -92,7 +119,7 @@ impl Importer {
     fn due(&self) -> Vec<(u64, AccountId)> {
         let mut due: Vec<_> = {
             let directory = self.mail.directory().read();
-            let running = directory.imap_imports().filter(|job| job.state == ImapImportState::Running);
+            let running = directory.imap_imports().filter(|job| job.state.is_active());
             running.map(|job| (job.run, job.account)).collect()
         };
         due.retain(|(_, account)| {
@@ -113,12 +140,8 @@ impl Importer {
             stays
         });
         for key in due {
-            if running.len() < JOBS_MAX && !running.contains_key(&key) {
-                let job = self.mail.directory().read().imap_import(key.1).cloned();
-                running.extend(job.map(|job| (key, tasks.spawn(Arc::clone(&self).run(job)))));
-            }
+            running.entry(key).or_insert_with(|| tasks.spawn(Arc::clone(&self).take_turns(key)));
         }
-        // The next job starts as soon as one ends.
         match timeout(POLL_INTERVAL, tasks.join_next()).await {
             Ok(None) => Ok(Done),
             // As a mere text, the panic does not reset the state, which would interrupt the other imports.
@@ -127,7 +150,30 @@ impl Importer {
         }
     }
 
-    async fn run(self: Arc<Self>, job: ImapImport) {
+    /// Runs a job whenever it has a place, until it ends.
+    async fn take_turns(self: Arc<Self>, (run, account): (u64, AccountId)) {
+        let current =
+            || self.mail.directory().read().imap_import(account).filter(|job| job.run == run).cloned();
+        let mut turn = first_turn();
+        loop {
+            // The job has lost its place, or had one on the previous leader.
+            while current().is_some_and(|job| job.state == ImapImportState::Running) {
+                self.record(account, ImapImportChange::Wait { run }).await;
+                sleep(POLL_INTERVAL).await;
+            }
+            let place = self.places.acquire(self.mail.peers().claimant(account)).await;
+            let Some(job) = current().filter(|job| job.state.is_active()) else { return };
+            tokio::select! {
+                () = Box::pin(self.run(job)) => return,
+                () = end_of_turn(&place, turn) => turn = turn.saturating_mul(2),
+            }
+        }
+    }
+
+    async fn run(&self, job: ImapImport) {
+        while !self.report(&job, false, job.progress.clone()).await {
+            sleep(REPORT_INTERVAL).await;
+        }
         let progress = Mutex::new(job.progress.clone());
         let reporting = async {
             let mut reported = job.progress.clone();
@@ -174,8 +220,11 @@ impl Importer {
             progress.folders.sort_by_key(|folder| folder.error.is_none());
             progress.folders.truncate(REPORTED_FOLDERS_MAX);
         }
-        let change = Box::new(ImapImportChange::Report { run: job.run, ended, progress });
-        let change = Change::ImapImport { account: job.account, change };
+        self.record(job.account, ImapImportChange::Report { run: job.run, ended, progress }).await
+    }
+
+    async fn record(&self, account: AccountId, change: ImapImportChange) -> bool {
+        let change = Change::ImapImport { account, change: Box::new(change) };
         let written = Box::pin(self.mail.peers().system_change(change)).await;
         written
             .inspect_err(|error| tracing::debug!(%error, "cannot report the progress of an import"))

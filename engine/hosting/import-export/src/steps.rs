@@ -2,12 +2,10 @@
 
 use bytes::Bytes;
 use estafette_mailbox::{
-    Action, Flags, Mirror, MirrorKey, MirrorMessage, MirrorStep, Mirrored, NewMessage, Refusal, Response,
+    Action, Flags, Mirror, MirrorKey, MirrorMessage, MirrorStep, Mirrored, Refusal, Response,
 };
 use estafette_mailstore::{Error, MailStore};
-use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Uid};
-use std::collections::HashSet;
 
 /// A message as it was read from the source.
 #[derive(Clone, Debug)]
@@ -26,14 +24,8 @@ pub struct SourceMessage {
     pub body: Bytes,
 }
 
-async fn propose(
-    mail: &MailStore,
-    account: AccountId,
-    mirror: Mirror,
-    blobs: Vec<NewBlob>,
-) -> Result<Mirrored, Error> {
-    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
-    match mail.execute(at, Action::Mirror(Box::new(mirror)), blobs).await?.1 {
+fn mirrored(response: Response) -> Result<Mirrored, Error> {
+    match response {
         Response::Mirrored(done) => Ok(*done),
         Response::Refused(refusal) => Err(refusal.into()),
         _ => Err(Error::Unexpected),
@@ -46,10 +38,11 @@ async fn propose(
 /// [`Error::Refused`], for example if a later pass has begun; as [`MailStore::execute`].
 #[crate::boxed]
 pub async fn apply(mail: &MailStore, account: AccountId, mirror: Mirror) -> Result<Mirrored, Error> {
-    propose(mail, account, mirror, Vec::new()).await
+    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
+    mirrored(mail.execute(at, Action::Mirror(Box::new(mirror)), Vec::new()).await?.1)
 }
 
-/// Adds messages in one log entry, as [`MirrorStep::Add`] does.
+/// Adds messages as [`MirrorStep::Add`] does, in the entries of [`MailStore::commit_batch`].
 ///
 /// # Errors
 /// As [`apply`], also if the account is over quota; [`Error::DiskFull`].
@@ -63,16 +56,20 @@ pub async fn add(
     if !mail.accepts_mail() {
         return Err(Error::DiskFull);
     }
-    let (mut blobs, mut hashes, mut list) = (Vec::new(), HashSet::new(), Vec::new());
-    for SourceMessage { key, uid, unique_id, flags, date_ms, body } in messages {
-        let blob = NewBlob::of(vec![body]);
-        list.push(MirrorMessage { key, uid, unique_id, message: NewMessage::of(&blob, flags, date_ms)? });
-        if hashes.insert(blob.hash()) {
-            blobs.push(blob);
-        }
+    let split = |one: SourceMessage| ((one.key, one.uid, one.unique_id), (one.body, one.flags, one.date_ms));
+    let (mut names, contents): (Vec<_>, _) = messages.into_iter().map(split).unzip();
+    let action = move |parsed: Vec<_>, quota| {
+        let join = |((key, uid, unique_id), message)| MirrorMessage { key, uid, unique_id, message };
+        let messages = names.drain(..parsed.len()).zip(parsed).map(join).collect();
+        Action::Mirror(Box::new(Mirror { folder, pass, step: MirrorStep::Add { messages, quota } }))
+    };
+    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
+    let mut done = Mirrored { pass, ..Mirrored::default() };
+    for (first, response) in mail.commit_batch(at, contents, Box::new(action)).await? {
+        let entry = mirrored(response)?;
+        done.changed += entry.changed;
+        done.pending.extend(entry.pending.iter().map(|position| first + position));
     }
-    let step = MirrorStep::Add { messages: list, quota: mail.quota(account) };
-    let done = propose(mail, account, Mirror { folder, pass, step }, blobs).await?;
     metrics::counter!("estafette_imported_messages_total").increment(done.changed.into());
     Ok(done)
 }

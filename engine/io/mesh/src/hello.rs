@@ -16,7 +16,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 const LAYOUT: u8 = 1;
 
 /// The protocol versions that this build supports. They cover the encoding of all messages.
-pub const VERSIONS: Versions = Versions { lowest: 3, highest: 3 };
+pub const VERSIONS: Versions = Versions { lowest: 4, highest: 4 };
 
 /// An inclusive range of protocol versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -153,7 +153,7 @@ mod tests {
 
     fn hello() -> Hello {
         Hello {
-            versions: Versions { lowest: 1, highest: 3 },
+            versions: Versions { lowest: 1, highest: 4 },
             purpose: Purpose::Requests(Channel::Bulk),
             cluster: ClusterId([7; 16]),
             node: NodeName(5),
@@ -171,20 +171,20 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_without_numbered_fields_is_refused() {
-        let older = Hello { versions: Versions { lowest: 2, highest: 2 }, ..hello() };
+    fn a_peer_without_customers_is_refused() {
+        let older = Hello { versions: Versions { lowest: 2, highest: 3 }, ..hello() };
         assert!(Hello::decode(&older.encode(), VERSIONS).unwrap_err().contains("no common protocol version"));
     }
 
     #[test]
     fn the_highest_common_version_is_chosen() {
         let body = hello().encode();
-        for (lowest, highest, version) in [(1, 1, 1), (1, 9, 3), (3, 3, 3), (2, 2, 2)] {
+        for (lowest, highest, version) in [(1, 1, 1), (1, 9, 4), (3, 3, 3), (2, 2, 2)] {
             assert_eq!(Hello::decode(&body, Versions { lowest, highest }), Ok((hello(), version)));
         }
         assert_eq!(
-            Hello::decode(&body, Versions { lowest: 4, highest: 5 }).unwrap_err(),
-            "no common protocol version: the peer supports 1 to 3, this node 4 to 5"
+            Hello::decode(&body, Versions { lowest: 5, highest: 6 }).unwrap_err(),
+            "no common protocol version: the peer supports 1 to 4, this node 5 to 6"
         );
     }
 
@@ -208,7 +208,7 @@ mod tests {
                 body[..5].copy_from_slice(&[1, 0, 0, 0, 9]);
             }
             if let Ok((hello, version)) = Hello::decode(&body, VERSIONS) {
-                prop_assert_eq!(version, 3);
+                prop_assert_eq!(version, 4);
                 let again = hello.encode();
                 prop_assert_eq!(&again[..], &body[..again.len()]);
             }

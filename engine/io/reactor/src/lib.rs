@@ -8,6 +8,7 @@
 //! `thread/epoll`, where the kernel reads and writes memory by address.
 #![deny(clippy::undocumented_unsafe_blocks)]
 
+mod descriptors;
 mod driver;
 mod error;
 mod injector;
@@ -25,6 +26,7 @@ mod stream;
 mod thread;
 pub mod tls;
 
+pub use descriptors::{Descriptors, SessionLimits};
 pub use error::Error;
 pub use estafette_machine::Revocation;
 pub use injector::Injector;

@@ -4,13 +4,16 @@
 //! - A recipient is reported as [`Outcome::Done`] only after all of its targets have committed.
 //! - A delivery is identified by message and account, so it is idempotent on every path.
 //! - All recipients get the same blob, so a node stores the message once. Only a Sieve script that
-//!   edits the header makes another.
+//!   edits the header, or a mailbox with another verdict of the filter, makes another.
 //!
 //! In user space, each byte is copied at most three times on its way to the disk: into a chunk
 //! (unless the chunk is a single piece), into the write batch, and into RocksDB's memtable. A
 //! spooled message takes the same path while it arrives. Hashing takes one pass (decision 008).
 
 mod enqueue;
+pub(crate) mod filtering;
+pub(crate) mod outgoing;
+pub(crate) mod quota;
 
 use crate::SieveFacts;
 use crate::edits::{self, Edits, Version};
@@ -22,15 +25,19 @@ use estafette_directory::{Directory, MailboxTarget, Resolution, Targets, View};
 use estafette_mailbox::{
     AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
 };
-use estafette_mailstore::{AccountLocator, Error, MailStore, NewRecipient, QueueClient, Shards};
+use estafette_mailstore::{
+    AccountLocator, Author, Clearance, Cleared, Error, MailStore, NewRecipient, QueueClient, Shards,
+};
+use estafette_message_log::{Body, Record};
 use estafette_model::Phrase;
 use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Address, Domain, Envelope, ForwardPath, ShardId};
+use filtering::{GeneratedFilter, Reception};
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// The bit that sets the queue entries of auto-replies apart from the variants of their message.
 pub const AUTO_REPLY_PARTS: u32 = 1 << 31;
@@ -50,8 +57,8 @@ pub struct Incoming {
     pub body: NewBlob,
     /// The authenticated account that submitted the message, if any.
     pub submitter: Option<AccountId>,
-    /// Whether quotas are enforced at delivery as well as at RCPT. This requires a separate reply
-    /// for each recipient, so it applies to LMTP and to messages with one recipient.
+    /// Whether a recipient whose mailboxes are all full is deferred. This requires a separate reply for
+    /// each recipient, as with LMTP or a single recipient. Otherwise the copies wait in the queue.
     pub strict_quota: bool,
     /// The destination that the spam filter chose.
     pub place: Place,
@@ -77,19 +84,21 @@ pub enum Source {
         /// The queue ID of the client's first attempt. Mailboxes that got that attempt ignore this one.
         first: EntryId,
     },
-    /// This server wrote the message. Relaying is allowed, and quotas are ignored.
+    /// This server wrote the message. Relaying is allowed.
     Generated {
         /// The shard whose queue is preferred.
         shard: ShardId,
+        /// The account whose holds and limits apply, and in whose message log the message appears.
+        author: Author,
     },
 }
 
 impl Incoming {
     /// Wraps a message that this server generated, such as a DSN. It triggers no auto-reply.
-    pub fn generated(id: EntryId, shard: ShardId, (envelope, content): Mail) -> Incoming {
+    pub fn generated(id: EntryId, shard: ShardId, author: Author, (envelope, content): Mail) -> Incoming {
         Incoming {
             id,
-            source: Source::Generated { shard },
+            source: Source::Generated { shard, author },
             envelope,
             routes: Vec::new(),
             body: NewBlob::of(content),
@@ -99,16 +108,15 @@ impl Incoming {
             may_auto_reply: false,
             may_forward: true,
             part: 0,
-            log: LogDetails::default(),
+            log: LogDetails { author: author.account(), ..LogDetails::default() },
             sieve: SieveFacts::default(),
         }
     }
 
-    /// Links a generated message to the queue ID of its cause in the message log, where `author`
-    /// sees it as its own mail.
+    /// Links a generated message to the queue ID of its cause in the message log.
     #[must_use]
-    pub fn caused_by(mut self, message: [u8; 16], author: Option<AccountId>) -> Incoming {
-        (self.log.cause, self.log.author) = (Some(estafette_message_log::QueueId(message)), author);
+    pub fn caused_by(mut self, message: [u8; 16]) -> Incoming {
+        self.log.cause = Some(estafette_message_log::QueueId(message));
         self
     }
 }
@@ -143,12 +151,14 @@ pub struct Route {
 }
 
 /// The result of delivering a message.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Accepted {
     /// One outcome for each recipient, in envelope order.
     pub outcomes: Vec<Outcome>,
     /// Local accounts that received the message indirectly, through Bcc or a Sieve redirect.
     pub indirect: Vec<AccountId>,
+    /// The remote addresses for which the message was queued.
+    pub queued: Vec<Address>,
     /// The remote addresses to which the submitter's own rules have redirected the message.
     pub redirected: Vec<estafette_types::Address>,
 }
@@ -194,19 +204,25 @@ pub enum Problem {
     Suspended,
     /// The address is an alias that is configured to reject mail (5.7.1).
     Bounce,
-    /// Alias expansion loops or yields too many targets (5.4.6).
+    /// Alias expansion loops (5.4.6).
     Loop,
+    /// Alias expansion yields too many targets (5.4.6).
+    TooMany,
+    /// The filter cannot decide on the copy of a mailbox at the moment (4.3.0).
+    Unfiltered,
     /// The SRS address is malformed, forged or expired (5.1.1).
     Srs(estafette_srs::Error),
     /// The account is over quota (4.2.2).
     OverQuota,
     /// The mailbox has reached a limit other than the quota (4.2.2).
     MailboxFull,
+    /// The remote copies would exceed a sending limit (4.4.5).
+    SendingLimit,
     /// The disk is nearly full (4.3.1).
     DiskFull,
     /// An internal error, which is either transient or needs an operator (4.3.0).
     Fault(Arc<Error>),
-    /// The recipient's Sieve script refuses the message with this text, which is ASCII (5.7.1).
+    /// A Sieve script or the virus scan refuses the message with this text, which is ASCII (5.7.1).
     Rejected(String),
 }
 
@@ -218,8 +234,9 @@ impl Problem {
                 false
             }
             Problem::Suspended | Problem::OverQuota | Problem::MailboxFull | Problem::DiskFull => true,
-            Problem::Fault(_) => true,
-            Problem::Srs(_) | Problem::Rejected(_) => false,
+            Problem::SendingLimit => true,
+            Problem::Fault(_) | Problem::Unfiltered => true,
+            Problem::TooMany | Problem::Srs(_) | Problem::Rejected(_) => false,
         }
     }
 }
@@ -233,6 +250,7 @@ pub struct Acceptor {
     hostname: Option<Domain>,
     /// Answers the lookups of Sieve scripts, which fail without it.
     mail: Option<Arc<MailStore>>,
+    filter: Arc<OnceLock<Box<dyn GeneratedFilter>>>,
 }
 
 /// The parameters of one delivery.
@@ -242,7 +260,7 @@ struct Options {
     first: EntryId,
     /// Whether recipients in other domains are accepted.
     relay: bool,
-    /// Whether this server wrote the message. Quotas do not apply to such mail.
+    /// Whether this server wrote the message.
     generated: bool,
     /// The preferred shard for the queue entry.
     shard: Option<ShardId>,
@@ -261,6 +279,7 @@ struct Job<'a> {
     edits: Edits,
     options: Options,
     log: Description,
+    clearance: Clearance,
 }
 
 impl Job<'_> {
@@ -272,9 +291,20 @@ impl Job<'_> {
         self.edits.blob(version).unwrap_or(&self.body)
     }
 
+    /// Names the blob that the filter made for a version in its log record. The filter learns only from
+    /// reports on messages that have such a record.
+    fn receipt(&self, version: Version, mut record: Option<Record>) -> Option<Record> {
+        if let Some(blob) = self.edits.filtered(version)
+            && let Some(Record { body: Body::Arrival(message, _), .. }) = &mut record
+        {
+            message.blob = Some(blob.hash().0);
+        }
+        record
+    }
+
     fn delivery(&self, to: &Mailbox) -> Action {
         let body = self.body(self.version(to));
-        let (message, target) = (self.options.first.0, self.options.place.target());
+        let (message, target) = (self.options.first.0, to.place(&self.options.place).target());
         let links = match self.version(to) {
             Some(_) => ThreadLinks::of_blob(body).unwrap_or_default(),
             None => self.links.clone(),
@@ -298,7 +328,7 @@ impl Acceptor {
     /// Creates an acceptor whose Sieve scripts cannot look up mailboxes or duplicates.
     pub fn new(locator: AccountLocator) -> Acceptor {
         let queue = QueueClient::new(locator.shards().clone());
-        Acceptor { locator, queue, hostname: None, mail: None }
+        Acceptor { locator, queue, hostname: None, mail: None, filter: Arc::default() }
     }
 
     /// Treats `postmaster@hostname` like `postmaster` without a domain (RFC 5321 §4.5.1), unless
@@ -348,7 +378,7 @@ impl Acceptor {
     /// Resolves a recipient through aliases, groups and forwards. `relay` permits other domains.
     pub fn resolve(&self, path: &ForwardPath, relay: bool) -> Route {
         let revision = self.directory().revision();
-        Route { targets: self.targets(path, relay), revision }
+        Route { targets: self.targets(path, relay).and_then(|found| self.limit_forwards(found)), revision }
     }
 
     /// Returns whether `path` is an SRS address and `sender` cannot be that of a bounce.
@@ -380,7 +410,8 @@ impl Acceptor {
             Resolution::Disabled => Err(Problem::Disabled),
             Resolution::Suspended => Err(Problem::Suspended),
             Resolution::Bounce => Err(Problem::Bounce),
-            Resolution::Loop | Resolution::TooMany => Err(Problem::Loop),
+            Resolution::Loop => Err(Problem::Loop),
+            Resolution::TooMany => Err(Problem::TooMany),
         }
     }
 
@@ -388,7 +419,7 @@ impl Acceptor {
         let shard_of = |account| self.directory().read().account(account)?.shard;
         let (first, generated, shard) = match incoming.source {
             Source::Received { first } => (first, false, incoming.submitter.and_then(shard_of)),
-            Source::Generated { shard } => (incoming.id, true, Some(shard)),
+            Source::Generated { shard, .. } => (incoming.id, true, Some(shard)),
         };
         let (relay, wait) = (generated || incoming.submitter.is_some(), self.shards().deadline());
         Options { message: incoming.id, first, relay, generated, shard, wait, place: incoming.place.clone() }
@@ -396,43 +427,52 @@ impl Acceptor {
 
     /// Delivers a message to its local recipients, and queues it for the others.
     #[crate::boxed]
-    pub async fn accept(&self, mut incoming: Incoming) -> Accepted {
+    pub async fn accept(&self, incoming: Incoming) -> Accepted {
+        let Some((filter, account)) = self.filter.get().zip(self.filtered_as(&incoming)) else {
+            return self.accept_received(incoming, &Reception::default()).await;
+        };
+        let count = incoming.envelope.recipients.len();
+        filter.accept(account, incoming).await.unwrap_or_else(|problem| Accepted {
+            outcomes: vec![Outcome::Failed(problem); count],
+            ..Accepted::default()
+        })
+    }
+
+    /// Like [`Acceptor::accept`], for a message whose filter the caller provides.
+    #[crate::boxed]
+    pub async fn accept_received(&self, mut incoming: Incoming, reception: &Reception<'_>) -> Accepted {
         let mut options = self.options(&incoming);
         let forwarded = Forwarded::of(&incoming.body);
-        let mut plan = self.plan(&mut incoming, &forwarded, &options);
+        let mut plan = self.plan(&mut incoming, &forwarded, &options, reception).await;
+        reception.filter_mailboxes(&incoming.body, &mut plan).await;
         let addressees = plan.addressees.clone();
         if self.has_user_rules(&incoming, &plan) {
-            Box::pin(self.apply_user_rules(&incoming, &forwarded, &mut plan)).await;
-            // The scripts may have waited for a shard, which must not shorten the time for delivery.
-            options.wait = self.shards().deadline();
+            Box::pin(self.apply_user_rules(&incoming, &forwarded, reception, &mut plan)).await;
         }
+        // Filters and scripts may have waited, which must not shorten the time for delivery.
+        options.wait = self.shards().deadline();
+        plan.drop_filtered();
+        let Cleared { clearance, reservation } = self.clear(&incoming, reception.queued, &mut plan);
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
         // A message whose header cannot be read gets a thread of its own.
         let links = ThreadLinks::of_blob(&body).unwrap_or_default();
         let edits = std::mem::take(&mut plan.edits);
-        let job = Job { part, envelope: &envelope, submitter, body, links, edits, options, log };
+        let job = Job { part, envelope: &envelope, submitter, body, links, edits, options, log, clearance };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
-        if job.body.is_spooled() {
-            self.drop_over_quota(job.body.len(), &mut mailboxes, &mut plan);
-        }
         plan.drop_failed(&mut mailboxes);
         let there: HashSet<AccountId> = mailboxes.values().flatten().map(|mailbox| mailbox.account).collect();
         let indirect = std::mem::take(&mut plan.indirect)
             .into_iter()
             .filter(|account| there.contains(account))
             .collect();
-        let mut waiting = plan::waiting(&mut mailboxes);
-        let (mut failing, mut queued) = self.deliver_all(&job, mailboxes, &mut plan).await;
-        plan.drop_failed(&mut waiting);
-        if !waiting.is_empty() {
-            let (more_failing, more_queued) = self.deliver_all(&job, waiting, &mut plan).await;
-            failing.extend(more_failing);
-            queued.extend(more_queued);
-            plan.drop_failed(&mut BTreeMap::new());
-        }
+        let (failing, queued) = self.store(&job, mailboxes, reception, &mut plan).await;
+        let remote = plan.skip_queued(reception.queued);
         let queued: Vec<_> = std::mem::take(&mut plan.outside).into_iter().chain(queued).collect();
         let is_queued = self.enqueue_versions(&job, queued, &failing, &mut plan).await;
+        if let Some(reservation) = reservation.filter(|_| is_queued && !remote.is_empty()) {
+            reservation.confirm(job.body.clone());
+        }
         if !is_queued && let Some(record) = job.log.of_rest(&[], true, &plan) {
             Box::pin(self.shards().record_now(None, vec![record])).await;
         }
@@ -450,21 +490,55 @@ impl Acceptor {
                 (None, None) => Outcome::Done,
             };
         Accepted {
+            queued: if is_queued { remote } else { Vec::new() },
             outcomes: plan.problems.into_iter().zip(plan.descriptions).map(outcome).collect(),
             indirect,
             redirected: plan.redirected,
         }
     }
 
-    fn plan(&self, incoming: &mut Incoming, forwarded: &Forwarded, options: &Options) -> Plan {
+    /// Delivers to the mailboxes, and lets the copies of full ones wait. Returns the same as `settle`.
+    async fn store(
+        &self,
+        job: &Job<'_>,
+        mut mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
+        reception: &Reception<'_>,
+        plan: &mut Plan,
+    ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
+        let mut dependent = plan::dependent(&mut mailboxes);
+        let (mut failing, mut queued) = self.deliver_all(job, mailboxes, plan).await;
+        if !plan.full.is_empty() {
+            Box::pin(self.defer_full(job.envelope, plan)).await;
+        }
+        plan.drop_failed(&mut dependent);
+        if !dependent.is_empty() {
+            let (more_failing, more_queued) = self.deliver_all(job, dependent, plan).await;
+            failing.extend(more_failing);
+            queued.extend(more_queued);
+        }
+        if !plan.full.is_empty() {
+            Box::pin(self.enqueue_waiting(job, reception.is_sender_authenticated, plan)).await;
+        }
+        plan.drop_failed(&mut BTreeMap::new());
+        (failing, queued)
+    }
+
+    async fn plan(
+        &self,
+        incoming: &mut Incoming,
+        forwarded: &Forwarded,
+        options: &Options,
+        reception: &Reception<'_>,
+    ) -> Plan {
         let mut routes = std::mem::take(&mut incoming.routes).into_iter();
         let recipients = &incoming.envelope.recipients;
         let strict = !options.generated && incoming.strict_quota;
         let mut plan = Plan::new(recipients.len());
+        plan.has_grace = options.generated && incoming.log.author.is_none();
         for (index, recipient) in recipients.iter().enumerate() {
             match self.refresh(routes.next(), &recipient.path, options.relay).targets {
                 Ok(mut targets) => {
-                    let is_elsewhere = targets.is_empty();
+                    let (is_elsewhere, mut fallback) = (targets.is_empty(), None);
                     if !incoming.may_forward {
                         targets.without_bcc();
                     }
@@ -474,14 +548,24 @@ impl Acceptor {
                         if options.place != Place::Inbox {
                             targets.without_bcc();
                         }
-                        self.keep_local(&recipient.path, &mut targets);
+                        fallback = self.keep_local(&recipient.path, &mut targets);
                         if targets.is_empty() {
                             plan.settle(&[index], Some(Problem::Disabled));
                             continue;
                         }
                     }
                     plan.addressees.extend(targets.addressee().map(|account| (index, account)));
+                    if let Some(filter) = reception.filter
+                        && let Err(problem) = self.filter_forwards(filter, index, &mut targets).await
+                    {
+                        plan.settle(&[index], Some(problem));
+                        continue;
+                    }
                     plan.place(index, recipient, &targets, &self.directory().read(), strict);
+                    // An account that only holds the spam of an address has no say in the verdict.
+                    if let Some(account) = fallback.filter(|_| options.place != Place::Inbox) {
+                        plan.filter_pending.retain(|pending| *pending != (index, account));
+                    }
                 }
                 Err(problem) => plan.settle(&[index], Some(problem)),
             }
@@ -490,11 +574,11 @@ impl Acceptor {
     }
 
     /// Removes remote targets. If no mailbox remains apart from Bcc recipients, adds that of the
-    /// forwarding account, or else that of the domain's administrator.
-    fn keep_local(&self, path: &ForwardPath, targets: &mut Targets) {
+    /// forwarding account, or else that of the domain's administrator, and returns its account.
+    fn keep_local(&self, path: &ForwardPath, targets: &mut Targets) -> Option<AccountId> {
         targets.outside.clear();
         if targets.mailboxes.iter().any(|mailbox| !mailbox.is_bcc) {
-            return;
+            return None;
         }
         let directory = self.directory().read();
         let administrator = || match self.unless_postmaster(path, &directory) {
@@ -503,40 +587,22 @@ impl Acceptor {
         };
         let has_mailbox =
             |id: &AccountId| directory.account(*id).is_some_and(|account| account.services.mailbox);
-        let account = targets.named.filter(has_mailbox).or_else(administrator);
-        let shard = account.and_then(|account| directory.account(account)?.shard);
-        if let (Some(account), Some(shard)) = (account, shard) {
-            targets.mailboxes.retain(|mailbox| mailbox.account != account);
-            targets.mailboxes.push(MailboxTarget { account, shard, detail: None, is_bcc: false });
-        }
-    }
-
-    /// Drops mailboxes that are already over quota before a large message is proposed, because its
-    /// blob would occupy the store until garbage collection. The state machine makes the binding
-    /// check.
-    fn drop_over_quota(&self, size: u64, mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>, plan: &mut Plan) {
-        for (shard, of_shard) in mailboxes.iter_mut() {
-            of_shard.retain(|mailbox| {
-                let at = AccountRef { shard: *shard, account: mailbox.account };
-                let full = mailbox.quota.is_some_and(|quota| {
-                    let used = estafette_mailbox::read::usage(self.locator.store(), at);
-                    used.is_ok_and(|(used, _)| used.saturating_add(size) > quota)
-                });
-                if full {
-                    plan.settle(&mailbox.owners, Some(Problem::OverQuota));
-                }
-                !full
-            });
-        }
-        mailboxes.retain(|_, of_shard| !of_shard.is_empty());
+        let account = targets.named.filter(has_mailbox).or_else(administrator)?;
+        let shard = directory.account(account)?.shard?;
+        targets.mailboxes.retain(|mailbox| mailbox.account != account);
+        targets.mailboxes.push(MailboxTarget { account, shard, detail: None, is_bcc: false });
+        Some(account)
     }
 
     async fn deliver_all(
         &self,
         job: &Job<'_>,
-        mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
+        mut mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
+        if job.body.is_spooled() {
+            self.skip_full(job.body.len(), &mut mailboxes, plan);
+        }
         let mut proposals = Vec::with_capacity(mailboxes.len());
         for (shard, of_shard) in mailboxes {
             for (version, of_version) in edits::by_version(of_shard, |mailbox| job.version(mailbox)) {
@@ -556,10 +622,16 @@ impl Acceptor {
         let (shard, mailboxes) = of_shard;
         let commands =
             mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
-        let (bodies, record) = (vec![job.body(version).clone()], job.log.of_mailboxes(&mailboxes));
+        let (bodies, record) =
+            (vec![job.body(version).clone()], job.receipt(version, job.log.of_mailboxes(&mailboxes)));
         let responses =
             match self.shards().deliveries(shard, commands, record, bodies, job.options.wait).await {
                 Ok(responses) => responses,
+                // The failure of one account's delivery must not hold up the others.
+                Err(error) if error.is_set_aside() && mailboxes.len() > 1 => {
+                    return join_all(mailboxes.into_iter().map(|one| self.deliver_after(job, shard, one)))
+                        .await;
+                }
                 Err(error) => return vec![(shard, mailboxes, Err(error))],
             };
         let is_moved = |(_, response): &(Mailbox, Response)| *response == Response::Refused(Refusal::Moved);
@@ -569,14 +641,15 @@ impl Acceptor {
         std::iter::once((shard, mailboxes, Ok(responses))).chain(moved.await).collect()
     }
 
-    /// Delivers to an account that is moving to another shard.
+    /// Delivers to a single account, and follows it if it is moving to another shard.
     async fn deliver_after(&self, job: &Job<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
         let at = AccountRef { shard, account: mailbox.account };
         let (action, bodies) = (job.delivery(&mailbox), vec![job.body(job.version(&mailbox)).clone()]);
         let response = self.locator.mailbox_within(at, action, bodies, job.options.wait).await;
         if let Ok((home, response)) = &response
             && problem(response).is_none()
-            && let Some(record) = job.log.of_mailboxes(std::slice::from_ref(&mailbox))
+            && let Some(record) =
+                job.receipt(job.version(&mailbox), job.log.of_mailboxes(std::slice::from_ref(&mailbox)))
         {
             Box::pin(self.shards().record_now(Some(home.shard), vec![record])).await;
         }
@@ -598,6 +671,10 @@ impl Acceptor {
                 Ok(responses) => {
                     for (mailbox, response) in mailboxes.iter().zip(responses) {
                         let problem = problem(&response);
+                        if matches!(problem, Some(Problem::OverQuota)) {
+                            plan.full.push((shard, mailbox.clone()));
+                            continue;
+                        }
                         let done = problem.is_none();
                         plan.settle(&mailbox.owners, problem);
                         metrics::counter!("estafette_local_deliveries_total").increment(1);

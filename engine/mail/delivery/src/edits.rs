@@ -1,10 +1,12 @@
 //! The versions of a message whose header Sieve scripts have edited (RFC 5293), and who gets which.
+//! A copy under the result headers of one account's filter policy is a version too.
 //!
 //! Invariants:
 //! - An edit reaches only the script's own copies and the targets that only its redirects add.
 //! - A version is never signed on behalf of somebody who did not make all of its edits.
 //! - If a version cannot be made, its targets get the unedited message.
 
+use crate::user_rules::MessagePrefix;
 use bytes::Bytes;
 use estafette_directory::Directory;
 use estafette_mailstore::{Error, NewRecipient, Spool};
@@ -38,6 +40,8 @@ struct Edited {
     /// Whether only the submitter of the message has edited it.
     is_by_submitter: bool,
     blob: Option<NewBlob>,
+    /// The filter's copy from which this version descends, and the offset of its body.
+    filtered: Option<(NewBlob, u64)>,
 }
 
 /// The edited versions of one message.
@@ -74,8 +78,36 @@ impl Edits {
             tracing::warn!("too many edited versions of one message; a Sieve header edit is ignored");
             return parent;
         }
-        self.versions.insert(number, Edited { header: Arc::clone(header), is_by_submitter, blob: None });
+        let filtered = self.get(parent).and_then(|parent| parent.filtered.clone());
+        self.versions
+            .insert(number, Edited { header: Arc::clone(header), is_by_submitter, blob: None, filtered });
         Some(number)
+    }
+
+    /// Gives an account the filter's `copy` in place of `message`. The edits of a redirect remain only
+    /// if they were made to the same copy.
+    pub(crate) fn set_filtered(&mut self, account: AccountId, copy: &NewBlob, message: &NewBlob) {
+        if self.filtered(self.received_by(account)).unwrap_or(message).hash() != copy.hash() {
+            let version = if copy.hash() == message.hash() { None } else { self.add_filtered(copy) };
+            self.received.insert(account, version);
+        }
+    }
+
+    fn add_filtered(&mut self, copy: &NewBlob) -> Version {
+        let is_same = |known: &Edited| known.blob.as_ref().is_some_and(|blob| blob.hash() == copy.hash());
+        if let Some((number, _)) = self.versions.iter().find(|(_, known)| is_same(known)) {
+            return Some(*number);
+        }
+        let number = u32::try_from(self.versions.len()).ok().filter(|number| *number < VERSIONS_MAX)?;
+        let header: Arc<[u8]> = MessagePrefix::of(copy).ok()?.message().header().into();
+        let (blob, filtered) = (Some(copy.clone()), Some((copy.clone(), header.len() as u64)));
+        self.versions.insert(number, Edited { header, is_by_submitter: true, blob, filtered });
+        Some(number)
+    }
+
+    /// Returns the filter's copy from which a version descends.
+    pub(crate) fn filtered(&self, version: Version) -> Option<&NewBlob> {
+        self.get(version)?.filtered.as_ref().map(|(copy, _)| copy)
     }
 
     fn get(&self, version: Version) -> Option<&Edited> {
@@ -114,6 +146,11 @@ impl Edits {
     /// Makes the blob of each version: its header, and `message` from the offset `body_start`.
     pub(crate) async fn make_blobs(&mut self, store: &Store, message: &NewBlob, body_start: u64) {
         for edited in self.versions.values_mut() {
+            if edited.blob.is_some() {
+                continue;
+            }
+            let (message, body_start) =
+                edited.filtered.as_ref().map_or((message, body_start), |(copy, start)| (copy, *start));
             let header = Bytes::copy_from_slice(&edited.header);
             let made = if message.memory_bytes() as u64 >= message.len() {
                 let body = message.read(body_start..message.len()).map_err(Error::from);

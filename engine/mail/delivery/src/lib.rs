@@ -12,14 +12,14 @@
 //!
 //! ```no_run
 //! use estafette_delivery::generated::{Composer, Part};
-//! use estafette_delivery::{Acceptor, Incoming};
+//! use estafette_delivery::{Acceptor, Author, Incoming};
 //! use estafette_queue::EntryId;
 //! use estafette_types::{ForwardPath, ShardId};
 //!
 //! async fn greet(acceptor: &Acceptor, id: EntryId, shard: ShardId) -> bool {
 //!     let composer = Composer::new("1@example.org", 0, "Hello").auto_generated();
 //!     let mail = composer.with_envelope(ForwardPath::Postmaster, Part::text("Hi"));
-//!     acceptor.accept(Incoming::generated(id, shard, mail)).await.problem().is_none()
+//!     acceptor.accept(Incoming::generated(id, shard, Author::Nobody, mail)).await.problem().is_none()
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -36,19 +36,20 @@ mod report_address;
 mod srs;
 pub mod user_rules;
 
+pub use accept::filtering::{FilteredCopy, GeneratedFilter, MailboxFilter, Reception};
+pub use accept::quota::delivery_quota;
 pub use accept::{
     AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, Source, delivery,
     delivery_id, problem,
 };
+pub use estafette_mailstore::Author;
 pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
 pub use loops::forwarding_headers;
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 pub use user_rules::context::{Refusing, SieveFacts};
 
 use async_recursion::async_recursion as boxed;
-use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, EnhancedStatus};
-use std::pin::Pin;
 
 /// Observes the mail that users send to other servers.
 pub trait SentObserver: Send + Sync {
@@ -65,17 +66,6 @@ pub trait SentObserver: Send + Sync {
         _status: Option<EnhancedStatus>,
         _text: &str,
     ) {
-    }
-
-    /// Counts a message that the server wrote for `account` to `remote` addresses. Returns false, and
-    /// counts nothing, if that would exceed a sending limit.
-    fn admit_generated(
-        &self,
-        _account: AccountId,
-        _remote: Vec<Address>,
-        _message: NewBlob,
-    ) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
-        Box::pin(async { true })
     }
 }
 

@@ -18,13 +18,15 @@ use estafette_model::{Phrase, phrase};
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
-use estafette_types::{AccountId, Address, ForwardPath, LocalPart, ReversePath};
+use estafette_types::{AccountId, Address, DomainId, ForwardPath, LocalPart, ReversePath};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most bytes that are kept of a subject or a Message-ID.
 const FIELD_MAX_BYTES: usize = 400;
 /// The part of a stored message that is searched for these fields.
 const HEADER_MAX_BYTES: u64 = 64 * 1024;
+/// The part that is searched for From. It exceeds the header of any submission.
+const SIGNED_HEADER_MAX_BYTES: u64 = 2 * 1024 * 1024;
 
 /// What the message log should know beyond the envelope. The default suits a generated message.
 #[derive(Clone, Debug, Default)]
@@ -160,6 +162,21 @@ impl Acceptor {
         Record { id, arrival_ms: id.time_ms(), body: Body::Arrival(Box::new(message), recipients) }
     }
 
+    /// Returns the hosted domain in the From of a submitted or generated message, unless it is that of
+    /// the submitter. Mail from the host name, such as a DSN, concerns all customers and has none.
+    pub(crate) fn signer(&self, body: &NewBlob, submitter: Option<&Submitter>) -> Option<DomainId> {
+        let read = |max_bytes: u64| body.read(0..body.len().min(max_bytes)).ok().map(Text::split);
+        let text =
+            read(HEADER_MAX_BYTES).filter(Text::has_separator).or_else(|| read(SIGNED_HEADER_MAX_BYTES))?;
+        let from = estafette_mime::field_values(text.pieces().next()?, "From").next()?;
+        let (authors, directory) = (estafette_message::originators(from)?, self.directory().read());
+        let names =
+            authors.iter().filter_map(|author| Address::parse(author).ok()).map(|author| author.domain);
+        let mut names = names.filter(|name| submitter.is_some() || Some(name) != self.hostname());
+        let signer = names.find_map(|name| directory.domain_named(&name).map(|domain| domain.id))?;
+        submitter.is_none_or(|submitter| submitter.party.domain != Some(signer)).then_some(signer)
+    }
+
     /// Describes a complete plan. `addressees` are the plan's before user rules were applied.
     pub(crate) fn describe(
         &self,
@@ -171,13 +188,16 @@ impl Acceptor {
         let LogDetails { received, cause, author, recipients } = std::mem::take(&mut incoming.log);
         let (id, time_ms) = (QueueId(id.0), now_ms());
         let arrival_ms = if received.is_some() { id.time_ms() } else { time_ms };
-        let message = received.unwrap_or_else(|| {
+        let mut message = received.unwrap_or_else(|| {
             let (sender, (subject, message_id)) =
                 (&incoming.envelope.reverse_path, summary_of_blob(&incoming.body));
             let submitter = author.or(incoming.submitter).and_then(|account| self.submitter(account, sender));
             let (sender, size) = (sender.to_string(), incoming.body.len());
             Message { sender, submitter, subject, message_id, size, cause, ..Message::default() }
         });
+        if message.submitter.is_some() || plan.outside.iter().any(|(remote, _)| !remote.forwarded) {
+            message.signer = self.signer(&incoming.body, message.submitter.as_ref());
+        }
         let directory = self.directory().read();
         let mut copies = copies_of(plan, incoming.envelope.recipients.len());
         addressees.iter().for_each(|(owner, account)| {
@@ -207,6 +227,12 @@ struct Copies<'a> {
     remote: Vec<&'a Address>,
     /// The accounts whose Sieve script discarded the message.
     discarded: Vec<AccountId>,
+    /// The mailboxes whose filter policy discarded the message.
+    deleted: Vec<&'a Mailbox>,
+    /// The destinations that accept no mail, each after the party that lists it.
+    dead_ends: Vec<(Party, &'a str)>,
+    /// The forwards that were left out at a limit.
+    limited: Vec<Via>,
 }
 
 fn copies_of(plan: &Plan, recipients: usize) -> Vec<Copies<'_>> {
@@ -224,7 +250,23 @@ fn copies_of(plan: &Plan, recipients: usize) -> Vec<Copies<'_>> {
     for (owner, account) in &plan.discarded {
         all.get_mut(*owner).into_iter().for_each(|copies| copies.discarded.push(*account));
     }
+    for (owner, via) in &plan.limited {
+        all.get_mut(*owner).into_iter().for_each(|copies| copies.limited.push(*via));
+    }
+    for mailbox in &plan.deleted {
+        for owner in &mailbox.owners {
+            all.get_mut(*owner).into_iter().for_each(|copies| copies.deleted.push(mailbox));
+        }
+    }
+    for (owner, party, name) in &plan.dead_ends {
+        all.get_mut(*owner).into_iter().for_each(|copies| copies.dead_ends.push((*party, name.as_str())));
+    }
     all
+}
+
+/// Describes a copy of the mail to the envelope recipient `first`.
+fn copy_of(first: &Recipient, owner: Party, destination: Destination, event: Event) -> Recipient {
+    Recipient { is_direct: false, owner, destination, counter: None, event, ..first.clone() }
 }
 
 struct Builder<'a> {
@@ -260,25 +302,14 @@ impl Builder<'_> {
                 .filter(|_| of.is_some() && of == copies.addressee)
                 .cloned()
         };
-        let mut add_copy = |party, destination, event| {
-            let copy = Recipient {
-                is_direct: false,
-                owner: party,
-                destination,
-                counter: None,
-                event,
-                ..first.clone()
-            };
-            entries.push((owner, copy));
-        };
-        for mailbox in copies.mailboxes.iter().filter(|mailbox| Some(mailbox.account) != account) {
+        let is_copy = |to: &Mailbox| Some(to.account) != account || to.place(self.place) != self.place;
+        for mailbox in copies.mailboxes.iter().filter(|mailbox| is_copy(mailbox)) {
             let (to, event) = (mailbox.account, self.stored(Some(mailbox), sieve(Some(mailbox.account))));
-            add_copy(party_of(self.directory, to), Destination::Mailbox(to), event);
+            entries.push((owner, self.local_copy(&first, mailbox, Destination::Mailbox(to), event)));
         }
-        for other in copies.discarded.iter().filter(|other| Some(**other) != account) {
-            let event = self.event(Status::Discarded, phrase!("sieve", part = phrase!("discarded")));
-            add_copy(party_of(self.directory, *other), Destination::None, event);
-        }
+        entries.extend(self.unstored(&first, account, copies).into_iter().map(|copy| (owner, copy)));
+        let mut add_copy =
+            |party, destination, event| entries.push((owner, copy_of(&first, party, destination, event)));
         let mut is_remote = false;
         for address in &copies.remote {
             let text = address.to_string();
@@ -294,8 +325,9 @@ impl Builder<'_> {
             }
         }
         let own = copies.mailboxes.iter().find(|mailbox| Some(mailbox.account) == account);
-        let member =
-            || copies.mailboxes.iter().find(|mailbox| !self.plan.indirect.contains(&mailbox.account));
+        let members =
+            copies.mailboxes.iter().filter(|mailbox| !self.plan.indirect.contains(&mailbox.account));
+        let member = || members.min_by_key(|to| (to.quota == Some(0), to.place(self.place) != self.place));
         let is_discarded = account.is_some_and(|account| copies.discarded.contains(&account))
             || (copies.mailboxes.is_empty() && copies.remote.is_empty());
         (first.destination, first.event) = match own.or_else(member) {
@@ -306,6 +338,9 @@ impl Builder<'_> {
                 Destination::None,
                 self.event(Status::Discarded, sieve(account).unwrap_or(phrase!("discarded"))),
             ),
+            Some(mailbox) if mailbox.place(self.place) != self.place => {
+                (Destination::Mailbox(mailbox.account), self.event(Status::Delivered, phrase!("delivered")))
+            }
             Some(mailbox) => {
                 (Destination::Mailbox(mailbox.account), self.stored(None, sieve(account).or(disposition)))
             }
@@ -317,13 +352,50 @@ impl Builder<'_> {
         entries.push((owner, first));
     }
 
+    /// Describes the copy for a mailbox, with the filter's verdict for its account.
+    fn local_copy(
+        &self,
+        first: &Recipient,
+        to: &Mailbox,
+        destination: Destination,
+        event: Event,
+    ) -> Recipient {
+        let mut copy = copy_of(first, party_of(self.directory, to.account), destination, event);
+        if let Some(filtered) = &to.filtered {
+            (copy.verdict, copy.is_spam) = (filtered.verdict.clone(), filtered.place != Place::Inbox);
+        }
+        copy
+    }
+
+    /// Describes the copies that go nowhere, apart from that of the account `own`.
+    fn unstored(&self, first: &Recipient, own: Option<AccountId>, copies: &Copies<'_>) -> Vec<Recipient> {
+        let by_sieve = copies.discarded.iter().filter(|other| Some(**other) != own).map(|other| {
+            let event = self.event(Status::Discarded, phrase!("sieve", part = phrase!("discarded")));
+            copy_of(first, party_of(self.directory, *other), Destination::None, event)
+        });
+        let by_policy = copies.deleted.iter().map(|mailbox| {
+            let event = self.event(Status::Discarded, phrase!("discarded-policy"));
+            self.local_copy(first, mailbox, Destination::None, event)
+        });
+        let dead = copies.dead_ends.iter().map(|(party, name)| {
+            let event = self.event(Status::Rejected, phrase!("dead-destination", name = *name));
+            Recipient { verdict: Vec::new(), ..copy_of(first, *party, Destination::None, event) }
+        });
+        let limited = copies.limited.iter().map(|via| {
+            let event = self.event(Status::Rejected, phrase!("forwarding-limit"));
+            let party = party_via(self.directory, *via);
+            Recipient { verdict: Vec::new(), ..copy_of(first, party, Destination::None, event) }
+        });
+        by_sieve.chain(by_policy).chain(dead).chain(limited).collect()
+    }
+
     fn event(&self, status: Status, description: Phrase) -> Event {
         Event::new(self.time_ms, status, description)
     }
 
     /// The event of a delivery to a mailbox. `description` replaces the usual words.
     fn stored(&self, mailbox: Option<&Mailbox>, description: Option<Phrase>) -> Event {
-        let (status, usual) = match self.place {
+        let (status, usual) = match mailbox.map_or(self.place, |mailbox| mailbox.place(self.place)) {
             Place::Inbox => (Status::Delivered, phrase!("inbox")),
             Place::Spam(Target::Inbox) => (Status::Delivered, phrase!("tagged")),
             Place::Spam(Target::Use(_)) => (Status::Junk, phrase!("junk")),

@@ -2,11 +2,14 @@
 //!
 //! A mailbox or address gets the message once, even if several recipients resolve to it.
 
+use crate::accept::filtering::FilteredCopy;
+use crate::accept::outgoing::Hops;
+use crate::accept::quota::{delivery_quota, storage_quota};
 use crate::accept::{Place, Problem};
 use crate::edits::Edits;
 use crate::log::party_via;
 use crate::user_rules::PendingReply;
-use estafette_directory::{Directory, Targets};
+use estafette_directory::{Directory, Targets, Via};
 use estafette_mailbox::SeenId;
 use estafette_mailstore::NewRecipient;
 use estafette_message_log::Party;
@@ -16,6 +19,7 @@ use estafette_types::{
     AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
 
 /// The indexes of the envelope recipients that resolve to a target.
 pub(crate) type Owners = Vec<usize>;
@@ -27,6 +31,30 @@ pub(crate) struct Mailbox {
     pub(crate) quota: Option<u64>,
     pub(crate) owners: Owners,
     pub(crate) filing: FileTarget,
+    /// Whether a refusal for the quota can defer the recipients. Otherwise the copy waits.
+    pub(crate) can_defer: bool,
+    /// Whether only Bcc lists lead here.
+    pub(crate) is_bcc: bool,
+    /// The filter's decision for the account, unless that for the envelope recipient covers it.
+    pub(crate) filtered: Option<Arc<FilteredCopy>>,
+}
+
+impl Mailbox {
+    fn new(account: AccountId, owner: usize) -> Mailbox {
+        let (owners, filing) = (vec![owner], FileTarget::default());
+        Mailbox { account, quota: None, owners, filing, can_defer: false, is_bcc: false, filtered: None }
+    }
+
+    /// Returns where the filter puts this copy. `common` is the place of the message.
+    pub(crate) fn place<'a>(&'a self, common: &'a Place) -> &'a Place {
+        self.filtered.as_ref().map_or(common, |copy| &copy.place)
+    }
+
+    /// Returns the folder and the flags for a delivery from the queue.
+    pub(crate) fn file_target(&self, common: &Place) -> FileTarget {
+        let aside = Some(self.place(common)).filter(|place| **place != Place::Inbox).map(Place::target);
+        FileTarget { target: self.filing.target.clone().or(aside), ..self.filing.clone() }
+    }
 }
 
 /// The targets of a message, and the outcome of each recipient so far.
@@ -61,6 +89,24 @@ pub(crate) struct Plan {
     pub(crate) discarded: Vec<(usize, AccountId)>,
     /// Who has the message forwarded to each remote address.
     pub(crate) forwarders: HashMap<Address, Party>,
+    /// The hops to the accounts and the remote addresses.
+    pub(crate) hops: Hops,
+    /// Recipients with the forwards that were left out at a limit.
+    pub(crate) limited: Vec<(usize, Via)>,
+    /// Whether the server alone wrote the message, so that it may exceed a quota a little.
+    pub(crate) has_grace: bool,
+    /// Target accounts on which the filter has not decided yet, each after its first recipient.
+    pub(crate) filter_pending: Vec<(usize, AccountId)>,
+    /// Target accounts on which the filter could not decide.
+    pub(crate) unfiltered: Vec<(AccountId, Problem)>,
+    /// The mailboxes whose filter policy discarded the message.
+    pub(crate) deleted: Vec<Mailbox>,
+    /// The mailboxes that had no room for the message.
+    pub(crate) full: Vec<(ShardId, Mailbox)>,
+    /// The destinations that accept no mail, each after its recipient and the party that lists it.
+    pub(crate) dead_ends: Vec<(usize, Party, String)>,
+    /// The number of mailboxes of each recipient that has several, and is deferred if all are full.
+    mailbox_counts: BTreeMap<usize, usize>,
     known_mailboxes: HashMap<AccountId, (ShardId, usize)>,
     known_addresses: HashMap<Address, usize>,
 }
@@ -107,11 +153,60 @@ impl Plan {
         self.outside = outside;
     }
 
+    /// Removes the remote addresses that already have the message, and returns the others.
+    pub(crate) fn skip_queued(&mut self, queued: &[Address]) -> Vec<Address> {
+        if !self.outside.is_empty() {
+            let queued: HashSet<&Address> = queued.iter().collect();
+            self.outside.retain(|(new, _)| !queued.contains(&new.address));
+        }
+        self.outside.iter().map(|(new, _)| new.address.clone()).collect()
+    }
+
+    /// Removes the mailboxes whose policy discards the message, and defers the recipients of those on
+    /// which the filter could not decide. No target may be added later.
+    pub(crate) fn drop_filtered(&mut self) {
+        for (account, problem) in std::mem::take(&mut self.unfiltered) {
+            let own = self.mailboxes.values().flatten().find(|mailbox| mailbox.account == account);
+            let owners = own.map(|mailbox| mailbox.owners.clone()).unwrap_or_default();
+            self.settle(&owners, Some(problem));
+        }
+        for of_shard in self.mailboxes.values_mut() {
+            let is_discarded = |to: &mut Mailbox| to.filtered.as_ref().is_some_and(|copy| copy.is_discarded);
+            self.deleted.extend(of_shard.extract_if(.., is_discarded));
+        }
+        self.known_mailboxes.clear();
+    }
+
+    /// Defers the recipients whose mailboxes are all full.
+    pub(crate) fn defer_full(&mut self) {
+        let mut counts: BTreeMap<usize, usize> = BTreeMap::new();
+        for owner in self.full.iter().filter(|(_, to)| to.can_defer).flat_map(|(_, to)| &to.owners) {
+            *counts.entry(*owner).or_default() += 1;
+        }
+        counts.retain(|owner, full| *full == self.mailbox_counts.get(owner).copied().unwrap_or(1));
+        // A copy that waits for one recipient would be duplicated by the retry of another.
+        for (_, mailbox) in &self.full {
+            if mailbox.owners.iter().any(|owner| !counts.contains_key(owner)) {
+                counts.retain(|owner, _| !mailbox.owners.contains(owner));
+            }
+        }
+        self.settle(&counts.into_keys().collect::<Owners>(), Some(Problem::OverQuota));
+    }
+
+    /// Returns the mailbox of an account, until the copies are expanded.
+    pub(crate) fn mailbox_of(&self, account: AccountId) -> Option<&Mailbox> {
+        let (shard, place) = self.known_mailboxes.get(&account)?;
+        self.mailboxes.get(shard)?.get(*place)
+    }
+
+    pub(crate) fn mailbox_mut(&mut self, account: AccountId) -> Option<&mut Mailbox> {
+        let (shard, place) = self.known_mailboxes.get(&account)?;
+        self.mailboxes.get_mut(shard)?.get_mut(*place)
+    }
+
     /// Returns the recipients that resolve to an account.
     pub(crate) fn owners_of(&self, account: AccountId) -> Owners {
-        let known = self.known_mailboxes.get(&account);
-        let mailbox = known.and_then(|(shard, place)| self.mailboxes.get(shard)?.get(*place));
-        mailbox.map(|mailbox| mailbox.owners.clone()).unwrap_or_default()
+        self.mailbox_of(account).map(|mailbox| mailbox.owners.clone()).unwrap_or_default()
     }
 
     /// Returns whether an account keeps the message. True if its script has not run yet.
@@ -129,9 +224,9 @@ impl Plan {
                 .flat_map(|mailbox| {
                     let filings = sieve_copies.get(&mailbox.account).cloned();
                     let filings = filings.unwrap_or_else(|| vec![FileTarget::default()]);
-                    // Only the first copy is subject to the quota.
+                    // A deferral for a further copy would duplicate the first.
                     filings.into_iter().map(move |filing| Mailbox {
-                        quota: mailbox.quota.filter(|_| filing.copy == 0),
+                        can_defer: mailbox.can_defer && filing.copy == 0,
                         filing,
                         ..mailbox.clone()
                     })
@@ -152,8 +247,8 @@ impl Plan {
         }
     }
 
-    /// Adds the targets of a recipient. If `strict`, the quota is enforced for a recipient that
-    /// resolves to a single mailbox, not counting Bcc copies.
+    /// Adds the targets of a recipient. If `strict`, the recipient is deferred if all of its targets
+    /// are full mailboxes, not counting Bcc copies.
     pub(crate) fn place(
         &mut self,
         owner: usize,
@@ -162,15 +257,37 @@ impl Plan {
         directory: &Directory,
         strict: bool,
     ) {
-        let sole = targets.sole().filter(|_| strict);
+        let has_grace = self.has_grace;
+        let quota_of = |account: AccountId| -> Option<u64> {
+            fail::fail_point!("planted::copy-without-quota", |_| None);
+            match targets.is_last_resort {
+                true => storage_quota(directory, directory.account(account)?, has_grace),
+                false => delivery_quota(directory, account, has_grace),
+            }
+        };
+        let named = || targets.mailboxes.iter().filter(|target| !target.is_bcc);
+        let can_defer = strict
+            && targets.outside.iter().all(|target| target.is_bcc)
+            && named().all(|target| quota_of(target.account).is_some());
+        if can_defer && let count @ 2.. = named().count() {
+            self.mailbox_counts.insert(owner, count);
+        }
+        let dead_ends = targets.dead_ends.iter();
+        self.dead_ends.extend(dead_ends.map(|(via, name)| (owner, party_via(directory, *via), name.clone())));
         for target in &targets.mailboxes {
-            let of = Some(target.account).filter(|account| sole == Some(*account));
-            let quota = of.and_then(|account| directory.account(account)?.quota_bytes);
-            self.mailbox(target.shard, target.account, quota, owner);
+            let (quota, is_bcc) = (quota_of(target.account), target.is_bcc);
+            let new = Mailbox::new(target.account, owner);
+            self.mailbox(
+                target.shard,
+                Mailbox { quota, can_defer: can_defer && !is_bcc, is_bcc, ..new },
+                owner,
+            );
             if target.is_bcc {
                 self.indirect.insert(target.account);
             }
         }
+        self.hops.add(targets, None, directory);
+        self.limited.extend(targets.limited.iter().map(|via| (owner, *via)));
         for target in &targets.outside {
             self.address(&target.address, true, recipient, owner);
             self.forwarders.entry(target.address.clone()).or_insert_with(|| party_via(directory, target.via));
@@ -182,12 +299,12 @@ impl Plan {
         }
     }
 
-    fn mailbox(&mut self, shard: ShardId, account: AccountId, quota: Option<u64>, owner: usize) {
-        let known = self.known_mailboxes.get(&account).copied();
-        let found = known.and_then(|(shard, place)| self.mailboxes.get_mut(&shard)?.get_mut(place));
-        if let Some(mailbox) = found {
-            // A rejection would affect both recipients, but can be reported for only one.
-            mailbox.quota = mailbox.quota.filter(|_| quota.is_some());
+    fn mailbox(&mut self, shard: ShardId, new: Mailbox, owner: usize) {
+        let account = new.account;
+        if let Some(mailbox) = self.mailbox_mut(account) {
+            // A deferral would affect both recipients, but can be reported for only one.
+            mailbox.can_defer &= new.can_defer;
+            mailbox.is_bcc &= new.is_bcc;
             if add(&mut mailbox.owners, owner) && self.sieve_copies.contains_key(&account) {
                 self.late.push((account, owner));
             }
@@ -196,7 +313,8 @@ impl Plan {
         let of_shard = self.mailboxes.entry(shard).or_default();
         self.known_mailboxes.insert(account, (shard, of_shard.len()));
         self.sieve_pending.push(account);
-        of_shard.push(Mailbox { account, quota, owners: vec![owner], filing: FileTarget::default() });
+        self.filter_pending.push((owner, account));
+        of_shard.push(new);
     }
 
     pub(crate) fn address(
@@ -207,7 +325,12 @@ impl Plan {
         owner: usize,
     ) {
         let known = self.known_addresses.get(address).copied();
-        if let Some((_, owners)) = known.and_then(|place| self.outside.get_mut(place)) {
+        if let Some((known, owners)) = known.and_then(|place| self.outside.get_mut(place)) {
+            // The holds and limits of a forwarder do not apply to an address that the sender has named.
+            if known.forwarded && !forwarded {
+                (known.forwarded, known.local_action) = (false, None);
+                (known.notify, known.original) = (recipient.notify, recipient.original.clone());
+            }
             add(owners, owner);
             return;
         }
@@ -273,8 +396,7 @@ pub(crate) fn queued(
             own.or_else(postmaster)?
         }
     };
-    let aside = Some(place).filter(|place| **place != Place::Inbox).map(Place::target);
-    let filing = FileTarget { target: mailbox.filing.target.clone().or(aside), ..mailbox.filing.clone() };
+    let filing = mailbox.file_target(place);
     Some(NewRecipient {
         address,
         local: Some(mailbox.account),
@@ -287,12 +409,11 @@ pub(crate) fn queued(
 
 /// Removes and returns the mailboxes that must wait for a quota check on another mailbox of the
 /// same recipient.
-pub(crate) fn waiting(mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>) -> BTreeMap<ShardId, Vec<Mailbox>> {
-    let strict = mailboxes.values().flatten().filter(|mailbox| mailbox.quota.is_some());
+pub(crate) fn dependent(mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>) -> BTreeMap<ShardId, Vec<Mailbox>> {
+    let strict = mailboxes.values().flatten().filter(|mailbox| mailbox.can_defer);
     let asked: HashSet<usize> = strict.flat_map(|mailbox| &mailbox.owners).copied().collect();
-    let waits = |mailbox: &Mailbox| {
-        mailbox.quota.is_none() && mailbox.owners.iter().any(|owner| asked.contains(owner))
-    };
+    let waits =
+        |mailbox: &Mailbox| !mailbox.can_defer && mailbox.owners.iter().any(|owner| asked.contains(owner));
     let mut waiting = BTreeMap::new();
     for (shard, of_shard) in mailboxes.iter_mut() {
         let (later, now): (Vec<_>, Vec<_>) = std::mem::take(of_shard).into_iter().partition(waits);
@@ -323,14 +444,26 @@ mod tests {
     #[test]
     fn owners_are_deduplicated() {
         let (mut plan, shard, account) = (Plan::new(2), ShardId(1), AccountId(7));
-        [0, 1, 0, 0, 1].into_iter().for_each(|owner| plan.mailbox(shard, account, Some(5), owner));
+        for owner in [0, 1, 0, 0, 1] {
+            plan.mailbox(shard, Mailbox { can_defer: true, ..Mailbox::new(account, owner) }, owner);
+        }
         assert_eq!(plan.owners_of(account), [0, 1]);
-        let quota =
-            |plan: &Plan| plan.mailboxes.values().flatten().map(|mailbox| mailbox.quota).collect::<Vec<_>>();
-        assert_eq!(quota(&plan), [Some(5)]);
-        // A Bcc copy cannot be rejected for its quota.
-        plan.mailbox(shard, account, None, 1);
-        assert_eq!(quota(&plan), [None]);
+        assert!(plan.mailbox_of(account).unwrap().can_defer);
+        // A Bcc copy cannot be deferred for its quota.
+        plan.mailbox(shard, Mailbox::new(account, 1), 1);
+        assert!(!plan.mailbox_of(account).unwrap().can_defer);
+    }
+
+    #[test]
+    fn a_recipient_is_deferred_only_if_none_of_its_copies_is_stored_or_waits() {
+        let mut plan = Plan::new(4);
+        plan.mailbox_counts = [(1, 2), (2, 2)].into();
+        for (account, owners) in [(1, vec![0]), (2, vec![1]), (3, vec![1]), (4, vec![2, 3])] {
+            let full = Mailbox { can_defer: true, owners, ..Mailbox::new(AccountId(account), 0) };
+            plan.full.push((ShardId(1), full));
+        }
+        plan.defer_full();
+        assert_eq!([0, 1, 2, 3].map(|owner| plan.is_wanted(&[owner])), [false, false, true, true]);
     }
 
     /// The account's redirects must belong to the late recipient too, in case the earlier ones
@@ -338,10 +471,10 @@ mod tests {
     #[test]
     fn late_recipient_of_an_evaluated_account_is_recorded() {
         let (mut plan, shard, account) = (Plan::new(3), ShardId(1), AccountId(7));
-        plan.mailbox(shard, account, None, 0);
+        plan.mailbox(shard, Mailbox::new(account, 0), 0);
         assert!(plan.late.is_empty());
         plan.sieve_copies.insert(account, Vec::new());
-        [0, 2, 2].into_iter().for_each(|owner| plan.mailbox(shard, account, None, owner));
+        [0, 2, 2].into_iter().for_each(|owner| plan.mailbox(shard, Mailbox::new(account, owner), owner));
         assert_eq!(plan.late, [(account, 2)]);
     }
 }

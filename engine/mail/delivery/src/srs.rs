@@ -44,7 +44,7 @@ pub(crate) fn resolve(directory: &Directory, address: &Address) -> Result<Resolu
     }
     Ok(match directory.resolve(&address) {
         Resolution::NotLocal => {
-            let outside = vec![OutsideTarget { address, via: Via::Srs, is_bcc: false }];
+            let outside = vec![OutsideTarget { address, via: Via::Srs, is_bcc: false, passed_by: None }];
             Resolution::Deliver(Targets { outside, ..Targets::default() })
         }
         local => local,

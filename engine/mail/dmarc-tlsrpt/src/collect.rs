@@ -119,7 +119,11 @@ impl Reports {
         let mut unconfirmed = self.unconfirmed.lock().await;
         for is_first in [true, false] {
             while let Some(command) = unconfirmed.front() {
-                self.propose(command.clone()).await?;
+                match self.propose(command.clone()).await {
+                    // A batch that cannot be applied is dropped, so that it does not block later ones.
+                    Err(Error::Raft(error)) if error.is_set_aside() => {}
+                    outcome => drop(outcome?),
+                }
                 unconfirmed.pop_front();
             }
             if is_first {

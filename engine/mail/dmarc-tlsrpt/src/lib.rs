@@ -45,8 +45,8 @@ use bytes::Bytes;
 use estafette_delivery::Acceptor;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
+use estafette_node::admission::{Claimant, Permit, Pool, Shares};
 use estafette_node::job::Jobs;
-use estafette_node::{BlockingPool, Permit};
 use estafette_raft::{Group, GroupClient, Proposal, Retry, Timeouts};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -74,8 +74,8 @@ pub struct Reports {
     unconfirmed: Mutex<VecDeque<Bytes>>,
     /// Locked during a round of sending.
     progress: Mutex<send::Progress>,
-    unpacking: BlockingPool,
-    querying: BlockingPool,
+    unpacking: Pool,
+    querying: Pool,
 }
 
 impl Reports {
@@ -98,8 +98,8 @@ impl Reports {
             is_filling: Arc::default(),
             unconfirmed: Mutex::default(),
             progress: Mutex::default(),
-            unpacking: BlockingPool::new(CONCURRENT_READS_MAX),
-            querying: BlockingPool::new(CONCURRENT_READS_MAX),
+            unpacking: Pool::new("report-unpacking", Shares::of_processors(CONCURRENT_READS_MAX)),
+            querying: Pool::new("report-queries", Shares::of_processors(CONCURRENT_READS_MAX)),
         });
         reports.serve_peers();
         reports
@@ -127,8 +127,8 @@ impl std::fmt::Debug for Reports {
     }
 }
 
-async fn turn(limit: &BlockingPool) -> Result<Permit, Error> {
-    let permit = tokio::time::timeout(TURN_TIMEOUT, limit.acquire()).await;
+async fn turn(limit: &Pool, claimant: Claimant) -> Result<Permit, Error> {
+    let permit = tokio::time::timeout(TURN_TIMEOUT, limit.acquire(claimant)).await;
     permit.map_err(|_| Error::Deferred("too many reports are being read; try again later".to_owned()))
 }
 

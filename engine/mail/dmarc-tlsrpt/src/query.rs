@@ -6,6 +6,7 @@ use estafette_api_types::{
     DmarcRecord, DmarcSource, Page, Report, ReportDetails, ReportInfo, ReportKind, ReportQuery,
     ReportSummary, TlsFailure,
 };
+use estafette_node::admission::Claimant;
 use estafette_storage::{Read, now_ms};
 use estafette_types::DomainId;
 use std::cmp::Reverse;
@@ -29,7 +30,7 @@ impl Reports {
     pub async fn list(&self, domain: DomainId, query: ReportQuery) -> Result<Page<ReportInfo>, Error> {
         let since_ms = self.since_ms(&query);
         let (after, limit) = (query.after.clone(), limit(&query));
-        let mut items = self.read(move |rows| selected(rows, domain, &query, since_ms)).await?;
+        let mut items = self.read(domain, move |rows| selected(rows, domain, &query, since_ms)).await?;
         if let Some(after) = after {
             items.drain(
                 ..items.iter().position(|info| info.id == after).map_or(items.len(), |index| index + 1),
@@ -48,7 +49,7 @@ impl Reports {
     #[crate::boxed]
     pub async fn show(&self, domain: DomainId, id: String) -> Result<Option<ReportDetails>, Error> {
         let since_ms = self.retained_since_ms();
-        let found = self.read(move |rows| details(rows, domain, &id)).await?;
+        let found = self.read(domain, move |rows| details(rows, domain, &id)).await?;
         Ok(found.filter(|found| found.info.received_ms >= since_ms))
     }
 
@@ -59,7 +60,7 @@ impl Reports {
     #[crate::boxed]
     pub async fn summary(&self, domain: DomainId, query: ReportQuery) -> Result<ReportSummary, Error> {
         let since_ms = self.since_ms(&query);
-        self.read(move |rows| {
+        self.read(domain, move |rows| {
             let (mut sums, mut reports) = (Sums::default(), selected(rows, domain, &query, since_ms)?);
             // Forged reports must not use up the groups.
             reports.sort_by_key(|info| info.authenticated.is_none());
@@ -80,10 +81,12 @@ impl Reports {
     /// Runs `work` on a view that has every report whose message was acknowledged.
     async fn read<T: Send + 'static>(
         &self,
+        domain: DomainId,
         work: impl FnOnce(&dyn Read) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
         self.shared_state.read_barrier().await?;
-        let (permit, store) = (crate::turn(&self.querying).await?, self.mail.store().clone());
+        let claimant = Claimant::domain(&self.mail.directory().read(), Some(domain));
+        let (permit, store) = (crate::turn(&self.querying, claimant).await?, self.mail.store().clone());
         permit.run(move || work(&store.view())).await?
     }
 }

@@ -9,7 +9,7 @@ use crate::{Error, Reports, to_json};
 use estafette_api_types::{Report, ReportInfo};
 use estafette_directory::Directory;
 use estafette_message::registrable_domain;
-use estafette_node::Permit;
+use estafette_node::admission::{Claimant, Permit};
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
 use estafette_types::{Domain, DomainId};
@@ -54,7 +54,7 @@ impl Reports {
         if message.len() > MESSAGE_MAX_BYTES as u64 {
             return Err(Error::TooLarge("size"));
         }
-        let permit = crate::turn(&self.unpacking).await?;
+        let permit = crate::turn(&self.unpacking, Claimant::UNRESTRICTED).await?;
         let read = move || format::read_message(&message.read(0..message.len())?.concat());
         let mut result = Ok(());
         for report in permit.run(read).await?? {

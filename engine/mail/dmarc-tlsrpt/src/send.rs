@@ -11,8 +11,9 @@ use crate::state::{Command, Id, id_of};
 use crate::{DAY_SECONDS, Error, Reports};
 use bytes::Bytes;
 use estafette_api_types::{DmarcRecord, Report, ReportKind, SentReports, TlsPolicyResult};
-use estafette_delivery::{Incoming, ReportAddress, compose};
+use estafette_delivery::{Author, Incoming, ReportAddress, compose};
 use estafette_egress::{ConnectError, HttpError, HttpLimits};
+use estafette_node::admission::Claimant;
 use estafette_queue::EntryId;
 use estafette_storage::now_ms;
 use estafette_types::{Address, Domain};
@@ -217,7 +218,7 @@ impl Reports {
         };
         // Mail within the cluster does not pass the SMTP pipeline, which takes the reports.
         if let Some(own) = own {
-            let permit = crate::turn(&self.unpacking).await?;
+            let permit = crate::turn(&self.unpacking, Claimant::UNRESTRICTED).await?;
             match self.store(&permit, report.clone(), report.contact.rsplit('@').next()).await {
                 Ok(()) if own == ReportAddress::Implicit => return Ok(None),
                 Err(error) if error.is_transient() => return Err(error),
@@ -225,7 +226,12 @@ impl Reports {
             }
         }
         let shard = shard.ok_or_else(|| Error::Deferred("the cluster has no shard yet".to_owned()))?;
-        let incoming = Incoming::generated(EntryId(id), shard, mail::compose(report, file, to, now_ms()));
+        let incoming = Incoming::generated(
+            EntryId(id),
+            shard,
+            Author::Nobody,
+            mail::compose(report, file, to, now_ms()),
+        );
         match self.acceptor.accept(incoming).await.problem() {
             Some(problem) if problem.is_transient() => {
                 Err(Error::Deferred(format!("cannot queue the report for {to}: {problem:?}")))

@@ -7,11 +7,11 @@
 
 use super::job::Job;
 use crate::Error;
-use estafette_delivery::Incoming;
 use estafette_delivery::user_rules::auto_reply::{Inputs, compose};
 use estafette_delivery::user_rules::{MessagePrefix, files, name_of};
+use estafette_delivery::{Author, Incoming, Problem};
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, Refusal, Response};
-use estafette_mailstore::{NewQueueEntry, NewRecipient};
+use estafette_mailstore::{Clearance, NewQueueEntry, NewRecipient};
 use estafette_queue::{AutoReply, Entry, EntryId, LastReply, LocalAction, Recipient, State};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, ReversePath};
@@ -84,8 +84,9 @@ impl Job<'_> {
             hostname: &self.context.settings.hostname,
             now_ms: estafette_storage::now_ms(),
         });
-        let incoming = Incoming::generated(id, shard, mail).caused_by(entry.message, Some(account.id));
-        match self.context.acceptor.accept(incoming).await.problem() {
+        let incoming = Incoming::generated(id, shard, Author::Automatic(account.id), mail);
+        match self.context.acceptor.accept(incoming.caused_by(entry.message)).await.problem() {
+            Some(Problem::SendingLimit) => Ok(done("Auto-reply suppressed: a sending limit is reached")),
             Some(problem) if problem.is_transient() => Ok(later("Auto-reply deferred")),
             Some(problem) => {
                 tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %sender, ?problem, "auto-reply is undeliverable");
@@ -105,9 +106,9 @@ impl Job<'_> {
         if crate::signing::is_srs(to.address.local.as_str()) {
             return Some("Auto-reply suppressed: the message is a bounce");
         }
-        // A hijacker chooses the text, and a generated message would escape the hold.
+        // The reply would wait in the queue, and be out of date at its release.
         let directory = self.context.acceptor.directory().read();
-        let is_held = directory.sending_hold(account).is_some() && !directory.is_local_domain(&sender.domain);
+        let is_held = directory.is_sending_stopped(account) && !directory.is_local_domain(&sender.domain);
         is_held.then_some("Auto-reply suppressed: the account's outgoing mail is held")
     }
 
@@ -149,6 +150,7 @@ impl Job<'_> {
             dsn_envelope_id: None,
             submitter: entry.submitter,
             generated: false,
+            clearance: Clearance::default(),
         };
         let (acceptor, body) = (&self.context.acceptor, NewBlob::stored(&self.body(entry)?));
         acceptor.queue().enqueue_in(&[at.shard], new, &[body], acceptor.shards().deadline()).await?;

@@ -30,6 +30,8 @@ pub(super) const AHEAD: usize = 64;
 const REQUEST_ENTRIES: usize = 256;
 /// The delay after a failed request.
 const REQUEST_BACKOFF: Duration = Duration::from_millis(200);
+/// The delay before a lease on which the shard has failed is requested again.
+const SET_ASIDE_BACKOFF: Duration = Duration::from_secs(60);
 /// The time for which another node's lease is remembered after it was last looked at.
 const SEEN_MAX: Duration = Duration::from_secs(600);
 /// The time that a stopping node spends on releasing its leases.
@@ -96,15 +98,22 @@ pub(super) enum Step {
     Work(Arc<Hold>),
     /// Wait for the lease, which has been requested.
     Lease,
-    /// Leave the entry to another node, which holds the lease.
+    /// Skip the entry for now, because another node holds the lease or the shard fails on it.
     Leave,
 }
 
 /// An entry to lease, the log index of the lease to replace, and the hold to update.
 type Wanted = (EntryKey, Option<u64>, Arc<Hold>);
 
-/// A request for one shard, and the new leases that were granted.
-type Decided = (ShardId, Vec<EntryKey>, Vec<(EntryKey, Arc<Hold>)>);
+/// The outcome of a request for one shard.
+struct Decided {
+    shard: ShardId,
+    keys: Vec<EntryKey>,
+    /// The new leases.
+    granted: Vec<(EntryKey, Arc<Hold>)>,
+    /// The entries on whose leases the shard fails.
+    set_aside: Vec<EntryKey>,
+}
 
 /// The leases that this node holds, requests or waits for.
 pub(super) struct Leases {
@@ -115,6 +124,8 @@ pub(super) struct Leases {
     held: HashMap<EntryKey, Arc<Hold>>,
     /// Leases of other nodes: the log index, and when it was first and last seen.
     seen: HashMap<EntryKey, (u64, Instant, Instant)>,
+    /// When the shard last failed on each lease. Such an entry must not block the others of its lane.
+    set_aside: HashMap<EntryKey, Instant>,
     /// The next request of each shard. Renewals are at the front.
     wanted: BTreeMap<ShardId, VecDeque<Wanted>>,
     /// The entries that are in `wanted` or in a request.
@@ -133,6 +144,7 @@ impl Leases {
             shards,
             held: HashMap::new(),
             seen: HashMap::new(),
+            set_aside: HashMap::new(),
             wanted: BTreeMap::new(),
             requested: HashSet::new(),
             requesting: HashSet::new(),
@@ -158,6 +170,9 @@ impl Leases {
     pub(super) fn next_step(&mut self, key: EntryKey, now: Instant) -> Result<Step, Error> {
         if !self.are_needed(key.shard) {
             return Ok(Step::Work(Arc::default()));
+        }
+        if self.set_aside.contains_key(&key) {
+            return Ok(Step::Leave);
         }
         if self.requested.contains(&key) {
             return Ok(Step::Lease);
@@ -228,7 +243,7 @@ impl Leases {
     /// Resolves with its shard when a request is decided. Stays pending if there is none.
     pub(super) async fn completed(&mut self) -> ShardId {
         // The task fails only when the runtime shuts down.
-        let Some(Ok((shard, keys, granted))) = self.requests.join_next().await else {
+        let Some(Ok(Decided { shard, keys, granted, set_aside })) = self.requests.join_next().await else {
             return std::future::pending().await;
         };
         self.requesting.remove(&shard);
@@ -236,6 +251,7 @@ impl Leases {
             self.requested.remove(key);
         }
         self.held.extend(granted);
+        self.set_aside.extend(set_aside.into_iter().map(|key| (key, Instant::now())));
         shard
     }
 
@@ -245,6 +261,7 @@ impl Leases {
         while self.releases.try_join_next().is_some() {}
         let lease = self.settings.lease;
         self.seen.retain(|key, (_, _, last)| led.contains(&key.shard) && now < *last + SEEN_MAX);
+        self.set_aside.retain(|_, since| now < *since + SET_ASIDE_BACKOFF);
         let is_unused = |key: &EntryKey, hold: &mut Arc<Hold>| {
             !self.requested.contains(key) && (!led.contains(&key.shard) || hold.left() <= Some(lease / 2))
         };
@@ -291,14 +308,26 @@ async fn request(
     wanted: Vec<Wanted>,
 ) -> Decided {
     let keys = wanted.iter().map(|(key, ..)| *key).collect();
-    match lease(&settings, &store, &shards, shard, wanted).await {
-        Ok(granted) => (shard, keys, granted),
-        Err(error) => {
-            tracing::warn!(%shard, %error, "cannot acquire queue leases");
-            tokio::time::sleep(REQUEST_BACKOFF).await;
-            (shard, keys, Vec::new())
+    let (mut parts, mut granted, mut set_aside, mut failure) = (vec![wanted], Vec::new(), Vec::new(), None);
+    while let Some(mut part) = parts.pop() {
+        match lease(&settings, &store, &shards, shard, part.clone()).await {
+            Ok(more) => granted.extend(more),
+            // An entry on which the shard fails must not keep the others from their leases.
+            Err(Error::Mail(error)) if error.is_set_aside() && part.len() > 1 => {
+                let rest = part.split_off(part.len() / 2);
+                parts.extend([rest, part]);
+            }
+            Err(Error::Mail(error)) if error.is_set_aside() => {
+                set_aside.extend(part.iter().map(|(key, ..)| *key));
+            }
+            Err(error) => failure = Some(error),
         }
     }
+    if let Some(error) = failure {
+        tracing::warn!(%shard, %error, "cannot acquire queue leases");
+        tokio::time::sleep(REQUEST_BACKOFF).await;
+    }
+    Decided { shard, keys, granted, set_aside }
 }
 
 /// Proposes the leases, and updates their holds. Returns those that are new.

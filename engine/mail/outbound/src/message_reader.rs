@@ -4,7 +4,7 @@ use crate::convert::{Survey, Surveying};
 use crate::dsn;
 use bytes::Bytes;
 use estafette_dkim::Digester;
-use estafette_node::Permit;
+use estafette_node::admission::Permit;
 use estafette_smtp::client::Outgoing;
 use estafette_storage::{Blob, CHUNK_BYTES, Error as StorageError};
 use estafette_types::Envelope;

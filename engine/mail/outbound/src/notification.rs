@@ -6,11 +6,11 @@
 
 use super::auto_reply::{done, later};
 use super::job::Job;
-use estafette_delivery::Incoming;
 use estafette_delivery::user_rules::{name_of, notification};
+use estafette_delivery::{Author, Incoming, Problem};
 use estafette_mailbox::{Action, AutoReplyKey, Response};
 use estafette_queue::{Entry, LastReply, Notification, State};
-use estafette_types::{AccountId, Address, ForwardPath};
+use estafette_types::AccountId;
 
 impl Job<'_> {
     /// Sends the notification of the recipient at `index`, and returns its new state. A suppressed one
@@ -42,31 +42,16 @@ impl Job<'_> {
         }
         let message_id = format!("{id}@{}", settings.hostname);
         let mail = notification::compose(wanted, &message_id, estafette_storage::now_ms());
-        let incoming = Incoming { submitter: Some(account), ..Incoming::generated(id, at.shard, mail) };
-        if let Some(observer) = &settings.observer
-            && !observer
-                .admit_generated(account, self.remote_targets(&wanted.to), incoming.body.clone())
-                .await
-        {
-            return self.dropped(wanted, "a sending limit is reached");
-        }
-        let incoming = incoming.caused_by(entry.message, Some(account));
+        let incoming = Incoming::generated(id, at.shard, Author::Account(account), mail);
+        let incoming = Incoming { submitter: Some(account), ..incoming.caused_by(entry.message) };
         match acceptor.accept(incoming).await.problem() {
+            Some(Problem::SendingLimit) => self.dropped(wanted, "a sending limit is reached"),
             Some(problem) if problem.is_transient() => later("Notification deferred"),
             Some(_) => self.dropped(wanted, "it is undeliverable"),
             _ => {
                 tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %wanted.to, account = account.0, "notification sent");
                 done("Notification sent")
             }
-        }
-    }
-
-    /// Returns the remote addresses that mail for `to` reaches, directly or through local forwarding.
-    fn remote_targets(&self, to: &Address) -> Vec<Address> {
-        match self.context.acceptor.resolve(&ForwardPath::Address(to.clone()), true).targets {
-            Ok(targets) if targets.is_empty() => vec![to.clone()],
-            Ok(targets) => targets.outside.into_iter().map(|target| target.address).collect(),
-            Err(_) => Vec::new(),
         }
     }
 

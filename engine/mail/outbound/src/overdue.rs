@@ -2,18 +2,19 @@
 //!
 //! - An entry that is scheduled too far ahead is retried at once. This happens if a clock was
 //!   ahead: that of this node, that of a former leader, or the log's time, which never goes back.
-//! - So is an entry that had no route, once a relay host takes it.
+//! - So is an entry that had no route, once a relay host takes it, and one whose forwarder was held
+//!   or suspended, once that has ended.
 //! - An entry that still waits for its turn when its delay DSN or its expiry is due is passed to the
 //!   scheduler. This happens behind a long queue for a slow or unreachable destination.
 //!
 //! The shards that this node leads are scanned periodically, so a failed scan is simply repeated.
 //! One scan runs at a time, off the runtime's threads.
 
-use super::job::Context;
+use super::job::{Context, FORWARDING_STOPPED};
 use super::scheduler::{LaneKey, LaneRef};
 use crate::settings::ms;
 use crate::{Error, Router};
-use estafette_mailstore::{PAGE_MAX, QueueClient};
+use estafette_mailstore::{PAGE_MAX, QueueClient, Stop};
 use estafette_queue::{Command, Destination, Entry, EntryId, read};
 use estafette_types::ShardId;
 use std::collections::BTreeSet;
@@ -102,7 +103,11 @@ async fn scan(
         // The runtime is shutting down.
         let Ok(page) = page else { return Ok(()) };
         let Page { retries, late, last } = page?;
-        queue.execute(shard, retries).await?;
+        match queue.execute(shard, retries).await {
+            // The entries keep their times. One on which the shard fails must not end every scan.
+            Err(error) if error.is_set_aside() => tracing::warn!(%shard, %error, "cannot advance retries"),
+            done => _ = done?,
+        }
         if (!late.is_empty() && scheduler.send(late).await.is_err()) || last.is_none() {
             return Ok(());
         }
@@ -127,6 +132,7 @@ fn page(context: &Context, shard: ShardId, after: Option<EntryId>) -> Result<Pag
     for (id, entry) in entries.iter().filter(|(_, entry)| entry.control.hold.is_none()) {
         if schedule.waits_too_long(entry, now_ms)
             || (entry.next_ms > now_ms && has_got_a_route(context, entry))
+            || may_forward_again(context, entry, now_ms)
         {
             page.retries.push(Command::RetryNow { id: *id });
         } else if schedule.is_late(entry, waited_ms) {
@@ -138,6 +144,14 @@ fn page(context: &Context, shard: ShardId, after: Option<EntryId>) -> Result<Pag
         }
     }
     Ok(page)
+}
+
+fn may_forward_again(context: &Context, entry: &Entry, now_ms: u64) -> bool {
+    entry.pending().any(|(index, recipient)| {
+        recipient.last.as_ref().is_some_and(|last| last.server.is_empty() && last.text == FORWARDING_STOPPED)
+            && entry.retry(index).next_ms > now_ms
+            && Stop::of(&context.acceptor.directory().read(), entry, index).is_none()
+    })
 }
 
 fn has_got_a_route(context: &Context, entry: &Entry) -> bool {

@@ -9,14 +9,14 @@
 use crate::convert::{self, Limits};
 use crate::message_reader::MessageReader;
 use crate::origin::Origin;
-use estafette_node::{BlockingPool, Permit};
+use estafette_node::admission::{Claimant, Permit, Pool};
 use estafette_smtp::Reply;
 use estafette_smtp::client::{Extensions, Outgoing, Scanned};
 use estafette_types::{BodyType, ReversePath};
 
-/// The total size of the messages that may be held in converted form at one time, in KiB. A larger
+/// The total size of one customer's messages that may be held in converted form, in KiB. A larger
 /// message waits until it is the only one.
-pub(super) const CONVERTING_KIB_MAX: u32 = 64 * 1024;
+pub(super) const CONVERTING_KIB_MAX: usize = 64 * 1024;
 
 /// A message that is ready to be sent.
 pub(super) struct Prepared {
@@ -33,7 +33,7 @@ pub(super) async fn prepare(
     message: Outgoing,
     reader: &MessageReader,
     server: &Extensions,
-    converting: &BlockingPool,
+    converting: (&Pool, Claimant),
     origin: Origin<'_>,
 ) -> Result<Prepared, Reply> {
     let unreadable = || Reply::new(451, (4, 3, 0), "Cannot read the queued message");
@@ -70,7 +70,7 @@ async fn fit(
     mut message: Outgoing,
     reader: &MessageReader,
     server: &Extensions,
-    converting: &BlockingPool,
+    (converting, claimant): (&Pool, Claimant),
     may_sign: bool,
 ) -> Option<Prepared> {
     let survey = reader.survey().await?;
@@ -86,8 +86,8 @@ async fn fit(
             && (is_binary || survey.is_binary || (limits.seven_bit && survey.scanned.eight_bit)));
     let (mut scanned, mut memory) = (survey.scanned, None);
     if must_convert {
-        let kib = u32::try_from(message.size() / 1024 + 1).unwrap_or(u32::MAX);
-        let permit = memory.insert(converting.acquire_many(kib.min(CONVERTING_KIB_MAX)).await);
+        let kib = usize::try_from(message.size() / 1024 + 1).unwrap_or(usize::MAX);
+        let permit = memory.insert(converting.acquire_many(claimant, kib).await);
         let converted = reader.converted(permit, move |whole| convert::message(whole, limits)).await?;
         let mut scanning = Scanned::begin();
         scanning.see(&converted);

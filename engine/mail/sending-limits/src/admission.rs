@@ -1,16 +1,21 @@
-//! Checks a submission against the limits of its account and of that account's domain.
+//! Checks a message against the limits of its author and its forwarders, and of their domains and
+//! customers.
 //!
 //! RCPT gives an early answer. The binding check is at the end of the data, where checking and
 //! reserving are one step, so that concurrent sessions cannot pass a limit together.
 
-use crate::Limiter;
 use crate::usage::{Activity, SentCounts, Subject};
+use crate::{Limiter, Rates};
 use estafette_directory::SendingLimit;
+use estafette_mailstore::{Charge, RateLimits, Reservation};
+use estafette_queue::Forwarder;
 use estafette_raft::NewBlob;
 use estafette_spam_checks::state::ContactHash;
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address};
-use std::collections::HashSet;
+use std::borrow::Borrow;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 /// A limit that a submission would exceed. The text is meant for an SMTP reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,21 +34,22 @@ fn scope(subject: Subject) -> &'static str {
     match subject {
         Subject::Account(_) => "account",
         Subject::Domain(_) => "domain",
+        Subject::Customer(_) => "customer",
     }
 }
 
-/// The limits in force for one subject, in the order of [`SendingLimit::RATES`].
+/// The limits in force for one subject.
 #[derive(Clone, Copy)]
 struct Allowance {
     subject: Subject,
-    allowed: [u64; SendingLimit::RATES.len()],
+    allowed: Rates,
 }
 
 impl Allowance {
     /// A limit that `more` does not add to is no obstacle, even if it is exceeded already.
     fn check(&self, before: Activity, more: SentCounts) -> Result<(), Exceeded> {
         let after = before.plus(more);
-        for (limit, allowed) in SendingLimit::RATES.into_iter().zip(self.allowed) {
+        for (limit, allowed) in self.allowed {
             let used = after.used(limit);
             if used != before.used(limit) && u64::from(used.unwrap_or(0)) > allowed {
                 let scope = scope(self.subject);
@@ -55,37 +61,121 @@ impl Allowance {
     }
 }
 
-/// A message that is within the limits. It counts while this value exists, and for good after
-/// [`Admission::commit`].
-pub struct Admission<'a> {
-    limiter: &'a Limiter,
-    account: AccountId,
-    allowances: Vec<Allowance>,
-    counts: SentCounts,
+/// The amounts that one message adds.
+#[derive(Default)]
+struct Demand {
+    counts: BTreeMap<Subject, (Allowance, SentCounts)>,
+    author: Option<AccountId>,
+    /// The recipients that the author has not written to.
     new_contacts: HashSet<ContactHash>,
-    is_committed: bool,
 }
 
-impl Admission<'_> {
-    /// Records that the message was accepted, and has its content scored in the background.
-    pub fn commit(mut self, message: NewBlob) {
-        self.is_committed = true;
-        for contact in self.new_contacts.drain() {
-            self.limiter.counted.insert(contact, now_ms());
+impl Demand {
+    fn of(&self, subject: Subject) -> SentCounts {
+        self.counts.get(&subject).map(|(_, counts)| *counts).unwrap_or_default()
+    }
+
+    fn add(&mut self, allowances: Vec<Allowance>, more: SentCounts) {
+        for allowance in allowances {
+            let counts = self.of(allowance.subject).plus(more);
+            self.counts.insert(allowance.subject, (allowance, counts));
         }
-        self.limiter.score_later(self.account, self.counts.new_recipients, message);
     }
 }
 
-impl Drop for Admission<'_> {
+fn count(len: usize) -> u32 {
+    u32::try_from(len).unwrap_or(u32::MAX)
+}
+
+/// A message that is within the limits. It counts while this value exists, and for good after
+/// [`Reserved::commit`].
+pub struct Reserved<L: Borrow<Limiter>> {
+    limiter: L,
+    demand: Demand,
+    is_committed: bool,
+}
+
+/// The reservation of a session for its submission.
+pub type Admission<'a> = Reserved<&'a Limiter>;
+
+impl<L: Borrow<Limiter>> Reserved<L> {
+    fn new(limiter: L, demand: Demand) -> Result<Self, Exceeded> {
+        {
+            let limiter: &Limiter = limiter.borrow();
+            let mut unreplicated = limiter.unreplicated.lock();
+            for (subject, (allowance, counts)) in &demand.counts {
+                allowance.check(limiter.activity_since(&unreplicated, *subject, 0), *counts)?;
+            }
+            demand.counts.iter().for_each(|(subject, (_, counts))| unreplicated.reserve(*subject, *counts));
+        }
+        Ok(Reserved { limiter, demand, is_committed: false })
+    }
+
+    /// Records that the message was accepted, and has its content scored in the background.
+    pub fn commit(mut self, message: NewBlob) {
+        self.is_committed = true;
+        let limiter: &Limiter = self.limiter.borrow();
+        if let Some(author) = self.demand.author {
+            limiter.score_later(author, count(self.demand.new_contacts.len()), message);
+        }
+        for contact in self.demand.new_contacts.drain() {
+            limiter.counted.insert(contact, now_ms());
+        }
+    }
+}
+
+impl<L: Borrow<Limiter>> Drop for Reserved<L> {
     fn drop(&mut self) {
-        let mut unreplicated = self.limiter.unreplicated.lock();
-        for allowance in &self.allowances {
-            unreplicated.unreserve(allowance.subject, self.counts);
+        let limiter: &Limiter = self.limiter.borrow();
+        let mut unreplicated = limiter.unreplicated.lock();
+        for (subject, (_, counts)) in &self.demand.counts {
+            unreplicated.unreserve(*subject, *counts);
             if self.is_committed {
-                unreplicated.add(allowance.subject, self.counts);
+                unreplicated.add(*subject, *counts);
             }
         }
+    }
+}
+
+impl Reservation for Reserved<Arc<Limiter>> {
+    fn confirm(self: Box<Self>, message: NewBlob) {
+        (*self).commit(message);
+    }
+}
+
+impl RateLimits for Limiter {
+    fn exceeding(&self, forwarded: &[(Forwarder, u32)]) -> Vec<Forwarder> {
+        let (mut demand, mut exceeding) = (Demand::default(), Vec::new());
+        if !self.settings.load().enabled {
+            return exceeding;
+        }
+        for (forwarder, recipients) in forwarded {
+            let (allowances, more) = self.forwarded(*forwarder, *recipients);
+            let has_room = |one: &Allowance| {
+                one.check(self.activity(one.subject), demand.of(one.subject).plus(more)).is_ok()
+            };
+            if allowances.iter().all(has_room) {
+                demand.add(allowances, more);
+            } else {
+                exceeding.push(*forwarder);
+            }
+        }
+        exceeding
+    }
+
+    fn reserve(self: Arc<Self>, charge: &Charge<'_>) -> Option<Box<dyn Reservation>> {
+        let mut demand = Demand::default();
+        if self.settings.load().enabled {
+            if let Some((account, remote)) = &charge.written {
+                demand = self.written(*account, remote);
+            }
+            for (forwarder, recipients) in &charge.forwarded {
+                let (allowances, more) = self.forwarded(*forwarder, *recipients);
+                demand.add(allowances, more);
+            }
+        }
+        let reserved = Reserved::new(self, demand).ok()?;
+        Some(Box::new(reserved))
     }
 }
 
@@ -106,7 +196,7 @@ impl Limiter {
         let new_recipients = self.new_contacts(account, &[recipient]).len().try_into().unwrap_or(1);
         let more = transaction.plus(SentCounts { recipients: 1, new_recipients, ..SentCounts::default() });
         let more = SentCounts { messages: 1, ..more };
-        for allowance in self.allowances(account) {
+        for allowance in self.allowances(Subject::Account(account)) {
             allowance.check(self.activity(allowance.subject), more)?;
         }
         *transaction = more;
@@ -127,20 +217,8 @@ impl Limiter {
         if remote.is_empty() || !self.settings.load().enabled {
             return Ok(None);
         }
-        let (new_contacts, allowances) = (self.new_contacts(account, remote), self.allowances(account));
-        let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
-        let (recipients, new_recipients) = (count(remote.len()), count(new_contacts.len()));
-        let counts = SentCounts { messages: 1, recipients, new_recipients, ..SentCounts::default() };
-        {
-            let mut unreplicated = self.unreplicated.lock();
-            for allowance in &allowances {
-                allowance.check(self.activity_since(&unreplicated, allowance.subject, 0), counts)?;
-            }
-            allowances.iter().for_each(|allowance| unreplicated.reserve(allowance.subject, counts));
-        }
-        let admission =
-            Admission { limiter: self, account, allowances, counts, new_contacts, is_committed: false };
-        if new_recipients > 0 {
+        let admission = Reserved::new(self, self.written(account, remote))?;
+        if !admission.demand.new_contacts.is_empty() {
             self.hold_if_suspected(account).await;
         }
         Ok(Some(admission))
@@ -154,17 +232,13 @@ impl Limiter {
             return;
         }
         let remote: Vec<&Address> = remote.iter().collect();
-        let (new_contacts, allowances) = (self.new_contacts(account, &remote), self.allowances(account));
-        let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
-        let (recipients, new_recipients) = (count(remote.len()), count(new_contacts.len()));
-        let counts = SentCounts { messages: 1, recipients, new_recipients, ..SentCounts::default() };
-        {
-            let mut unreplicated = self.unreplicated.lock();
-            allowances.iter().for_each(|allowance| unreplicated.reserve(allowance.subject, counts));
+        let demand = self.written(account, &remote);
+        let has_new_contacts = !demand.new_contacts.is_empty();
+        for (subject, (_, counts)) in &demand.counts {
+            self.unreplicated.lock().reserve(*subject, *counts);
         }
-        Admission { limiter: self, account, allowances, counts, new_contacts, is_committed: false }
-            .commit(message);
-        if new_recipients > 0 {
+        Reserved { limiter: self, demand, is_committed: false }.commit(message);
+        if has_new_contacts {
             self.hold_if_suspected(account).await;
         }
     }
@@ -178,23 +252,34 @@ impl Limiter {
             return Ok(());
         }
         let more = SentCounts { messages: 1, recipients: 1, ..SentCounts::default() };
-        self.allowances(account)
+        self.allowances(Subject::Account(account))
             .iter()
             .try_for_each(|allowance| allowance.check(self.activity(allowance.subject), more))
     }
 
-    fn allowances(&self, account: AccountId) -> Vec<Allowance> {
+    /// The demand of a message that `account` has written to the `remote` addresses.
+    fn written(&self, account: AccountId, remote: &[&Address]) -> Demand {
+        let new_contacts = self.new_contacts(account, remote);
+        let (recipients, new_recipients) = (count(remote.len()), count(new_contacts.len()));
+        let mut demand = Demand { counts: BTreeMap::new(), author: Some(account), new_contacts };
+        let counts = SentCounts { messages: 1, recipients, new_recipients, ..SentCounts::default() };
+        demand.add(self.allowances(Subject::Account(account)), counts);
+        demand
+    }
+
+    fn forwarded(&self, by: Forwarder, forwarded_recipients: u32) -> (Vec<Allowance>, SentCounts) {
+        let subject = by.account.map(Subject::Account).or(by.domain.map(Subject::Domain));
+        let allowances = subject.map(|subject| self.allowances(subject)).unwrap_or_default();
+        (allowances, SentCounts { forwarded_recipients, ..SentCounts::default() })
+    }
+
+    /// The limits of a subject and of those that enclose it.
+    fn allowances(&self, subject: Subject) -> Vec<Allowance> {
         let (settings, directory) = (self.settings.load(), self.directory().read());
-        let limits = &directory.account_sending(account).limits;
-        let allowed =
-            SendingLimit::RATES.map(|limit| limits.effective(limit, settings.account_default(limit)));
-        let of_domain = directory.account(account).and_then(|account| account.domain).map(|domain| {
-            let limits = &directory.domain_sending(domain).limits;
-            let allowed =
-                SendingLimit::RATES.map(|limit| limits.effective(limit, settings.domain_default(limit)));
-            Allowance { subject: Subject::Domain(domain), allowed }
-        });
-        [Allowance { subject: Subject::Account(account), allowed }].into_iter().chain(of_domain).collect()
+        let subjects = std::iter::once(subject).chain(subject.enclosing(&directory));
+        subjects
+            .map(|subject| Allowance { subject, allowed: settings.allowed(&directory, subject) })
+            .collect()
     }
 
     /// The recipients that the account has not written to. Those that it addressed before its last

@@ -7,7 +7,7 @@
 use crate::Limiter;
 use crate::usage::DAY_MS;
 use estafette_delivery::generated::{Composer, Part, english};
-use estafette_delivery::{Acceptor, Incoming};
+use estafette_delivery::{Acceptor, Author, Incoming};
 use estafette_directory::SendingHold;
 use estafette_message_log::QueueId;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
@@ -91,7 +91,7 @@ impl Limiter {
             .address("To", "", &to)
             .auto_generated()
             .with_envelope(configured.map_or(ForwardPath::Postmaster, ForwardPath::Address), body);
-        match acceptor.accept(Incoming::generated(id, shard, mail)).await.problem() {
+        match acceptor.accept(Incoming::generated(id, shard, Author::Nobody, mail)).await.problem() {
             Some(problem) if problem.is_transient() => return false,
             Some(problem) => {
                 tracing::error!(

@@ -98,7 +98,14 @@ mod tests {
     /// The verdict on one hour with these recipients, new recipients, bounces and spam recipients.
     fn verdict(figures: [u32; 4], busiest_day: u32) -> Option<String> {
         let [recipients, new_recipients, bounces, spam_recipients] = figures;
-        let counts = SentCounts { messages: 1, recipients, new_recipients, bounces, spam_recipients };
+        let counts = SentCounts {
+            messages: 1,
+            recipients,
+            new_recipients,
+            bounces,
+            spam_recipients,
+            forwarded_recipients: 9_000,
+        };
         suspicion(&Activity { busiest_day, ..Activity::default() }.plus(counts), &Settings::default())
     }
 

@@ -3,13 +3,13 @@
 //! The directory says which accounts are held, and the sender checks it before each attempt. This
 //! module also marks their waiting entries, which stops them from expiring, and unmarks them after
 //! a release. An operator's request does so at once; the leader of each shard repairs what such a
-//! request missed.
+//! request missed, and releases the entries of accounts whose suspension has ended.
 //!
 //! Invariant: an entry that an operator holds by itself, or whose account was deleted, is never
 //! released here.
 
-use crate::Limiter;
 use crate::machine::Command as UsageCommand;
+use crate::{Limiter, Subject};
 use estafette_mailstore::{Error, PAGE_MAX, QueueClient};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::{ACCOUNT_HOLD, Command, EntryId, EntryInfo, EntryKey, Filter, read};
@@ -30,11 +30,23 @@ pub struct QueueUpdate {
     pub missing_shards: Vec<ShardId>,
 }
 
+impl QueueUpdate {
+    fn and(mut self, other: QueueUpdate) -> QueueUpdate {
+        self.entries += other.entries;
+        self.missing_shards.extend(other.missing_shards);
+        self.missing_shards.sort_unstable();
+        self.missing_shards.dedup();
+        self
+    }
+}
+
 /// What the leader of a shard knew at its last scan.
 struct Scanned {
     /// The held accounts, each with the start of its hold.
     holds: Vec<(AccountId, u64)>,
     held_entries: u64,
+    /// The revision of the directory, any change of which may end a suspension.
+    revision: u64,
     next_scan: Instant,
 }
 
@@ -51,12 +63,18 @@ async fn run(limiter: Arc<Limiter>, shard: ShardId, last: &mut Option<Scanned>) 
     Ok(Done)
 }
 
-fn hold(id: EntryId, _: &EntryInfo) -> Option<Command> {
-    Some(Command::Hold { id, reason: ACCOUNT_HOLD.to_owned() })
+/// A hold covers only mail for other servers, and not the copies that wait for local mailboxes.
+fn hold(id: EntryId, entry: &EntryInfo) -> Option<Command> {
+    let is_remote = entry.recipients.iter().any(|to| to.account.is_none() && to.next_ms.is_some());
+    is_remote.then(|| Command::Hold { id, reason: ACCOUNT_HOLD.to_owned() })
 }
 
 fn of_account(account: AccountId, held: Option<bool>) -> Filter {
     Filter { account: Some(account), held, ..Filter::default() }
+}
+
+fn forwarded_by(account: AccountId) -> Filter {
+    Filter { forwarder: Some(account), ..Filter::default() }
 }
 
 impl Limiter {
@@ -66,42 +84,53 @@ impl Limiter {
         self.sweep_all(&of_account(account, Some(false)), hold).await
     }
 
-    /// Releases the entries of an account whose hold has ended.
+    /// Releases the entries of an account whose hold has ended, and retries its forwards.
     #[crate::boxed]
     pub async fn release_queued(&self, account: AccountId) -> QueueUpdate {
-        self.sweep_all(&of_account(account, Some(true)), |id, entry| self.release(id, entry)).await
+        let own = self.sweep_all(&of_account(account, Some(true)), |id, entry| self.release(id, entry)).await;
+        own.and(self.sweep_all(&forwarded_by(account), |id, _| Some(Command::RetryNow { id })).await)
     }
 
-    /// Deletes all queued mail of an account without DSNs. Its last 24 hours are forgotten, so that
-    /// the hijacker's mail neither uses up the owner's limits nor becomes the account's history.
+    /// Forgets the last 24 hours of an account, so that a hijacker's mail neither uses up the owner's
+    /// limits nor becomes the account's history.
     ///
     /// # Errors
-    /// [`Error::Raft`] if the shared-state group is unavailable. Nothing was deleted then.
+    /// [`Error::Raft`] if the shared-state group is unavailable.
     #[crate::boxed]
-    pub async fn purge(&self, account: AccountId) -> Result<QueueUpdate, Error> {
-        let domain = self.directory().read().account(account).and_then(|account| account.domain);
+    pub async fn forget(&self, account: AccountId) -> Result<(), Error> {
+        let enclosing = Subject::Account(account).enclosing(&self.directory().read());
         self.flush().await?;
-        self.propose(&UsageCommand::Forget { account, domain }).await?;
-        let reason = "purged by an operator";
+        Ok(self.propose(&UsageCommand::Forget { account, enclosing }).await?)
+    }
+
+    /// Deletes the queued mail of an account without DSNs. The mail of others that it has yet to
+    /// forward returns to its senders, because no other copy may exist.
+    #[crate::boxed]
+    pub async fn purge(&self, account: AccountId) -> QueueUpdate {
         let delete = |id, _: &EntryInfo| {
-            Some(Command::Cancel { id, domain: None, bounce: false, reason: reason.to_owned() })
+            Some(Command::Cancel { id, domain: None, bounce: false, reason: "purged".to_owned() })
         };
-        Ok(self.sweep_all(&of_account(account, None), delete).await)
+        let own = self.sweep_all(&of_account(account, None), delete).await;
+        let bounce = |id, _: &EntryInfo| Some(Command::CancelForwards { id, account });
+        own.and(self.sweep_all(&forwarded_by(account), bounce).await)
     }
 
     fn release(&self, id: EntryId, entry: &EntryInfo) -> Option<Command> {
         let (account, directory) = (AccountId(entry.submitter?), self.directory().read());
-        let is_released = directory.account(account).is_some() && directory.sending_hold(account).is_none();
+        let is_released = directory.account(account).is_some() && !directory.is_sending_stopped(account);
         (is_released && entry.hold.as_ref()?.reason == ACCOUNT_HOLD).then_some(Command::Unhold { id })
     }
 
-    /// Scans a shard if the holds have changed, or, less eagerly, the number of its held entries.
+    /// Scans a shard if the holds have changed, or, less eagerly, the directory or the number of the
+    /// held entries.
     async fn repair(&self, shard: ShardId, last: Option<&Scanned>) -> Result<Option<Scanned>, Error> {
+        let revision = self.directory().revision();
         let holds: Vec<_> =
             self.directory().read().sending_holds().map(|(account, hold)| (account, hold.since_ms)).collect();
         let (started, held_entries) = (Instant::now(), read::counters(self.mail.store(), shard)?.held);
         if last.is_some_and(|last| {
-            last.holds == holds && (last.held_entries == held_entries || started < last.next_scan)
+            let is_unchanged = (last.held_entries, last.revision) == (held_entries, revision);
+            last.holds == holds && (is_unchanged || started < last.next_scan)
         }) {
             return Ok(None);
         }
@@ -115,7 +144,7 @@ impl Limiter {
             self.sweep(shard, &held, &|id, entry| self.release(id, entry), &mut 0).await?;
         }
         let next_scan = started + started.elapsed().saturating_mul(SCAN_BACKOFF_FACTOR);
-        Ok(Some(Scanned { holds, held_entries, next_scan }))
+        Ok(Some(Scanned { holds, held_entries, revision, next_scan }))
     }
 
     async fn sweep_all(

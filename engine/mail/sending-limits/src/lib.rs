@@ -1,7 +1,7 @@
 //! Sending limits and hijack detection, which keep one account from ruining the reputation of the
 //! server.
 //!
-//! - `admission` counts each submitted message with remote recipients, and refuses it at a limit.
+//! - `admission` counts each message with remote recipients, and refuses it at a limit.
 //! - `usage` is the history of one account or domain. `machine` replicates it in the shared-state
 //!   group, and `replicate` proposes this node's counts once per second.
 //! - `hijack` decides from that history whether an account's outgoing mail must be held. `signals`
@@ -35,17 +35,17 @@ mod settings;
 mod signals;
 mod usage;
 
-pub use admission::{Admission, Exceeded};
+pub use admission::{Admission, Exceeded, Reserved};
 pub use dsn::failed_recipients;
 pub use holds::QueueUpdate;
 pub use machine::{UsageMachine, UsageView};
-pub use settings::Settings;
+pub use settings::{Rates, Settings};
 pub use usage::{Activity, SentCounts, Subject};
 
 use arc_swap::ArcSwap;
 use async_recursion::async_recursion as boxed;
 use estafette_directory::View;
-use estafette_mailstore::MailStore;
+use estafette_mailstore::{MailStore, QueueClient};
 use estafette_node::job::{Backlog, Jobs};
 use estafette_raft::Group;
 use estafette_spam_checks::state::ContactHash;
@@ -84,7 +84,8 @@ pub struct Limiter {
 }
 
 impl Limiter {
-    /// Creates the limiter. `replicated` is the view of the [`UsageMachine`] in `shared_state`.
+    /// Creates the limiter, and installs it in the queue. `replicated` is the view of the
+    /// [`UsageMachine`] in `shared_state`.
     pub fn new(
         settings: &Settings,
         hostname: &str,
@@ -92,7 +93,7 @@ impl Limiter {
         spam_filter: &Arc<SpamFilter>,
         (shared_state, replicated): (Group, UsageView),
     ) -> Arc<Limiter> {
-        Arc::new(Limiter {
+        let limiter = Arc::new(Limiter {
             settings: ArcSwap::from_pointee(settings.clone()),
             hostname: hostname.to_owned(),
             mail: Arc::clone(mail),
@@ -105,7 +106,10 @@ impl Limiter {
             counted: Cache::new(RECENT_CONTACTS_MAX),
             bounced: Cache::new(RECENT_CONTACTS_MAX),
             samples: Backlog::new(WAITING_MESSAGES_MAX),
-        })
+        });
+        let limits: std::sync::Weak<Limiter> = Arc::downgrade(&limiter);
+        QueueClient::new(mail.shards().clone()).set_limits(limits);
+        limiter
     }
 
     /// Starts the background jobs.

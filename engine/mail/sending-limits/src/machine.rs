@@ -9,7 +9,7 @@ use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
 use estafette_record::{Decode, Encode, decode, decode_after, encode, encode_after};
 use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::AccountId;
 use parking_lot::{RwLock, RwLockReadGuard};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -35,8 +35,8 @@ pub(crate) struct Batch {
 #[cbor(flat)]
 pub(crate) enum Command {
     #[n(0)] Add(#[n(0)] Batch),
-    /// Removes the last 24 hours of an account, also from the usage of its domain.
-    #[n(1)] Forget { #[n(0)] account: AccountId, #[n(1)] domain: Option<DomainId> },
+    /// Removes the last 24 hours of an account, also from the usage of the subjects that enclose it.
+    #[n(1)] Forget { #[n(0)] account: AccountId, #[n(1)] enclosing: Vec<Subject> },
 }
 
 estafette_record::cluster_formats!(unchecked Command {
@@ -63,6 +63,7 @@ fn usage_key(subject: Subject) -> Vec<u8> {
     match subject {
         Subject::Account(account) => Key::new().u8(PREFIX).u8(b'a').u64(account.0).build(),
         Subject::Domain(domain) => Key::new().u8(PREFIX).u8(b'd').u64(domain.0).build(),
+        Subject::Customer(customer) => Key::new().u8(PREFIX).u8(b'c').u64(customer.0).build(),
     }
 }
 
@@ -94,13 +95,13 @@ impl State {
         match command {
             Command::Add(batch) if self.includes(&batch) => Vec::new(),
             Command::Add(batch) => self.add(&batch),
-            Command::Forget { account, domain } => {
-                let (account, domain) = (Subject::Account(account), domain.map(Subject::Domain));
+            Command::Forget { account, enclosing } => {
+                let account = Subject::Account(account);
                 let recent = self.usage.get_mut(&account).map(Usage::take_recent).unwrap_or_default();
-                if let Some(usage) = domain.and_then(|domain| self.usage.get_mut(&domain)) {
-                    usage.subtract(&recent);
+                for subject in &enclosing {
+                    self.usage.entry(*subject).and_modify(|usage| usage.subtract(&recent));
                 }
-                domain.into_iter().chain([account]).map(|subject| self.write(subject)).collect()
+                enclosing.into_iter().chain([account]).map(|subject| self.write(subject)).collect()
             }
         }
     }
@@ -208,10 +209,17 @@ impl Machine for UsageMachine {
 mod tests {
     use super::*;
     use crate::usage::HISTORY_DAYS;
+    use estafette_types::DomainId;
 
     const ACCOUNT: Subject = Subject::Account(AccountId(7));
-    const COUNTS: SentCounts =
-        SentCounts { messages: 1, recipients: 2, new_recipients: 3, bounces: 4, spam_recipients: 5 };
+    const COUNTS: SentCounts = SentCounts {
+        messages: 1,
+        recipients: 2,
+        new_recipients: 3,
+        bounces: 4,
+        spam_recipients: 5,
+        forwarded_recipients: 6,
+    };
 
     fn batch(node: u64, time_ms: u64, subject: Subject) -> Command {
         Command::Add(Batch { node, time_ms, counts: [(subject, COUNTS)].into() })
@@ -241,25 +249,38 @@ mod tests {
         let other = Subject::Domain(DomainId(1));
         let days = [2, HISTORY_DAYS].map(|days| batch(1, days * DAY_MS, other));
         assert!(run([batch(1, 5, ACCOUNT)].into_iter().chain(days)).subjects().eq([other]));
-        let forget = Command::Forget { account: AccountId(7), domain: Some(DomainId(1)) };
+        let forget = Command::Forget { account: AccountId(7), enclosing: vec![other] };
         assert!(run([batch(1, 5, ACCOUNT), batch(1, 6, other), forget]).subjects().eq([other]));
     }
 
     #[test]
     fn commands_and_rows_keep_their_format() {
-        let forget = Command::Forget { account: AccountId(7), domain: Some(DomainId(3)) };
+        let forget = Command::Forget { account: AccountId(7), enclosing: vec![Subject::Domain(DomainId(3))] };
         for (command, bytes) in [
-            (batch(1, 5, ACCOUNT), &[9, 0x82, 0, 0x83, 1, 5, 0xa1, 0x82, 0, 7, 0x85, 1, 2, 3, 4, 5][..]),
-            (forget, &[9, 0x83, 1, 7, 3]),
+            (batch(1, 5, ACCOUNT), &[9, 0x82, 0, 0x83, 1, 5, 0xa1, 0x82, 0, 7, 0x86, 1, 2, 3, 4, 5, 6][..]),
+            (forget, &[9, 0x83, 1, 7, 0x81, 0x82, 1, 3]),
         ] {
             assert_eq!(command.encode(), bytes);
             assert_eq!(decode_after(&[COMMAND], bytes), Some(command));
             (0..bytes.len())
                 .for_each(|end| assert_eq!(decode_after::<Command>(&[COMMAND], &bytes[..end]), None));
         }
-        let usage = decode(&[0x83, 0, 0x82, 0, 7, 0x82, 0xa1, 0, 0x85, 1, 2, 3, 4, 5, 0xa0]).ok();
+        let usage = decode(&[0x83, 0, 0x82, 0, 7, 0x82, 0xa1, 0, 0x86, 1, 2, 3, 4, 5, 6, 0xa0]).ok();
         let last = decode(&[0x83, 1, 1, 5]).ok();
         let rows = [(b"~a\0\0\0\0\0\0\0\x07".to_vec(), usage), (b"~n\0\0\0\0\0\0\0\x01".to_vec(), last)];
         assert_eq!(State::default().apply(batch(1, 5, ACCOUNT)), rows);
+    }
+
+    #[test]
+    fn no_command_fails_at_the_boundaries() {
+        let forget = Command::Forget { account: AccountId(7), enclosing: vec![Subject::Domain(DomainId(1))] };
+        let script =
+            [batch(1, 5, ACCOUNT), batch(2, 5, ACCOUNT), batch(1, 6, Subject::Domain(DomainId(1))), forget];
+        for mut case in estafette_fixture::boundaries::cases(200) {
+            let state = run(script.iter().cycle().take(15).map(|sample| case.vary(sample)));
+            for usage in state.usage.values() {
+                usage.activity(case.pick(&[0, u64::MAX]), 0);
+            }
+        }
     }
 }

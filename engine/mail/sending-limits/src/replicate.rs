@@ -94,7 +94,11 @@ impl Limiter {
         let node = self.mail.peers().id().0;
         let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms()) else { return Ok(Vec::new()) };
         let subjects = batch.counts.keys().copied().collect();
-        self.propose(&Command::Add(batch)).await?;
+        match self.propose(&Command::Add(batch)).await {
+            // A batch that cannot be applied is dropped, so that it does not block later ones.
+            Err(error) if error.is_set_aside() => tracing::error!(%error, "counts of sent mail dropped"),
+            outcome => outcome?,
+        }
         self.unreplicated.lock().proposed = None;
         Ok(subjects)
     }

@@ -1,8 +1,12 @@
 //! The `[limits]` section of the settings.
 
-use estafette_directory::{SendingLimit, UNLIMITED};
+use crate::Subject;
+use estafette_directory::{Directory, SendingLimit, UNLIMITED};
 use estafette_types::{Address, OutOfRange, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
+
+/// Each limit on a rate, with its value.
+pub type Rates = [(SendingLimit, u64); SendingLimit::RATES.len()];
 
 /// The default sending limits, and hijack detection. Only mail to other servers is counted. The
 /// value 0 disables a limit or a threshold.
@@ -23,6 +27,10 @@ pub struct Settings {
     pub account_new_recipients_per_hour: u32,
     /// The most first-time recipients of one account in 24 hours.
     pub account_new_recipients_per_day: u32,
+    /// The most forwarded recipients of one account in an hour.
+    pub account_forwarded_recipients_per_hour: u32,
+    /// The most forwarded recipients of one account in 24 hours.
+    pub account_forwarded_recipients_per_day: u32,
     /// The most messages of all accounts of a domain in an hour.
     pub domain_messages_per_hour: u32,
     /// The most messages of all accounts of a domain in 24 hours.
@@ -35,6 +43,10 @@ pub struct Settings {
     pub domain_new_recipients_per_hour: u32,
     /// The most first-time recipients of all accounts of a domain in 24 hours.
     pub domain_new_recipients_per_day: u32,
+    /// The most forwarded recipients of all accounts and aliases of a domain in an hour.
+    pub domain_forwarded_recipients_per_hour: u32,
+    /// The most forwarded recipients of all accounts and aliases of a domain in 24 hours.
+    pub domain_forwarded_recipients_per_day: u32,
     /// The first-time recipients in one hour that trigger a hold, unless the account's history
     /// explains them.
     pub hijack_new_recipients: u32,
@@ -60,12 +72,16 @@ impl Default for Settings {
             account_recipients_per_day: 2_000,
             account_new_recipients_per_hour: 300,
             account_new_recipients_per_day: 500,
+            account_forwarded_recipients_per_hour: 2_000,
+            account_forwarded_recipients_per_day: 10_000,
             domain_messages_per_hour: 3_000,
             domain_messages_per_day: 10_000,
             domain_recipients_per_hour: 10_000,
             domain_recipients_per_day: 20_000,
             domain_new_recipients_per_hour: 3_000,
             domain_new_recipients_per_day: 5_000,
+            domain_forwarded_recipients_per_hour: 10_000,
+            domain_forwarded_recipients_per_day: 50_000,
             hijack_new_recipients: 200,
             hijack_bounces: 20,
             hijack_bounce_percent: 30,
@@ -77,8 +93,33 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// The limits of a subject that has none of its own, in the order of [`SendingLimit::RATES`]. Each may
+    /// be [`UNLIMITED`].
+    ///
+    /// A customer gets the default of one domain, or the highest limit that an operator has given to
+    /// one of its domains. Adding a domain therefore adds nothing.
+    pub fn defaults(&self, directory: &Directory, subject: Subject) -> Rates {
+        let mut rates = SendingLimit::RATES.map(|limit| match subject {
+            Subject::Account(_) => (limit, self.account_default(limit)),
+            Subject::Domain(_) | Subject::Customer(_) => (limit, self.domain_default(limit)),
+        });
+        if let Subject::Customer(customer) = subject {
+            for domain in directory.domains_of_customer(customer) {
+                let limits = &directory.domain_sending(domain).limits;
+                rates = rates.map(|(limit, most)| (limit, most.max(limits.ceiling(limit, 0))));
+            }
+        }
+        rates
+    }
+
+    /// The limits in force for a subject, without those of the subjects that enclose it.
+    pub fn allowed(&self, directory: &Directory, subject: Subject) -> Rates {
+        let limits = subject.limits(directory);
+        self.defaults(directory, subject).map(|(limit, default)| (limit, limits.effective(limit, default)))
+    }
+
     /// The limit of an account that has none of its own. It may be [`UNLIMITED`].
-    pub fn account_default(&self, limit: SendingLimit) -> u64 {
+    fn account_default(&self, limit: SendingLimit) -> u64 {
         unless_zero(match limit {
             SendingLimit::MessagesPerHour => self.account_messages_per_hour,
             SendingLimit::MessagesPerDay => self.account_messages_per_day,
@@ -86,12 +127,14 @@ impl Settings {
             SendingLimit::RecipientsPerDay => self.account_recipients_per_day,
             SendingLimit::NewRecipientsPerHour => self.account_new_recipients_per_hour,
             SendingLimit::NewRecipientsPerDay => self.account_new_recipients_per_day,
+            SendingLimit::ForwardedRecipientsPerHour => self.account_forwarded_recipients_per_hour,
+            SendingLimit::ForwardedRecipientsPerDay => self.account_forwarded_recipients_per_day,
             SendingLimit::MessageSize => 0,
         })
     }
 
     /// The limit of a domain that has none of its own. It may be [`UNLIMITED`].
-    pub fn domain_default(&self, limit: SendingLimit) -> u64 {
+    fn domain_default(&self, limit: SendingLimit) -> u64 {
         unless_zero(match limit {
             SendingLimit::MessagesPerHour => self.domain_messages_per_hour,
             SendingLimit::MessagesPerDay => self.domain_messages_per_day,
@@ -99,6 +142,8 @@ impl Settings {
             SendingLimit::RecipientsPerDay => self.domain_recipients_per_day,
             SendingLimit::NewRecipientsPerHour => self.domain_new_recipients_per_hour,
             SendingLimit::NewRecipientsPerDay => self.domain_new_recipients_per_day,
+            SendingLimit::ForwardedRecipientsPerHour => self.domain_forwarded_recipients_per_hour,
+            SendingLimit::ForwardedRecipientsPerDay => self.domain_forwarded_recipients_per_day,
             SendingLimit::MessageSize => 0,
         })
     }

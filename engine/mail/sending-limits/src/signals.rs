@@ -14,7 +14,6 @@ use estafette_smtp::BounceClass;
 use estafette_spam_checks::READ_MAX_BYTES;
 use estafette_spam_checks::state::ContactHash;
 use estafette_types::{AccountId, Address, EnhancedStatus};
-use std::pin::Pin;
 use std::sync::Arc;
 
 /// How much of a DSN is read. The recipients' fields precede the returned message.
@@ -111,22 +110,6 @@ impl Limiter {
 impl SentObserver for Limiter {
     fn sent(&self, account: AccountId, to: &Address) {
         self.spam_filter.sent(account, to);
-    }
-
-    fn admit_generated(
-        &self,
-        account: AccountId,
-        remote: Vec<Address>,
-        message: NewBlob,
-    ) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
-        Box::pin(async move {
-            let remote: Vec<&Address> = remote.iter().collect();
-            let Ok(admission) = self.admit(account, &remote).await else { return false };
-            if let Some(admission) = admission {
-                admission.commit(message);
-            }
-            true
-        })
     }
 
     fn failed(&self, account: AccountId, _: &Address, code: u16, status: Option<EnhancedStatus>, text: &str) {

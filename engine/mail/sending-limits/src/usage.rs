@@ -4,10 +4,10 @@
 //! A window consists of the current slot and its predecessors, so it is up to five minutes shorter
 //! than its name says. These types are stored in rows and in the Raft log.
 
-use estafette_directory::SendingLimit;
+use estafette_directory::{Directory, SendingLimit, SendingLimits};
 pub use estafette_model::SentCounts;
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, CustomerId, DomainId};
 use std::collections::BTreeMap;
 
 const SLOT_MS: u64 = 5 * 60 * 1000;
@@ -24,8 +24,34 @@ pub(crate) const HISTORY_DAYS: u64 = 100;
 pub enum Subject {
     /// The mail that an account submits.
     #[n(0)] Account(#[n(0)] AccountId),
-    /// The mail that all accounts of a domain submit.
+    /// The mail that all accounts of a domain and of its subdomains submit.
     #[n(1)] Domain(#[n(0)] DomainId),
+    /// The mail of all domains of a customer.
+    #[n(2)] Customer(#[n(0)] CustomerId),
+}
+
+impl Subject {
+    /// Returns the subjects in whose limits this one's mail counts too, narrowest first.
+    pub fn enclosing(self, directory: &Directory) -> Vec<Subject> {
+        let wider = |subject: &Subject| match *subject {
+            Subject::Account(id) => directory.account(id)?.domain.map(Subject::Domain),
+            Subject::Domain(id) => {
+                let domain = directory.domain(id)?;
+                Some(domain.parent.map_or(Subject::Customer(domain.customer), Subject::Domain))
+            }
+            Subject::Customer(_) => None,
+        };
+        std::iter::successors(wider(&self), wider).collect()
+    }
+
+    /// Returns the limits that are set for this subject itself.
+    pub fn limits(self, directory: &Directory) -> &SendingLimits {
+        match self {
+            Subject::Account(id) => &directory.account_sending(id).limits,
+            Subject::Domain(id) => &directory.domain_sending(id).limits,
+            Subject::Customer(id) => directory.customer_limits(id),
+        }
+    }
 }
 
 /// The recent mail of an account or a domain.
@@ -54,6 +80,8 @@ impl Activity {
             SendingLimit::RecipientsPerDay => self.day.recipients,
             SendingLimit::NewRecipientsPerHour => self.hour.new_recipients,
             SendingLimit::NewRecipientsPerDay => self.day.new_recipients,
+            SendingLimit::ForwardedRecipientsPerHour => self.hour.forwarded_recipients,
+            SendingLimit::ForwardedRecipientsPerDay => self.day.forwarded_recipients,
             SendingLimit::MessageSize => return None,
         })
     }

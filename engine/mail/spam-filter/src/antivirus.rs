@@ -26,6 +26,16 @@ pub enum Unscanned {
     TooLarge,
 }
 
+impl Unscanned {
+    /// Returns the reply that refuses the message. A deferral has the enhanced status code `deferral`.
+    pub(crate) fn reply(self, deferral: (u8, u16, u16)) -> Reply {
+        match self {
+            Unscanned::NoAnswer => Reply::new(451, deferral, "Virus scanner unavailable, try again later"),
+            Unscanned::TooLarge => Reply::new(552, (5, 3, 4), "Message too big for the virus scanner"),
+        }
+    }
+}
+
 impl SpamFilter {
     /// Decides whether to accept a message whose virus scan may have been inconclusive. The
     /// decision applies to all recipients, even if only one of them has virus scanning enabled.
@@ -40,13 +50,8 @@ impl SpamFilter {
         groups: &[Group],
     ) -> Result<(), Reply> {
         let is_needed = self.settings().antivirus_defer && groups.iter().any(|group| group.wants_scan);
-        let reply = match scan.unscanned.filter(|_| is_needed) {
-            None => return Ok(()),
-            Some(Unscanned::NoAnswer) => {
-                Reply::new(451, (4, 7, 1), "Virus scanner unavailable, try again later")
-            }
-            Some(Unscanned::TooLarge) => Reply::new(552, (5, 3, 4), "Message too big for the virus scanner"),
-        };
+        let Some(unscanned) = scan.unscanned.filter(|_| is_needed) else { return Ok(()) };
+        let reply = unscanned.reply((4, 7, 1));
         scan.results.iter().for_each(count_result);
         let found = scan.results.iter().find(|result| result.stage == ANTIVIRUS);
         let description = found.map(|result| result.description.clone()).unwrap_or_default();

@@ -2,13 +2,13 @@
 //!
 //! The leader of the shared-state group sends them. The challenge ID is also the delivery ID, so a
 //! new leader does not send duplicates. Challenges have a null sender, and affect neither quotas
-//! nor the auto-allowlist.
+//! nor the auto-allowlist. The hold and the sending limits of the recipient's account apply to them.
 
 use super::ScanResult;
 use super::stats::Run;
 use crate::SpamFilter;
 use estafette_delivery::generated::{Composer, Mail, Part, translate};
-use estafette_delivery::{Acceptor, Incoming, compose};
+use estafette_delivery::{Acceptor, Author, Incoming, Problem, compose};
 use estafette_directory::Language;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::EntryId;
@@ -87,9 +87,17 @@ impl SpamFilter {
     async fn send_challenge(&self, acceptor: &Acceptor, challenge: &Challenge) -> bool {
         let home = self.mail.account_ref(AccountId(challenge.account));
         let (Ok(sender), Some(home)) = (Address::parse(&challenge.sender), home) else { return true };
-        let incoming =
-            Incoming::generated(EntryId(challenge.id), home.shard, self.challenge_mail(challenge, &sender));
+        let incoming = Incoming::generated(
+            EntryId(challenge.id),
+            home.shard,
+            Author::Automatic(home.account),
+            self.challenge_mail(challenge, &sender),
+        );
         match acceptor.accept(incoming).await.problem() {
+            Some(Problem::SendingLimit) => {
+                tracing::info!(recipient = %sender, queue_id = challenge.trace, "quarantine challenge dropped: a sending limit is reached");
+                true
+            }
             Some(problem) if problem.is_transient() => false,
             problem => {
                 metrics::counter!("estafette_filter_challenges_total", "event" => "sent").increment(1);

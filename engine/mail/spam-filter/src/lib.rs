@@ -5,6 +5,7 @@
 //! - `scan` runs all stages on a message, on the threads of `pool`. `rescan` completes the scan of
 //!   a large message, and `antivirus` calls clamd and the OCR program.
 //! - `phishing` gives the phishing checks the names of the recipients' domains and colleagues.
+//! - `submitted` scans the mail of users for viruses, and decides for whom it is filtered.
 //! - `outgoing` scores the content of submitted mail, for hijack detection.
 //! - `policy` turns the result into a disposition for each recipient.
 //! - `feedback` trains the filter from users' spam and ham reports, and `implicit_ham` from the
@@ -48,6 +49,7 @@ mod settings;
 mod spamtrap;
 mod state;
 mod stats;
+mod submitted;
 
 pub use antivirus::Unscanned;
 pub use challenge::link_name;

@@ -1,7 +1,7 @@
 //! Supplies the phishing checks with their data file and with the recipients' organizations, and
 //! applies their findings to each recipient.
 //!
-//! Invariant: a finding about one hosted domain affects the score of no recipient in another.
+//! Invariant: a finding about one hosted domain affects only the mail for its addresses and accounts.
 
 use crate::policy::PolicyOwner;
 use crate::scan::ScanResult;
@@ -10,7 +10,7 @@ use estafette_directory::Directory;
 use estafette_spam_checks::phishing::{Finding, Organization, Phishing, person_key, warning};
 use estafette_spam_checks::stages::{PHISHING, phishing_result};
 use estafette_spam_checks::verdict::StageResult;
-use estafette_types::{Address, DomainId};
+use estafette_types::{AccountId, Address, DomainId};
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -45,12 +45,13 @@ fn domain_of(directory: &Directory, address: &str) -> Option<DomainId> {
 }
 
 impl SpamFilter {
-    /// Returns the hosted domains of the recipients, each once.
-    pub(crate) fn organizations(&self, recipients: &[String]) -> Vec<Organization> {
+    /// Returns the hosted domains of the recipients and of their accounts, each once.
+    pub(crate) fn organizations(&self, recipients: &[String], accounts: &[u64]) -> Vec<Organization> {
         let revision = self.directory.revision();
         let mut domains: Vec<DomainId> = {
             let directory = self.directory.read();
-            recipients.iter().filter_map(|address| domain_of(&directory, address)).collect()
+            let homes = accounts.iter().filter_map(|account| directory.account(AccountId(*account))?.domain);
+            recipients.iter().filter_map(|address| domain_of(&directory, address)).chain(homes).collect()
         };
         domains.sort_unstable();
         domains.dedup();
@@ -68,7 +69,7 @@ impl SpamFilter {
         let (mut people, mut private_addresses) = (HashSet::new(), HashSet::new());
         for account in directory.accounts_of(domain).filter(|account| account.group.is_none()) {
             let Some(key) = person_key(&account.real_name) else { continue };
-            let private = directory.credentials(account.id).and_then(|all| all.recovery_address.as_ref());
+            let private = directory.recovery_address(account.id);
             private_addresses
                 .extend(private.map(|address| (key.clone(), address.to_string().to_lowercase())));
             people.insert(key);
@@ -97,7 +98,8 @@ impl SpamFilter {
         let at = results.iter().position(|result| result.stage == PHISHING)?;
         let directory = self.directory.read();
         let domain = domain_of(&directory, address).map(|domain| domain.0);
-        let applies = |finding: &&Finding| finding.organization.is_none() || finding.organization == domain;
+        let home = owner.account().and_then(|account| Some(directory.account(account)?.domain?.0));
+        let applies = |finding: &&Finding| [None, domain, home].contains(&finding.organization);
         let own = || scan.phishing.iter().filter(applies);
         if own().count() < scan.phishing.len() {
             results.splice(at..=at, phishing_result(own()));

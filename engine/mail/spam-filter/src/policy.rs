@@ -351,7 +351,9 @@ impl SpamFilter {
         sender: &str,
         account: AccountId,
     ) -> Option<EffectivePolicy> {
-        let is_filtered = self.directory.read().account(account)?.services.filter;
+        let has_filter = self.directory.read().account(account)?.services.filter;
+        let is_filtered =
+            has_filter && !self.is_exempt(scan.submitter, sender, PolicyOwner::Account(account));
         is_filtered.then(|| self.policy_with_lists(scan, sender, PolicyOwner::Account(account)))
     }
 
@@ -430,7 +432,21 @@ impl SpamFilter {
         run.timed("auto_allowlist", knows).then_some(ListMatch::AutoAllowlisted)
     }
 
-    /// Decides the disposition for each recipient, and groups recipients with identical outcomes.
+    /// Decides the disposition of the copy that reaches `account` through the envelope recipient `address`.
+    pub fn decide_mailbox(
+        &self,
+        scan: &ScanResult,
+        sender: &str,
+        address: &str,
+        account: AccountId,
+    ) -> Group {
+        let owner = PolicyOwner::Account(account);
+        let resolved = ResolvedRecipient { owner, accounts: Vec::new(), is_shared: false, forwarder: None };
+        self.decide_one(scan, sender, address, &resolved)
+    }
+
+    /// Decides the disposition for each recipient, and groups recipients with identical outcomes. A
+    /// recipient that [is exempt](SpamFilter::is_exempt) is in no group.
     pub fn decide(
         &self,
         scan: &ScanResult,
@@ -440,6 +456,9 @@ impl SpamFilter {
     ) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         for (place, (address, resolved)) in addresses.iter().zip(resolved).enumerate() {
+            if self.is_exempt(scan.submitter, sender, resolved.owner) {
+                continue;
+            }
             let mut new = self.decide_one(scan, sender, address, resolved);
             let same = groups.iter_mut().find(|group| {
                 (group.disposition, group.may_forward) == (new.disposition, new.may_forward)

@@ -31,9 +31,8 @@ impl SpamFilter {
         let is_ham = |(verdict, _): &&(&Verdict, &[u64])| verdict.class == Class::Ham;
         let mut events = Vec::new();
         if !accounts.is_empty() {
-            if let Some(domain) =
-                scan.authenticated.clone().filter(|_| recipients.iter().all(|one| is_ham(&one)))
-            {
+            let is_wanted = !recipients.is_empty() && recipients.iter().all(|one| is_ham(&one));
+            if let Some(domain) = scan.authenticated.clone().filter(|_| is_wanted) {
                 let ham = u32::try_from(accounts.len()).unwrap_or(u32::MAX);
                 events.push(Event::Domain(DomainUpdate { domain, ham, complained: None }));
             }

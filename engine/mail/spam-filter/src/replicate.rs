@@ -41,20 +41,20 @@ async fn share(spam_filter: &SpamFilter, segment: &mut Segment) -> Result<(), Er
     // Encode on a blocking thread, because deliveries need the runtime's threads.
     let encoded = spawn_blocking(move || {
         let command = encode_command(&batch);
-        // A command that cannot be decoded would halt the group on every node.
+        // A command that cannot be decoded would fail on every node.
         Batch::decode(command.get(1..)?).ok().map(|_| (command, batch.events.split_off(1)))
     });
     let Ok(Some((command, events))) = encoded.await else { return lost(count) };
     segment.events = events;
     match spam_filter.shared_state.propose(Proposal { command: command.into(), blobs: Vec::new() }).await {
-        Err(Error::TooLarge { .. }) => lost(count),
+        Err(Error::TooLarge { .. } | Error::SetAside { .. }) => lost(count),
         outcome => outcome.map(drop),
     }
 }
 
 /// Drops a segment that can never be committed, so that it does not block later ones.
 fn lost(events: usize) -> Result<(), Error> {
-    tracing::error!("filter events dropped: the batch is too large or cannot be encoded");
+    tracing::error!("filter events dropped: the batch is too large, or cannot be encoded or applied");
     count_lost(events);
     Ok(())
 }

@@ -37,11 +37,15 @@ impl SpamFilter {
             return;
         };
         let sender = &caller.sender.to_string();
-        let (authentication, (virus, unscanned), denied_files) = tokio::join!(
-            self.authenticate(caller, &header, body, authentication),
-            self.scan(pieces_of(body), body.len()),
-            denied_files_of(body, self.denied_hashes())
-        );
+        let denied_files = denied_files_of(body, self.denied_hashes());
+        let (authentication, (virus, unscanned), denied_files) = match scan.submitter {
+            Some(_) => (authentication, (Answer::NotAsked, None), denied_files.await),
+            None => tokio::join!(
+                self.authenticate(caller, &header, body, authentication),
+                self.scan(pieces_of(body), body.len()),
+                denied_files
+            ),
+        };
         let lookups = Lookups { authentication, virus, ..Lookups::default() };
         let message = Message::read(&header, false);
         scan.set_authentication(sender, &message, lookups.authentication.got(), &self.settings().arc_sealers);
@@ -61,6 +65,7 @@ impl SpamFilter {
             sealers: &self.settings().arc_sealers,
         };
         stages::reevaluate(&evidence, &mut scan.results);
+        crate::submitted::forget_connection(scan.submitter, &mut scan.results);
         scan.phishing = stages::phishing_findings(&evidence).cloned().collect();
         scan.self_spoof_result = stages::self_spoof_result(&evidence);
         scan.suspicion = suspicion(&evidence, &scan.results);
@@ -101,7 +106,9 @@ impl ScanResult {
         sealers: &[String],
     ) {
         self.authenticated = found.and_then(Authentication::domain).map(str::to_owned);
-        self.auth_results = found.map(|found| found.auth_results.clone());
+        self.auth_results =
+            found.filter(|_| self.submitter.is_none()).map(|found| found.auth_results.clone());
+        self.is_sender_authenticated = found.is_some_and(Authentication::is_of_sender);
         self.is_forged = found.is_some_and(|found| found.is_author_forged(&self.author, sealers));
         self.is_author_authenticated = found.is_some_and(|found| found.is_of_author(&self.author));
         self.dmarc_evaluation = found.and_then(|found| found.dmarc_evaluation.clone());
@@ -164,7 +171,7 @@ fn read_range(body: &NewBlob, range: Range<u64>) -> io::Result<Bytes> {
 }
 
 /// Streams a spooled message in chunks.
-fn pieces_of(body: &NewBlob) -> impl Stream<Item = io::Result<Bytes>> {
+pub(crate) fn pieces_of(body: &NewBlob) -> impl Stream<Item = io::Result<Bytes>> {
     let body = body.clone();
     stream::iter((0..body.len()).step_by(READ_BYTES)).then(move |start| {
         let body = body.clone();

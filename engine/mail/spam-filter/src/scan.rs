@@ -3,8 +3,8 @@
 //! A scan runs on the worker pool and yields between its steps. No lock is held across a yield.
 
 use super::antivirus::Unscanned;
-use super::spamtrap;
 use super::stats::{self, Run};
+use super::{spamtrap, submitted};
 use crate::SpamFilter;
 use bytes::Bytes;
 use estafette_directory::{FILE_ENTRY, FilterScope};
@@ -22,7 +22,7 @@ use estafette_spam_checks::state::CampaignRef;
 use estafette_spam_checks::verdict::StageResult;
 use estafette_spam_checks::{Attachment, Evidence, Link, Message, READ_MAX_BYTES, stages};
 use estafette_storage::now_ms;
-use estafette_types::client_network;
+use estafette_types::{AccountId, client_network};
 use futures_util::stream;
 use std::convert::Infallible;
 use std::net::IpAddr;
@@ -50,9 +50,12 @@ pub struct ScanInput {
     pub pieces: Vec<Bytes>,
     /// Whether `pieces` holds the whole message.
     pub is_whole: bool,
+    /// The account that submitted the message, which [`SpamFilter::scan_submitted`] has then scanned.
+    pub submitter: Option<AccountId>,
 }
 
 /// The outcome of scanning a message, before any recipient's policy is applied.
+#[derive(Default)]
 pub struct ScanResult {
     /// The result of each stage.
     pub results: Vec<StageResult>,
@@ -72,6 +75,10 @@ pub struct ScanResult {
     pub is_forged: bool,
     /// Whether the envelope sender appears to be forged. It then matches no allowlist entry.
     pub is_sender_forged: bool,
+    /// Whether SPF or DKIM authenticates the domain of the envelope sender.
+    pub is_sender_authenticated: bool,
+    /// The account that submitted the message.
+    pub(crate) submitter: Option<AccountId>,
     /// Whether SPF or DKIM authenticates the domain of the From address.
     pub is_author_authenticated: bool,
     /// The details of the DMARC evaluation, if the record asks for aggregate reports.
@@ -103,6 +110,7 @@ pub(crate) struct CampaignRefs {
 }
 
 /// What the campaigns of a message need to know for a later clawback.
+#[derive(Default)]
 pub(crate) struct Suspicion {
     /// The prospects of the message in the campaigns of its content, and in that of its image.
     pub(crate) content: Vec<Prospect>,
@@ -169,7 +177,7 @@ impl SpamFilter {
         let message = Message::read(&bytes, input.is_whole);
         let (rules, mut run) = (self.rules.load_full(), Run::default());
         let Examined { hits, checksums, sample, bayes } = self.examine(&message, &rules, &mut run).await;
-        let phishing = run.timed(stages::PHISHING, || self.find_phishing(&message, &input.recipients));
+        let phishing = run.timed(stages::PHISHING, || self.find_phishing(&message, input));
         let (lookups, (virus, unscanned), ocr) = tokio::join!(
             self.look(input, &message, &bytes),
             self.scan_whole(input),
@@ -198,7 +206,8 @@ impl SpamFilter {
             history: &history,
             sealers: &self.settings().arc_sealers,
         };
-        let results = run.evaluate(&evidence);
+        let mut results = run.evaluate(&evidence);
+        submitted::forget_connection(input.submitter, &mut results);
         let (suspicion, self_spoof_result) =
             (suspicion(&evidence, &results), stages::self_spoof_result(&evidence));
         yield_now().await;
@@ -209,20 +218,14 @@ impl SpamFilter {
             bayes: sample.zip(bayes),
             campaign_refs,
             suspicion,
-            allowlisted_client: self.allowlisted_client(input.client),
-            is_forged: false,
-            is_sender_forged: false,
-            is_author_authenticated: false,
-            dmarc_evaluation: None,
-            trusted_sealer: None,
-            auth_results: None,
+            allowlisted_client: self.allowlisted_client(input.client).filter(|_| input.submitter.is_none()),
+            submitter: input.submitter,
             author,
             subject: cut(message.subject()),
             message_id: cut(&message.field("message-id").unwrap_or_default()),
-            may_challenge: false,
             unscanned,
             authenticated,
-            beginning: None,
+            ..ScanResult::default()
         };
         let Lookups { authentication, .. } = lookups;
         scan.set_authentication(&input.sender, &message, authentication.got(), &self.settings().arc_sealers);
@@ -266,13 +269,13 @@ impl SpamFilter {
         Examined { hits, checksums, sample, bayes }
     }
 
-    fn find_phishing(&self, message: &Message<'_>, recipients: &[String]) -> Vec<Finding> {
-        self.phishing.load().examine(message, &self.organizations(recipients))
+    fn find_phishing(&self, message: &Message<'_>, input: &ScanInput) -> Vec<Finding> {
+        self.phishing.load().examine(message, &self.organizations(&input.recipients, &input.accounts))
     }
 
     /// Scans for viruses, unless only a prefix is available. `rescan` handles that case.
     async fn scan_whole(&self, input: &ScanInput) -> (Answer<Option<String>>, Option<Unscanned>) {
-        if !input.is_whole {
+        if !input.is_whole || input.submitter.is_some() {
             return (Answer::NotAsked, None);
         }
         let size = input.pieces.iter().map(|piece| piece.len() as u64).sum();
@@ -280,6 +283,14 @@ impl SpamFilter {
     }
 
     async fn look(&self, input: &ScanInput, message: &Message<'_>, bytes: &[u8]) -> Lookups {
+        if input.submitter.is_some() {
+            let uribl = match self.network() {
+                Some(network) => Box::pin(network.look_at_links(&sites_of(message))).await,
+                None => Answer::NotAsked,
+            };
+            let authentication = submitted::authentication(&input.sender, message);
+            return Lookups { authentication, uribl, ..Lookups::default() };
+        }
         let is_inside = self.settings().allow_clients.contain(input.client);
         let Some(network) = self.network_for(is_inside) else { return Lookups::default() };
         let links = sites_of(message);
@@ -368,8 +379,10 @@ impl SpamFilter {
     ) -> (History, CampaignRefs) {
         let Known { input, message, author, checksums } = known;
         let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(input, message, checksums));
-        history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
-        history.is_allowed_client = self.settings().allow_clients.contain(input.client);
+        if input.submitter.is_none() {
+            history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
+            history.is_allowed_client = self.settings().allow_clients.contain(input.client);
+        }
         let (state, now_ms) = (self.state.read(), now_ms());
         let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         history.was_authenticated =

@@ -28,7 +28,7 @@ pub(super) fn offline(
         }
         OfflineRequest::Verify(request) => offline.verify(&request),
         OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing } => {
-            let storage = config.storage.database(crate::descriptors::Descriptors::of_system().store_files);
+            let storage = config.storage.database(estafette_reactor::Descriptors::of_system().store_files);
             offline.rebuild(
                 &location,
                 &Rebuild { data: data.to_owned(), backup, new_uid_validity, allow_missing, storage },

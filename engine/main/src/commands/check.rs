@@ -5,7 +5,7 @@
 use super::CommandError;
 use estafette_cli::{CliError, Context};
 use estafette_directory::{Directory, StoreRows};
-use estafette_mailstore::verify::{ProblemReport, Report, ShardReport, verify};
+use estafette_mailstore::verify::{ProblemReport, Report, verify};
 use estafette_storage::{Settings, Store};
 use indicatif::{ProgressBar, ProgressStyle};
 use std::path::Path;
@@ -46,16 +46,7 @@ pub(super) fn open(data: &Path, settings: Settings) -> Result<Store, CommandErro
 }
 
 fn print(context: &Context, report: &Report) -> Result<(), CommandError> {
-    let sum = |count: fn(&ShardReport) -> u64| report.shards.iter().map(count).sum::<u64>();
-    let sentence = format!(
-        "{} accounts, {} mailboxes, {} messages, {} blobs: {}",
-        sum(|shard| shard.accounts),
-        sum(|shard| shard.mailboxes),
-        sum(|shard| shard.messages),
-        report.blobs,
-        if report.good { "no problems found" } else { "damaged" }
-    );
-    context.output.done(report, &sentence)?;
+    context.output.done(report, &report.summary())?;
     for ProblemReport { part, location, description } in report.problems.iter().take(SHOWN_MAX) {
         context.output.line(&format!("{part} {location}: {description}"))?;
     }

@@ -2,13 +2,13 @@
 
 use super::{CommandError, block_on};
 use crate::config::Config;
-use crate::descriptors::Descriptors;
 use crate::node::StartError;
 use clap::Args;
 use estafette_cli::output::{print_json, timestamp};
 use estafette_cli::{CliError, Context};
 use estafette_controller::recovery::{self, RecoveryPlan};
 use estafette_node::MeshNetwork;
+use estafette_reactor::Descriptors;
 use std::path::PathBuf;
 use std::sync::Arc;
 

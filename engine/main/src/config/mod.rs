@@ -136,6 +136,8 @@ pub(crate) struct TlsConfig {
     /// The interval at which the certificate files are checked for changes. A value below 1s counts
     /// as 1s.
     pub(crate) reload_interval: TimeSpan,
+    /// How long browsers use only HTTPS for this host (HSTS, RFC 6797). 0 withdraws the policy.
+    pub(crate) hsts_max_age: TimeSpan,
     /// The certificates, which are selected by SNI. The first one is the default. If there are
     /// none, a self-signed certificate is generated at the first start.
     pub(crate) certificates: Vec<CertificateConfig>,
@@ -143,7 +145,8 @@ pub(crate) struct TlsConfig {
 
 impl Default for TlsConfig {
     fn default() -> Self {
-        TlsConfig { certificates: Vec::new(), reload_interval: TimeSpan::seconds(10) }
+        let hsts_max_age = TimeSpan::days(365);
+        TlsConfig { certificates: Vec::new(), reload_interval: TimeSpan::seconds(10), hsts_max_age }
     }
 }
 

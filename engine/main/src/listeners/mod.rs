@@ -210,7 +210,7 @@ pub(crate) fn start(
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
     let Protocols { inbound, imap_pop3, api } = protocols;
-    inbound.get().retries.start(jobs);
+    Inbound::start(inbound, jobs);
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
         ("submission", Kind::Submission, &listen.submission, false),
@@ -235,7 +235,8 @@ pub(crate) fn start(
     let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, jobs);
     let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
     opener.open_http("http", &listen.http, |socket| estafette_api::serve_network(api, &web, socket, jobs))?;
-    let public = PublicServer::new(api, &web, certificates, sessions, Arc::clone(&opener.proxy_from));
+    let hsts = config.tls.hsts_max_age.get();
+    let public = PublicServer::new(api, &web, certificates, sessions, Arc::clone(&opener.proxy_from), hsts);
     opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, jobs))?;
     match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, jobs)) {
         // A web server on the same host must not keep mail from being served.

@@ -9,6 +9,7 @@ use estafette_dav::{Condition, Error};
 use estafette_directory::Account;
 use estafette_mailbox::{AccountRef, AccountView, Action, DocumentEdit, Refusal, Response};
 use estafette_mailstore::Error as StoreError;
+use estafette_node::admission::{while_idle, yield_turn};
 use estafette_types::Address;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -122,7 +123,9 @@ impl Context {
         work(self)
     }
 
+    /// Lets the customer's other jobs take a turn, and fails once the job's time is up.
     pub(crate) fn check_time(&self) -> Result<(), Error> {
+        yield_turn();
         if Instant::now() < self.deadline {
             Ok(())
         } else {
@@ -136,7 +139,8 @@ impl Context {
         future: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, Error> {
         let runtime = &self.dav.runtime;
-        runtime.block_on(runtime.spawn(future)).map_err(|_| Error::http(503, "the server is stopping"))
+        while_idle(|| runtime.block_on(runtime.spawn(future)))
+            .map_err(|_| Error::http(503, "the server is stopping"))
     }
 
     /// Commits edits, all or none, and renews the view. The server's own notes ignore the quota.

@@ -11,17 +11,14 @@ use axum::response::Response;
 use bytes::Bytes;
 use estafette_dav::Error;
 use estafette_mailbox::DOCUMENT_MAX_BYTES;
-use estafette_types::AccountId;
+use estafette_node::admission::{Claimant, Permit};
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-/// The most requests of one account that a node receives, runs or answers at once. Others wait.
-const TURNS_MAX: usize = 4;
-/// The timeout for a turn, for a request body, and for each chunk of a large response.
+/// The timeout for a slot, for a request body, and for each chunk of a large response.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum size of a request body.
 const BODY_MAX_BYTES: usize = 2 * DOCUMENT_MAX_BYTES;
@@ -161,42 +158,30 @@ impl Dav {
         request: Request,
     ) -> BoxFuture<'static, Response> {
         Box::pin(async move {
-            let Some(turn) = self.turn(user.account).await else { return self.respond(busy().into(), None) };
+            let claimant = self.mail.peers().claimant(user.account);
+            let Ok(slot) = timeout(WAIT_TIMEOUT, self.requests.acquire(claimant)).await else {
+                return self.respond(claimant, busy().into(), None);
+            };
             let answer = match timeout(WAIT_TIMEOUT, Call::receive(request)).await {
                 Ok(Ok(_)) if !is_valid() => Error::http(401, "the login has been revoked").into(),
-                Ok(Ok(call)) => self.run(user, Job::Call(call), Some(Arc::clone(&turn))).await,
+                Ok(Ok(call)) => self.run(user, Job::Call(call), Some(slot.clone())).await,
                 Ok(Err(error)) => error.into(),
                 Err(_) => Error::http(408, "the body arrives too slowly").into(),
             };
-            self.respond(answer, Some(turn))
+            self.respond(claimant, answer, Some(slot))
         })
     }
 
-    /// Waits until the account has fewer than [`TURNS_MAX`] requests in progress.
-    async fn turn(&self, account: AccountId) -> Option<Arc<OwnedSemaphorePermit>> {
-        let turns = {
-            let mut all = self.turns.lock();
-            all.get(&account).and_then(Weak::upgrade).unwrap_or_else(|| {
-                let turns = Arc::new(Semaphore::new(TURNS_MAX));
-                all.retain(|_, turns| turns.strong_count() > 0);
-                all.insert(account, Arc::downgrade(&turns));
-                turns
-            })
-        };
-        timeout(WAIT_TIMEOUT, turns.acquire_owned()).await.ok()?.ok().map(Arc::new)
-    }
-
-    pub(crate) fn respond(&self, answer: Answer, turn: Option<Arc<OwnedSemaphorePermit>>) -> Response {
+    pub(crate) fn respond(&self, claimant: Claimant, answer: Answer, slot: Option<Permit>) -> Response {
         let Answer { status, headers, body } = answer;
         let length = body.len();
         let mut response = if length <= CHUNK_BYTES {
             Response::new(Body::from(body))
         } else {
-            let bytes = u32::try_from(length).unwrap_or(u32::MAX);
-            let Ok(memory) = Arc::clone(&self.responses).try_acquire_many_owned(bytes) else {
-                return self.respond(busy().into(), None);
+            let Ok(memory) = self.responses.try_acquire(claimant, length) else {
+                return self.respond(claimant, busy().into(), None);
             };
-            let mut response = Response::new(paced(body, (turn, memory)));
+            let mut response = Response::new(paced(body, (slot, memory)));
             response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
             response
         };

@@ -23,40 +23,38 @@ mod report;
 mod target;
 
 use estafette_mailstore::MailStore;
-use estafette_node::BlockingPool;
+use estafette_node::admission::{Pool, Shares, Workers};
 use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
-use parking_lot::Mutex;
-use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Weak};
-use tokio::sync::Semaphore;
+use std::sync::Arc;
 
 /// The path of the root collection, below which all resources lie.
 pub const ROOT: &str = "/dav/";
 
+/// The most requests that a node receives, runs or answers at once. Others wait.
+const REQUESTS: Shares = Shares::new(1024, 128).per_account(4);
 /// The most requests that run at once on a node. Each occupies a blocking thread.
-const WORKERS_MAX: usize = 16;
+const WORKERS: Shares = Shares::new(32, 8).per_account(4);
 /// The most workers that apply replies, which anyone can send, and which often compete for one event.
-const REPLY_WORKERS_MAX: usize = 2;
+const REPLY_WORKERS: Shares = Shares::new(8, 2).per_account(2);
 /// The memory for all large responses that are being sent, in bytes.
-const RESPONSES_MAX_BYTES: usize = 512 << 20;
+const RESPONSES: Shares = Shares::new(512 << 20, 192 << 20);
 /// The most delivered messages that wait to be searched for a reply.
-const REPLIES_MAX: usize = 256;
+const REPLIES: Shares = Shares::new(256, 128);
 
 /// The CardDAV and CalDAV service of a node.
 pub struct Dav {
     mail: Arc<MailStore>,
     inbound: Current<Inbound>,
     runtime: tokio::runtime::Handle,
-    workers: BlockingPool,
-    reply_workers: BlockingPool,
-    responses: Arc<Semaphore>,
-    replies: BlockingPool,
-    /// The turns of the accounts that have requests in progress.
-    turns: Mutex<HashMap<AccountId, Weak<Semaphore>>>,
+    requests: Pool,
+    workers: Workers,
+    reply_workers: Pool,
+    responses: Pool,
+    replies: Pool,
 }
 
 /// The author of a request.
@@ -79,11 +77,11 @@ impl Dav {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
             runtime: tokio::runtime::Handle::current(),
-            workers: BlockingPool::new(WORKERS_MAX),
-            reply_workers: BlockingPool::new(REPLY_WORKERS_MAX),
-            responses: Arc::new(Semaphore::new(RESPONSES_MAX_BYTES)),
-            replies: BlockingPool::new(REPLIES_MAX),
-            turns: Mutex::default(),
+            requests: Pool::new("dav-requests", REQUESTS),
+            workers: Workers::new("dav", WORKERS),
+            reply_workers: Pool::new("dav-reply-workers", REPLY_WORKERS),
+            responses: Pool::new("dav-responses", RESPONSES),
+            replies: Pool::new("dav-replies", REPLIES),
         });
         proxy::PROXY.serve(&dav.mail, &dav, Dav::serve_proxied);
         let _ = inbound.get().observer.set(Arc::downgrade(&dav) as _);

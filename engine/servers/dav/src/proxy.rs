@@ -14,11 +14,11 @@ use estafette_dav::multistatus::RESPONSE_MAX_BYTES;
 use estafette_http_proxy::HttpProxy;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::Location;
+use estafette_node::admission::Permit;
 use estafette_record::{Decode, Encode};
 use futures_util::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
 /// Passes a job to a node that has the account's shard.
@@ -48,16 +48,11 @@ pub(crate) struct Caller {
 }
 
 impl Dav {
-    /// Runs a job here or on another node. `turn` is held until the work ends, even if the client has left.
-    pub(crate) async fn run(
-        self: &Arc<Self>,
-        user: User,
-        job: Job,
-        turn: Option<Arc<OwnedSemaphorePermit>>,
-    ) -> Answer {
+    /// Runs a job here or on another node. `slot` is held until the work ends, even if the client has left.
+    pub(crate) async fn run(self: &Arc<Self>, user: User, job: Job, slot: Option<Permit>) -> Answer {
         let result = match self.locate(user).await {
             Ok(Location::Remote(at)) => self.forward(user, at, job).await,
-            Ok(location) => self.work(user, location, job, turn).await,
+            Ok(location) => self.work(user, location, job, slot).await,
             Err(error) => Err(error),
         };
         result.unwrap_or_else(Answer::from)
@@ -76,23 +71,24 @@ impl Dav {
         user: User,
         location: Location,
         job: Job,
-        turn: Option<Arc<OwnedSemaphorePermit>>,
+        slot: Option<Permit>,
     ) -> Result<Answer, Error> {
         let at = match location {
             Location::Local(at) => at,
             Location::Remote(_) => return Err(Error::http(503, "the account is moving; try again")),
             Location::Deleted => return Err(Error::http(403, "the account is being deleted")),
         };
+        let claimant = self.mail.peers().claimant(user.account);
         let reply_worker = match job {
-            Job::Reply { .. } => {
-                Some(timeout(WORKER_TIMEOUT, self.reply_workers.acquire()).await.map_err(|_| busy())?)
-            }
+            Job::Reply { .. } => Some(
+                timeout(WORKER_TIMEOUT, self.reply_workers.acquire(claimant)).await.map_err(|_| busy())?,
+            ),
             Job::Call(_) => None,
         };
-        let worker = timeout(WORKER_TIMEOUT, self.workers.acquire()).await.map_err(|_| busy())?;
+        let worker = timeout(WORKER_TIMEOUT, self.workers.admit(claimant)).await.map_err(|_| busy())?;
         let dav = Arc::clone(self);
         let run = move || {
-            let _held = (reply_worker, turn);
+            let _held = (reply_worker, slot);
             Context::open(dav, user, at)?.run(&job)
         };
         worker.run(run).await.map_err(|_| Error::http(500, "internal error"))?
@@ -109,13 +105,14 @@ impl Dav {
         response.map(Answer::from).map_err(|error| Error::http(error.status(), error.to_string()))
     }
 
-    /// Runs a job for another node, which holds the account's turn.
+    /// Runs a job for another node, which holds the account's slot.
     pub(crate) fn serve_proxied(
         self: Arc<Self>,
         caller: Caller,
         request: Request,
     ) -> BoxFuture<'static, Response> {
         Box::pin(async move {
+            let claimant = self.mail.peers().claimant(caller.user.account);
             let answer = async {
                 let call = Call::receive(request).await?;
                 let job = match caller.reply_author {
@@ -126,7 +123,7 @@ impl Dav {
                 };
                 self.work(caller.user, self.locate(caller.user).await?, job, None).await
             };
-            self.respond(answer.await.unwrap_or_else(Answer::from), None)
+            self.respond(claimant, answer.await.unwrap_or_else(Answer::from), None)
         })
     }
 }

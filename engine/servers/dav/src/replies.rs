@@ -76,7 +76,8 @@ impl DeliveryObserver for Dav {
         else {
             return;
         };
-        let Some(permit) = self.replies.try_acquire() else {
+        let claimant = accounts.first().map(|first| self.mail.peers().claimant(*first));
+        let Some(Ok(permit)) = claimant.map(|claimant| self.replies.try_acquire(claimant, 1)) else {
             return tracing::warn!("too many calendar messages at once; one is not searched for a reply");
         };
         let accounts: BTreeSet<_> = accounts.iter().copied().take(ACCOUNTS_MAX).collect();

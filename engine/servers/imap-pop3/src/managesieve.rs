@@ -217,6 +217,9 @@ fn try_later(text: &str) -> Response {
 
 /// Returns what the client is told about an error.
 fn failure(error: Error) -> Response {
+    if matches!(error, Error::TooManyChanges) {
+        return try_later("Too many changes; try again in a minute");
+    }
     let Error::Refused(refusal) = error else {
         tracing::warn!(%error, "ManageSieve command failed");
         return try_later("Temporary server error; a change may or may not have been saved");

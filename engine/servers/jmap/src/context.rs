@@ -6,7 +6,9 @@ use crate::{Jmap, User};
 use estafette_jmap::{Budget, Capability, CreatedIds, Error, Object, Set, SetResponse};
 use estafette_mailbox::{AccountRef, AccountView, DataType, Edit, Outcome};
 use estafette_mailstore::MailStore;
+use estafette_node::admission::{Claimant, while_idle, yield_turn};
 use estafette_raft::NewBlob;
+use futures_util::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
@@ -41,6 +43,9 @@ impl Writes {
     }
 }
 
+/// The rest of a method call, which waits for a remote host and therefore runs without a worker.
+pub(crate) type Deferred = BoxFuture<'static, Result<(), Error>>;
+
 pub(crate) struct Context {
     pub(crate) jmap: Arc<Jmap>,
     pub(crate) user: User,
@@ -51,37 +56,46 @@ pub(crate) struct Context {
     pub(crate) writes: Writes,
     /// The arguments of the `Email/set` that follows an `EmailSubmission/set`.
     pub(crate) implicit: Option<Object>,
+    /// The rest of the current call. Its error replaces the response of that call.
+    pub(crate) deferred: Option<Deferred>,
+    claimant: Claimant,
     deadline: Instant,
     runtime: Handle,
 }
 
 impl Jmap {
-    /// Runs `work` on a blocking thread, once one is free. It is not cancelled with the caller.
-    pub(crate) async fn work<T: Send + 'static>(
-        self: &Arc<Self>,
-        user: User,
-        at: AccountRef,
-        work: impl FnOnce(&mut Context) -> T + Send + 'static,
-    ) -> Result<T, Error> {
-        let permit = tokio::time::timeout(REQUEST_TIMEOUT, self.workers.acquire()).await;
-        let permit = permit.map_err(|_| unavailable("the server is busy"))?;
-        let mut context = Context {
+    /// Begins a request that uses the shares of `claimant`.
+    pub(crate) fn context(self: &Arc<Self>, claimant: Claimant, user: User, at: AccountRef) -> Context {
+        let memory = self.responses.empty_permit(claimant);
+        Context {
             jmap: Arc::clone(self),
             user,
             at,
             using: Vec::new(),
             created: CreatedIds::default(),
-            budget: Budget::of(&self.responses),
+            budget: Budget::of(move |bytes| memory.try_grow(bytes).is_ok()),
             writes: Writes::none(),
             implicit: None,
+            deferred: None,
+            claimant,
             deadline: Instant::now() + REQUEST_TIMEOUT,
             runtime: Handle::current(),
-        };
-        permit.run(move || work(&mut context)).await.map_err(|_| Error::new("serverFail", "internal error"))
+        }
     }
 }
 
 impl Context {
+    /// Runs `work` on a worker, once one is free. Once begun, it is not cancelled with the caller.
+    pub(crate) async fn run<T: Send + 'static>(
+        self,
+        work: impl FnOnce(Context) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let (workers, claimant) = (self.jmap.workers.clone(), self.claimant);
+        let worker = tokio::time::timeout(REQUEST_TIMEOUT, workers.admit(claimant)).await;
+        let worker = worker.map_err(|_| unavailable("the server is busy"))?;
+        worker.run(move || work(self)).await.map_err(|_| Error::new("serverFail", "internal error"))
+    }
+
     pub(crate) fn mail(&self) -> &Arc<MailStore> {
         &self.jmap.mail
     }
@@ -93,10 +107,12 @@ impl Context {
         make: impl FnOnce(Arc<MailStore>) -> F,
     ) -> Result<T, Error> {
         let task = self.runtime.spawn(make(Arc::clone(&self.jmap.mail)));
-        self.runtime.block_on(task).map_err(|_| unavailable("the server is stopping"))
+        while_idle(|| self.runtime.block_on(task)).map_err(|_| unavailable("the server is stopping"))
     }
 
+    /// Lets the customer's other requests take a turn, and fails once the request's time is up.
     pub(crate) fn check_time(&self) -> Result<(), Error> {
+        yield_turn();
         if Instant::now() < self.deadline {
             Ok(())
         } else {

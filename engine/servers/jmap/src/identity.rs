@@ -4,19 +4,26 @@
 //! being stored. An edit stores its properties under the same ID. The state therefore has two parts: that
 //! of the change log, and a digest of what the directory contributes.
 
+use crate::account_call::{AccountCall, answer, ask};
 use crate::context::{Context, decode_record, encode_record};
 use crate::error::OrFail;
 use crate::methods::changes_since;
-use crate::{digest, random};
+use crate::{Jmap, digest, random};
 use estafette_directory::SenderPattern;
 use estafette_jmap::email::header::Address as Named;
 use estafette_jmap::{Changes, Error, Fields, Get, Id, Object, Set, SetResponse, object, patched};
 use estafette_mailbox::{AccountView, DataType, Edit, ObjectKind};
 use estafette_mailstore::MailStore;
-use estafette_types::{AccountId, Address};
+use estafette_model::ForwardKind;
+use estafette_node::admission::Claimant;
+use estafette_node::{Channel, PeerCall};
+use estafette_types::{AccountId, Address, ShardId};
+use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
 
 const IDENTITIES: DataType = DataType::Object(ObjectKind::Identity);
 const PROPERTIES: [&str; 8] =
@@ -25,6 +32,12 @@ const PROPERTIES: [&str; 8] =
 const DERIVED: u64 = 1 << 63;
 /// The most aliases that are identities, so that all identities fit into one `Identity/get`.
 const ALIASES_MAX: usize = 500;
+
+/// Its size is bounded by that of an account's objects.
+type Destinations = BTreeSet<(ForwardKind, String)>;
+
+const DESTINATIONS: AccountCall<Destinations> =
+    PeerCall::new("identity-destinations", Channel::Bulk, Duration::from_secs(10));
 
 /// The stored properties.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -68,10 +81,10 @@ fn derived(mail: &MailStore, account: AccountId) -> Vec<(u64, Identity)> {
     let own = own
         .filter_map(|address| Some(Address { local: address.local.clone(), domain: domain?.name.clone() }));
     let granted = directory.send_as_grants(account).filter_map(|grant| match grant {
-        (SenderPattern::Address(address), true) => Some(address.clone()),
+        (SenderPattern::Address(address), true) => Some(address),
         _ => None,
     });
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = BTreeSet::new();
     let identity = |address: Address| {
         let email = address.to_string();
         let id = digest(&email.to_lowercase()) | DERIVED;
@@ -103,6 +116,33 @@ fn all(context: &Context, view: &AccountView) -> Result<(Vec<(u64, Identity)>, S
     }
     all.extend(stored.into_iter().filter(|(id, _)| id & DERIVED == 0));
     Ok((all, state))
+}
+
+/// Lists the addresses in `bcc` and `replyTo` of an account's identities. They may be malformed.
+///
+/// # Errors
+/// The account's shard, if none of its replicas responds.
+pub fn identity_destinations(
+    mail: &MailStore,
+    account: AccountId,
+) -> BoxFuture<'_, Result<Destinations, ShardId>> {
+    Box::pin(ask(mail, DESTINATIONS, account))
+}
+
+/// Answers [`identity_destinations`] outside the account's share, which a hijacker may have used up.
+pub(crate) fn serve_destinations(jmap: &Arc<Jmap>) {
+    let peers = jmap.mail.peers();
+    peers.serve(DESTINATIONS, jmap, |jmap, _, account| answer(jmap, Claimant::SERVER, account, destinations));
+}
+
+fn destinations(context: &mut Context) -> Result<Destinations, Error> {
+    let mut found = Destinations::new();
+    for (_, Identity { bcc, reply_to, .. }) in all(context, &context.view()?)?.0 {
+        for (kind, list) in [(ForwardKind::IdentityBcc, bcc), (ForwardKind::IdentityReplies, reply_to)] {
+            found.extend(list.into_iter().flatten().map(|address| (kind, address.email)));
+        }
+    }
+    Ok(found)
 }
 
 pub(crate) fn find(

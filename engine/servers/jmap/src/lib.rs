@@ -23,6 +23,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod account_call;
 mod blob;
 mod context;
 mod email;
@@ -39,11 +40,12 @@ mod unsubscribe;
 mod vacation;
 
 pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
+pub use identity::identity_destinations;
+pub use submission::{Scheduled, cancel_scheduled, list_scheduled};
 
 use estafette_egress::Net;
-use estafette_jmap::Pool;
 use estafette_mailstore::MailStore;
-use estafette_node::BlockingPool;
+use estafette_node::admission::{Pool, Shares, Workers};
 use estafette_node::job::Jobs;
 use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
@@ -51,24 +53,23 @@ use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
 use std::net::IpAddr;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
 
 /// The most requests whose methods run at once on a node. Each occupies a blocking thread.
-const WORKERS_MAX: usize = 32;
+const WORKERS: Shares = Shares::new(64, 16).per_account(8);
 /// The memory for the bodies of all API requests that are arriving or waiting, in bytes.
-const BODIES_MAX_BYTES: usize = 256 << 20;
+const BODIES: Shares = Shares::new(256 << 20, 96 << 20);
 /// The memory for all large responses that are being built or sent, in bytes.
-const RESPONSES_MAX_BYTES: usize = 1 << 30;
+const RESPONSES: Shares = Shares::new(1 << 30, 384 << 20);
 
 /// The JMAP service of a node.
 pub struct Jmap {
     mail: Arc<MailStore>,
     inbound: Current<Inbound>,
     net: Net,
-    workers: BlockingPool,
-    bodies: Arc<Semaphore>,
-    responses: Arc<Pool>,
-    slots: Arc<http::Slots>,
+    workers: Workers,
+    bodies: Pool,
+    responses: Pool,
+    slots: http::Slots,
 }
 
 /// The author of a request.
@@ -102,12 +103,14 @@ impl Jmap {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
             net: net.clone(),
-            workers: BlockingPool::new(WORKERS_MAX),
-            bodies: Arc::new(Semaphore::new(BODIES_MAX_BYTES)),
-            responses: Pool::new(RESPONSES_MAX_BYTES),
-            slots: Arc::default(),
+            workers: Workers::new("jmap", WORKERS),
+            bodies: Pool::new("jmap-bodies", BODIES),
+            responses: Pool::new("jmap-responses", RESPONSES),
+            slots: http::Slots::new(),
         });
         http::PROXY.serve(&jmap.mail, &jmap, Jmap::serve_proxied);
+        identity::serve_destinations(&jmap);
+        submission::serve_scheduled(&jmap);
         submission::start_schedule(&jmap, jobs);
         jmap
     }

@@ -1,6 +1,6 @@
 //! The table of methods, and the processing of a request (RFC 8620 §3.10).
 
-use crate::context::{Context, Writes};
+use crate::context::{Context, Deferred, Writes};
 use crate::error::OrFail;
 use crate::{email, identity, mailbox, quota, submission, vacation};
 use estafette_jmap::Capability::{self, Core, Mail, Quota, Submission, Vacation};
@@ -8,6 +8,7 @@ use estafette_jmap::{
     Changes, Error, Fields, Get, Id, Invocation, Object, Request, Set, SetResponse, resolve_references,
 };
 use estafette_mailbox::{AccountView, ChangeSet, DataType};
+use estafette_node::admission::yield_turn;
 use estafette_storage::rows_read;
 use serde_json::Value;
 use std::time::Instant;
@@ -61,36 +62,72 @@ const METHODS: &[(&str, Capability, Handler)] = &[
     ("Email/unsubscribe", Capability::Webmail, crate::unsubscribe::unsubscribe),
 ];
 
-/// Runs the calls of a request, and returns the response object without `sessionState`.
-pub(crate) fn process(context: &mut Context, request: Request) -> Object {
-    let returns_ids = request.created_ids.is_some();
-    (context.using, context.created) = (request.using, request.created_ids.unwrap_or_default());
-    let mut responses: Vec<Invocation> = Vec::new();
-    for Invocation { name, mut arguments, id } in request.calls {
-        let is_known = |(known, needs, _): &&(&str, Capability, Handler)| {
-            *known == name && context.using.contains(needs)
-        };
-        let Some(&(name, _, handler)) = METHODS.iter().find(is_known) else {
-            let error =
-                Error::new("unknownMethod", format!("{name} is unknown, or its capability is not in using"));
-            responses.push(response("unknown", &id, Err(error)));
-            continue;
-        };
-        let result = resolve_references(&mut arguments, &responses, &context.budget);
-        responses.push(response(name, &id, result.and_then(|()| call(context, name, handler, arguments))));
-        // This call runs whatever `using` says, because clients rely on it to file the sent message.
-        if let Some(arguments) = context.implicit.take() {
-            responses.push(response("Email/set", &id, call(context, "Email/set", email::set, arguments)));
+/// The calls of a request that have not run yet, and the responses to the others.
+pub(crate) struct Calls {
+    rest: std::vec::IntoIter<Invocation>,
+    responses: Vec<Invocation>,
+    returns_ids: bool,
+}
+
+/// A call that waits for a remote host.
+pub(crate) struct Suspended {
+    name: &'static str,
+    id: String,
+    result: Result<Object, Error>,
+    deferred: Deferred,
+}
+
+impl Calls {
+    pub(crate) fn begin(context: &mut Context, request: Request) -> Calls {
+        let returns_ids = request.created_ids.is_some();
+        (context.using, context.created) = (request.using, request.created_ids.unwrap_or_default());
+        Calls { rest: request.calls.into_iter(), responses: Vec::new(), returns_ids }
+    }
+
+    /// Runs the calls to the end, or up to one that the caller must [complete](Calls::complete).
+    pub(crate) fn run(&mut self, context: &mut Context) -> Option<Suspended> {
+        let responses = &mut self.responses;
+        for Invocation { name, mut arguments, id } in self.rest.by_ref() {
+            yield_turn();
+            let is_known = |(known, needs, _): &&(&str, Capability, Handler)| {
+                *known == name && context.using.contains(needs)
+            };
+            let Some(&(name, _, handler)) = METHODS.iter().find(is_known) else {
+                let reason = format!("{name} is unknown, or its capability is not in using");
+                responses.push(response("unknown", &id, Err(Error::new("unknownMethod", reason))));
+                continue;
+            };
+            let result = resolve_references(&mut arguments, responses, &context.budget);
+            let result = result.and_then(|()| call(context, name, handler, arguments));
+            if let Some(deferred) = context.deferred.take() {
+                return Some(Suspended { name, id, result, deferred });
+            }
+            responses.push(response(name, &id, result));
+            // This call runs whatever `using` says, because clients rely on it to file the sent message.
+            if let Some(arguments) = context.implicit.take() {
+                responses.push(response("Email/set", &id, call(context, "Email/set", email::set, arguments)));
+            }
         }
+        None
     }
-    let as_list =
-        |Invocation { name, arguments, id }| Value::Array(vec![name.into(), arguments.into(), id.into()]);
-    let mut body =
-        Object::from_iter([("methodResponses".to_owned(), responses.into_iter().map(as_list).collect())]);
-    if returns_ids {
-        body.insert("createdIds".to_owned(), serde_json::json!(context.created));
+
+    /// Waits for the rest of a call, and adds its response.
+    pub(crate) async fn complete(&mut self, Suspended { name, id, result, deferred }: Suspended) {
+        let result = deferred.await.and(result);
+        self.responses.push(response(name, &id, result));
     }
-    body
+
+    /// Returns the response object without `sessionState`.
+    pub(crate) fn finish(self, context: &Context) -> Object {
+        let as_list =
+            |Invocation { name, arguments, id }| Value::Array(vec![name.into(), arguments.into(), id.into()]);
+        let responses: Value = self.responses.into_iter().map(as_list).collect();
+        let mut body = Object::from_iter([("methodResponses".to_owned(), responses)]);
+        if self.returns_ids {
+            body.insert("createdIds".to_owned(), serde_json::json!(context.created));
+        }
+        body
+    }
 }
 
 fn response(method: &'static str, id: &str, result: Result<Object, Error>) -> Invocation {

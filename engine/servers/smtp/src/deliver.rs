@@ -1,22 +1,25 @@
 //! The pipeline's step `deliver`.
 
 use crate::log::recipient_details;
-use crate::pipeline::{Pipeline, Recipients};
+use crate::mailbox_filter::{Scanned, VariantFilter};
+use crate::pipeline::Pipeline;
 use crate::retries::Attempt;
-use estafette_delivery::{Accepted, Incoming, LogDetails, Outcome, Place, Refusing, SieveFacts, Source};
+use estafette_delivery::{
+    Accepted, Incoming, LogDetails, MailboxFilter, Outcome, Place, Reception, Refusing, SieveFacts, Source,
+};
 use estafette_message_log::{Message, Status};
 use estafette_model::phrase;
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_smtp::server::Kind;
 use estafette_spam_checks::antivirus::Scanner;
-use estafette_spam_checks::verdict::{Class, Effect, Verdict};
+use estafette_spam_checks::verdict::{Class, Effect};
 use estafette_spam_filter::{Disposition, Group, ScanResult};
-use estafette_types::Envelope;
+use estafette_types::{AccountId, Address, Envelope};
 
 /// The message as one group of recipients gets it.
 pub(crate) struct Variant<'a> {
-    /// `None` for an unfiltered message, which goes to all recipients.
+    /// `None` for an unfiltered message, which goes to the recipients that are in no group.
     pub(crate) group: Option<&'a Group>,
     pub(crate) blob: NewBlob,
 }
@@ -27,6 +30,10 @@ pub(crate) struct Delivered {
     pub(crate) outcomes: Vec<Outcome>,
     /// Accounts that received the message through Bcc or a Sieve redirect.
     pub(crate) indirect: Vec<u64>,
+    /// Accounts behind a recipient whose own policy classifies the message as spam.
+    pub(crate) spam: Vec<AccountId>,
+    /// The remote addresses for which the message was queued.
+    queued: Vec<Address>,
     /// The recipients whose policy has discarded the message.
     discarded: Vec<usize>,
     /// The ID by which mailboxes know the message, which is the queue ID of the first attempt.
@@ -34,6 +41,11 @@ pub(crate) struct Delivered {
 }
 
 impl Delivered {
+    fn new(outcomes: Vec<Outcome>, first: EntryId) -> Delivered {
+        let (indirect, spam, queued, discarded) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        Delivered { outcomes, indirect, spam, queued, discarded, first }
+    }
+
     /// For each recipient, whether it has the message. A retry may get another verdict, so a discarded
     /// message does not count.
     pub(crate) fn received(&self) -> impl Iterator<Item = bool> {
@@ -47,24 +59,24 @@ impl Pipeline<'_> {
     /// those that an `earlier` attempt has reached.
     pub(crate) async fn deliver(
         &self,
-        variants: Vec<Variant<'_>>,
-        scan: Option<&ScanResult>,
-        recipients: &Recipients,
+        variants: &[Variant<'_>],
+        scanned: Scanned<'_>,
         (taken, earlier): (&[usize], Option<&Attempt>),
         message: &Message,
     ) -> Delivered {
-        let all = &self.envelope.recipients;
+        let (all, scan, recipients) = (&self.envelope.recipients, scanned.scan, scanned.recipients);
         let outcomes = (0..all.len()).map(|index| crate::reports::outcome(taken, index)).collect();
         let first = EntryId(earlier.map_or(self.id.0, |earlier| earlier.first));
-        let mut delivered = Delivered { outcomes, indirect: Vec::new(), discarded: Vec::new(), first };
+        let mut delivered = Delivered::new(outcomes, first);
         if !taken.is_empty() {
             let (details, what) =
                 (recipient_details(taken, None, &[]), (Status::Delivered, phrase!("report")));
             Box::pin(self.log_unstored(message.clone(), taken, details, what)).await;
         }
-        for (part, Variant { group, blob }) in (0..).zip(variants) {
+        for (part, variant) in (0..).zip(variants) {
+            let (group, blob) = (variant.group, variant.blob.clone());
             let mut indexes =
-                group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
+                group.map_or_else(|| ungrouped(all.len(), variants), |of| of.recipients.clone());
             let has_it = |index: usize| {
                 earlier
                     .zip(recipients.addresses.get(index))
@@ -79,7 +91,6 @@ impl Pipeline<'_> {
                 continue;
             }
             let received = Some(Message { blob: group.map(|_| blob.hash().0), ..message.clone() });
-            let submitted = self.client.identity.as_ref().map(|identity| (identity.account, blob.clone()));
             let incoming = Incoming {
                 id: EntryId(self.id.0),
                 source: Source::Received { first },
@@ -96,21 +107,38 @@ impl Pipeline<'_> {
                 sieve: self.sieve_facts(scan, group, indexes.len()),
                 log: LogDetails { received, recipients: details, ..LogDetails::default() },
             };
-            let Accepted { outcomes, indirect, redirected } = self.inbound.acceptor.accept(incoming).await;
-            if let Some((account, blob)) = submitted.filter(|_| outcomes.iter().all(Outcome::is_done)) {
-                if !redirected.is_empty() {
-                    Box::pin(self.inbound.limiter.count_redirects(account, &redirected, blob.clone())).await;
-                }
-                self.inbound.spam_filter.learn_sent(account, blob);
-            }
-            delivered.indirect.extend(indirect.iter().map(|account| account.0));
-            for (index, outcome) in indexes.into_iter().zip(outcomes) {
-                if let Some(slot) = delivered.outcomes.get_mut(index) {
-                    *slot = outcome;
-                }
+            let filter = VariantFilter { pipeline: self, scanned: &scanned, variant, indexes: &indexes };
+            self.accept(incoming, &filter, &mut delivered).await;
+        }
+        delivered.spam = scanned.spam.into_inner();
+        delivered
+    }
+
+    /// Delivers one variant, and adds the result to `delivered`.
+    async fn accept(&self, incoming: Incoming, filter: &VariantFilter<'_>, delivered: &mut Delivered) {
+        let (submitter, scan) = (incoming.submitter, filter.scanned.scan);
+        let is_filtered = scan.is_some() || (submitter.is_some() && self.may_be_filtered());
+        let reception = Reception {
+            filter: is_filtered.then_some(filter as &dyn MailboxFilter),
+            is_sender_authenticated: submitter.is_some()
+                || scan.is_some_and(|scan| scan.is_sender_authenticated),
+            queued: &delivered.queued,
+        };
+        let Accepted { outcomes, indirect, queued, redirected } =
+            self.inbound.acceptor.accept_received(incoming, &reception).await;
+        if let Some(account) =
+            submitter.filter(|_| !redirected.is_empty() && outcomes.iter().all(Outcome::is_done))
+        {
+            Box::pin(self.inbound.limiter.count_redirects(account, &redirected, filter.variant.blob.clone()))
+                .await;
+        }
+        delivered.queued.extend(queued);
+        delivered.indirect.extend(indirect.iter().map(|account| account.0));
+        for (index, outcome) in filter.indexes.iter().zip(outcomes) {
+            if let Some(slot) = delivered.outcomes.get_mut(*index) {
+                *slot = outcome;
             }
         }
-        delivered
     }
 
     /// Describes a variant for `recipients` recipients to their Sieve scripts.
@@ -126,10 +154,7 @@ impl Pipeline<'_> {
                 _ if recipients == self.envelope.recipients.len() => Refusing::All,
                 _ => Refusing::Never,
             },
-            // An account without the filter has no results.
-            spam_percent: group
-                .filter(|group| !group.results.is_empty())
-                .map(|group| spam_percent(&group.verdict)),
+            spam_percent: group.and_then(spam_percent),
             is_virus_free: scan.is_some_and(is_virus_free),
             client: Some(self.remote.to_canonical()),
         }
@@ -137,7 +162,9 @@ impl Pipeline<'_> {
 }
 
 /// Scales a verdict for `spamtest` (RFC 5235 §3.2.2), so that the threshold is at 50.
-fn spam_percent(verdict: &Verdict) -> u8 {
+pub(crate) fn spam_percent(group: &Group) -> Option<u8> {
+    // An account without the filter has no results.
+    let verdict = (!group.results.is_empty()).then_some(&group.verdict)?;
     let (least, most) = match (verdict.class == Class::Ham, verdict.decided_by.is_some()) {
         (true, true) => (0, 0),
         (true, false) => (0, 49),
@@ -146,7 +173,13 @@ fn spam_percent(verdict: &Verdict) -> u8 {
     };
     #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, and fractions do not matter")]
     let scaled = (50.0 * verdict.score / verdict.threshold) as u8;
-    scaled.clamp(least, most)
+    Some(scaled.clamp(least, most))
+}
+
+/// Returns those of `count` recipients that are in the group of no variant.
+fn ungrouped(count: usize, variants: &[Variant<'_>]) -> Vec<usize> {
+    let groups = || variants.iter().filter_map(|variant| variant.group);
+    (0..count).filter(|index| groups().all(|group| group.recipients.binary_search(index).is_err())).collect()
 }
 
 fn pick<T: Clone>(all: &[T], indexes: &[usize]) -> Vec<T> {

@@ -37,38 +37,63 @@ const OWN_FIELDS: [&str; 14] = [
 const FIELDS_USUAL_BYTES: usize = 1024;
 
 impl Pipeline<'_> {
-    /// Builds the variant of the message for each group of recipients.
+    /// Builds the variant of the message for each group of recipients. The variant for the recipients
+    /// that are in no group comes first.
     pub(crate) async fn add_headers<'a>(
         &self,
-        content: Content,
+        content: &Content,
         scan: Option<&ScanResult>,
         groups: &'a [Group],
     ) -> Result<Vec<Variant<'a>>, Reply> {
-        let unfiltered = |blob| Ok(vec![Variant { group: None, blob }]);
         let blobs = match (content, scan) {
-            (Content::Memory(text), None) => {
-                return unfiltered(NewBlob::of(text.under(self.trace_headers())));
-            }
             (Content::Memory(text), Some(scan)) => {
-                groups.iter().map(|group| self.with_results(text.clone(), scan, group)).collect()
+                groups.iter().map(|group| self.with_results(text.clone(), scan, group, true)).collect()
             }
             (Content::Spooled(blob, Some(prefix)), Some(scan)) => {
-                self.rewrite_headers(&blob, &prefix, scan, groups).await?
+                self.rewrite_headers(blob, prefix, scan, groups).await?
             }
-            (Content::Spooled(blob, _), _) => return unfiltered(blob),
+            _ => return Ok(vec![Variant { group: None, blob: self.unfiltered(content) }]),
         };
-        Ok(groups.iter().zip(blobs).map(|(group, blob)| Variant { group: Some(group), blob }).collect())
+        let grouped: usize = groups.iter().map(|group| group.recipients.len()).sum();
+        let rest = (grouped < self.envelope.recipients.len())
+            .then(|| Variant { group: None, blob: self.unfiltered(content) });
+        let filtered = groups.iter().zip(blobs).map(|(group, blob)| Variant { group: Some(group), blob });
+        Ok(rest.into_iter().chain(filtered).collect())
     }
 
-    fn with_results(&self, mut text: Text, scan: &ScanResult, group: &Group) -> NewBlob {
+    /// Returns a submission, or a message that is not filtered, under its trace headers alone.
+    pub(crate) fn unfiltered(&self, content: &Content) -> NewBlob {
+        match content {
+            Content::Memory(text) => NewBlob::of(text.clone().under(self.trace_headers())),
+            Content::Spooled(blob, _) => blob.clone(),
+        }
+    }
+
+    /// Returns the message under result headers that reveal no list of `group`.
+    pub(crate) async fn shared_blob(
+        &self,
+        content: &Content,
+        scan: &ScanResult,
+        group: &Group,
+    ) -> Result<NewBlob, Reply> {
+        match content {
+            Content::Memory(text) => Ok(self.with_results(text.clone(), scan, group, false)),
+            Content::Spooled(blob, Some(prefix)) => self.rewrite_header(blob, prefix, scan, group, &[]).await,
+            Content::Spooled(blob, None) => Ok(blob.clone()),
+        }
+    }
+
+    fn with_results(&self, mut text: Text, scan: &ScanResult, group: &Group, is_private: bool) -> NewBlob {
         let tag = group.marking.as_ref().map(|marking| marking.tag.as_str());
         if let Some(marking) = &group.marking {
             text.tag_subject(&marking.tag);
-            if let Some(warning) = warning(&marking.warning, marking.adds_reason.then_some(group)) {
+            if let Some(warning) =
+                warning(&marking.warning, (marking.adds_reason && is_private).then_some(group))
+            {
                 text.prepend_warning(&warning, self.queue_id);
             }
         }
-        let results = self.result_headers(scan, group, tag, group.impersonation.as_deref(), true);
+        let results = self.result_headers(scan, group, tag, group.impersonation.as_deref(), is_private);
         NewBlob::of(text.under(self.trace_headers().into_iter().chain([results])))
     }
 

@@ -4,6 +4,7 @@
 //! scan of the beginning. If the rescan changes the result, or the results differ between
 //! recipients, the message is copied under another header. A warning text is added by the same
 //! copy. This happens at most four times, regardless of the number of recipients (decision 027).
+//! `mailbox_filter` bounds the further copies for the mailboxes behind those recipients.
 
 use crate::headers::warning;
 use crate::pipeline::{Content, Pipeline, Transaction};
@@ -13,6 +14,7 @@ use estafette_delivery::compose::{Text, subject_tag};
 use estafette_mailstore::{Error, Spool};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
+use estafette_spam_checks::READ_MAX_BYTES;
 use estafette_spam_filter::{Disposition, Group, ScanResult};
 
 /// Bytes that are copied at once.
@@ -27,7 +29,7 @@ pub(crate) enum Partial {
 
 /// What is kept of the beginning of a filtered message.
 pub(crate) struct Prefix {
-    /// Taken by the rescan.
+    /// Taken by the rescan. `None` for a submission, which is spooled without result headers.
     pub(crate) scan: Option<Box<ScanResult>>,
     /// The header as it was received.
     received: Text,
@@ -35,6 +37,14 @@ pub(crate) struct Prefix {
     trace_headers: [Bytes; 2],
     /// The whole header as it was spooled.
     written: Bytes,
+}
+
+impl Prefix {
+    /// Reads as much of a spooled submission as the filter examines, without this server's headers.
+    pub(crate) async fn read_beginning(&self, blob: &NewBlob) -> Result<Text, Reply> {
+        let (blob, start) = (blob.clone(), self.trace_headers.iter().map(Bytes::len).sum::<usize>() as u64);
+        blocking(move || Ok(Text::split(blob.read(start..start + READ_MAX_BYTES as u64)?))).await
+    }
 }
 
 /// What surrounds the spooled body, which begins with its empty line.
@@ -92,23 +102,29 @@ impl Pipeline<'_> {
         text: Text,
         transaction: &Transaction,
     ) -> Result<(Option<Box<Prefix>>, Vec<Bytes>), Reply> {
-        if !self.is_filtered() {
+        if !self.may_be_filtered() {
             return Ok((None, text.under(self.trace_headers())));
         }
-        let recipients = self.resolve_early(transaction);
-        let scan = self.scan_text(&text, &recipients, false).await;
-        let groups = self.apply_policies(&scan, &recipients)?;
+        let mut decided = None;
+        if self.is_filtered() {
+            let recipients = self.resolve_early(transaction);
+            let scan = self.scan_text(&text, &recipients, recipients.accounts.clone(), false).await;
+            decided = Some((self.apply_policies(&scan, &recipients)?, scan));
+        }
+        let (groups, scan): (Option<Vec<Group>>, Option<Box<ScanResult>>) = decided.unzip();
+        let groups = groups.unwrap_or_default();
         let mut pieces = text.pieces();
         // Copied, so that the receive buffer can be freed.
         let received =
             Text::split(Vec::from_iter(pieces.next().map(|header| Bytes::copy_from_slice(header))));
         let mut prefix =
             Prefix { scan: None, received, trace_headers: self.trace_headers(), written: Bytes::new() };
-        if let Some(first) = groups.first() {
-            prefix.written = self.frame_for(first, &groups, &prefix, &scan, None).head;
-        }
+        prefix.written = match groups.first().zip(scan.as_deref()) {
+            Some((first, scan)) => self.frame_for(first, &groups, &prefix, scan, None).head,
+            None => prefix.trace_headers.iter().chain(text.pieces().next()).flatten().copied().collect(),
+        };
         let pieces = [prefix.written.clone()].into_iter().chain(pieces.cloned()).collect();
-        Ok((Some(Box::new(Prefix { scan: Some(scan), ..prefix })), pieces))
+        Ok((Some(Box::new(Prefix { scan, ..prefix })), pieces))
     }
 
     /// One blob for each group, with the header that the complete scan calls for.
@@ -125,15 +141,28 @@ impl Pipeline<'_> {
                 blobs.push(shared.clone());
                 continue;
             }
-            let frame = self.frame_for(group, groups, prefix, scan, Some(blob));
-            let (store, blob, from) =
-                (self.inbound.mail.store().clone(), blob.clone(), prefix.written.len() as u64);
-            blobs.push(match frame.head == prefix.written {
-                true => blob,
-                false => blocking(move || copy(Spool::new(&store)?, frame, &blob, from)).await?,
-            });
+            blobs.push(self.rewrite_header(blob, prefix, scan, group, groups).await?);
         }
         Ok(blobs)
+    }
+
+    /// The blob for `group`. It reveals the group's lists only if no other of `all` shares it, and
+    /// never if `all` is empty.
+    pub(crate) async fn rewrite_header(
+        &self,
+        blob: &NewBlob,
+        prefix: &Prefix,
+        scan: &ScanResult,
+        group: &Group,
+        all: &[Group],
+    ) -> Result<NewBlob, Reply> {
+        let frame = self.frame_for(group, all, prefix, scan, Some(blob));
+        let (store, blob, from) =
+            (self.inbound.mail.store().clone(), blob.clone(), prefix.written.len() as u64);
+        match frame.head == prefix.written {
+            true => Ok(blob),
+            false => blocking(move || copy(Spool::new(&store)?, frame, &blob, from)).await,
+        }
     }
 
     /// The frame for `group` and for the groups that share its blob. It has a warning only with the
@@ -169,7 +198,7 @@ impl Pipeline<'_> {
         }
         let [before, tail] = wrapped.unwrap_or_default();
         // Otherwise the sender could suppress a warning by naming another recipient first.
-        let impersonation = sharing().find_map(|other| other.impersonation.as_deref());
+        let impersonation = sharing().chain([group]).find_map(|other| other.impersonation.as_deref());
         let results = self.result_headers(scan, group, tag.as_deref(), impersonation, is_private);
         let header = prefix.trace_headers.iter().chain([&results]).chain(received.pieces().next());
         Frame { head: header.chain([&before]).flatten().copied().collect(), tail }

@@ -3,6 +3,8 @@
 //! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in
 //! `pipeline`: receive, resolve, scan, decide, add headers, take reports, deliver, record, reply.
 //! `large` spools a message to disk while it arrives, before it enters that pipeline.
+//! `mailbox_filter` decides on each mailbox behind an alias, a forward or a redirect.
+//! `generated` filters the mail that the server writes for an account.
 //! `submission` checks the addresses that an authenticated user sends as. `log` describes mail
 //! to the message log. `stored` submits a message from the store, for JMAP and CalDAV.
 //!
@@ -19,10 +21,12 @@
 #![forbid(unsafe_code)]
 
 mod deliver;
+mod generated;
 mod headers;
 mod large;
 mod limits;
 mod log;
+mod mailbox_filter;
 mod pipeline;
 mod record;
 mod replies;
@@ -44,6 +48,7 @@ pub use stored::{Rejected, StoredMessage, Submitter};
 use estafette_auth::Authenticator;
 use estafette_delivery::Acceptor;
 use estafette_mailstore::MailStore;
+use estafette_node::job::Jobs;
 use estafette_reactor::{Current, Listener, Sessions};
 use estafette_sending_limits::Limiter;
 use estafette_smtp::server::{ServerConfig, TlsMode};
@@ -81,6 +86,13 @@ pub struct Inbound {
 }
 
 impl Inbound {
+    /// Starts the background jobs, and the filtering of the mail that the server writes for accounts.
+    pub fn start(inbound: &Current<Inbound>, jobs: &mut Jobs) {
+        let present = inbound.get();
+        present.retries.start(jobs);
+        present.notifier.acceptor().set_filter(Box::new(generated::Filter(inbound.weak_getter())));
+    }
+
     /// Serves a listener. The future ends when the node stops and its sessions have drained.
     pub fn serve(
         inbound: &Current<Inbound>,

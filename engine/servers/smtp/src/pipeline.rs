@@ -5,6 +5,7 @@
 
 use crate::deliver::Delivered;
 use crate::large::{Partial, Prefix};
+use crate::mailbox_filter::Scanned;
 use crate::record::Completed;
 use crate::retries::{Attempt, Fingerprint};
 use crate::{Inbound, replies};
@@ -17,9 +18,10 @@ use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
 use estafette_spam_filter::{
-    Caller, Group, MailTransaction, Refusal, ResolvedRecipient, ScanInput, ScanResult,
+    Caller, Group, MailTransaction, PolicyOwner, Refusal, ResolvedRecipient, ScanInput, ScanResult, Unscanned,
 };
-use estafette_types::{Envelope, ForwardPath};
+use estafette_types::{AccountId, Envelope, ForwardPath};
+use futures_util::future::BoxFuture;
 use std::net::IpAddr;
 use std::sync::OnceLock;
 
@@ -63,6 +65,8 @@ pub(crate) struct Pipeline<'a> {
     pub(crate) queue_id: &'a str,
     /// The description for the message log, once the content has been scanned.
     pub(crate) message: OnceLock<Message>,
+    /// Set if the virus scan of a submission was inconclusive.
+    pub(crate) unscanned: OnceLock<Unscanned>,
     /// The reasons of the filter, if it rejects or defers the message.
     pub(crate) refusal: OnceLock<Refusal>,
 }
@@ -113,20 +117,23 @@ impl Pipeline<'_> {
         let recipients = self.resolve(transaction.routes);
         let admission = self.admit(&recipients, size).await?;
         let scan = self.scan(&mut content, &recipients).await;
-        let message = self.message.get_or_init(|| self.describe(&content, scan.as_deref(), size));
+        let message = self
+            .message
+            .get_or_init(|| self.describe(&content, scan.as_ref().ok().and_then(Option::as_deref), size));
+        let scan = scan?;
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
         // LMTP has a reply for each recipient.
         let key = Fingerprint::of(message).filter(|_| self.kind != Kind::Lmtp);
         let retriable = key.map(|key| (key, content.unmarked()));
-        let variants = self.add_headers(content, scan.as_deref(), &groups).await?;
+        let variants = self.add_headers(&content, scan.as_deref(), &groups).await?;
         let taken = self.take_reports(&variants, scan.as_deref()).await?;
         let blob = variants.first().map(|variant| variant.blob.clone());
         let earlier = match &retriable {
             Some((key, content)) => self.inbound.retries.earlier(*key, content).await,
             None => None,
         };
-        let delivered =
-            self.deliver(variants, scan.as_deref(), &recipients, (&taken, earlier.as_ref()), message).await;
+        let scanned = Scanned::new(&content, &recipients, scan.as_deref());
+        let delivered = self.deliver(&variants, scanned, (&taken, earlier.as_ref()), message).await;
         if let Some((key, content)) = &retriable {
             Box::pin(self.note_attempt(*key, content, earlier, &recipients, &delivered)).await;
         }
@@ -178,7 +185,7 @@ impl Pipeline<'_> {
     }
 
     /// Pairs each recipient with its route from RCPT, and finds whose filter policy applies.
-    fn resolve(&self, known: Vec<(ForwardPath, Route)>) -> Recipients {
+    pub(crate) fn resolve(&self, known: Vec<(ForwardPath, Route)>) -> Recipients {
         let paths = || self.envelope.recipients.iter().map(|recipient| &recipient.path);
         let (mut known, relay) = (known.into_iter(), self.client.identity.is_some());
         let route = |path: &ForwardPath| {
@@ -191,31 +198,87 @@ impl Pipeline<'_> {
             self.inbound.spam_filter.resolved_recipient(path, route.targets.as_ref().unwrap_or(&nobody))
         };
         let resolved: Vec<_> =
-            if self.is_filtered() { paths().zip(&routes).map(for_filter).collect() } else { Vec::new() };
-        let mut accounts: Vec<u64> = resolved.iter().flat_map(ResolvedRecipient::counted).collect();
+            if self.may_be_filtered() { paths().zip(&routes).map(for_filter).collect() } else { Vec::new() };
+        let counts = |to: &&ResolvedRecipient| !(to.accounts.is_empty() && self.is_exempt(to.owner));
+        let mut accounts: Vec<u64> =
+            resolved.iter().filter(counts).flat_map(ResolvedRecipient::counted).collect();
+        accounts.retain(|account| !self.is_exempt(PolicyOwner::Account(AccountId(*account))));
         accounts.sort_unstable();
         accounts.dedup();
         Recipients { addresses: paths().map(ToString::to_string).collect(), routes, resolved, accounts }
     }
 
     /// Runs the filter's checks, once for all recipients. `None` if the message is not filtered.
-    async fn scan(&self, content: &mut Content, recipients: &Recipients) -> Option<Box<ScanResult>> {
+    ///
+    /// # Errors
+    /// The reply to a submission that contains a virus, or cannot be scanned.
+    pub(crate) async fn scan(
+        &self,
+        content: &mut Content,
+        recipients: &Recipients,
+    ) -> Result<Option<Box<ScanResult>>, Reply> {
+        if !self.may_be_filtered() {
+            return Ok(None);
+        }
+        let spam_filter = &self.inbound.spam_filter;
+        if self.client.identity.is_some() {
+            if spam_filter.is_available("antivirus")
+                && let Some(why) =
+                    spam_filter.scan_submitted(&self.caller(), &self.unfiltered(content)).await?
+            {
+                self.unscanned.get_or_init(|| why);
+            }
+            if recipients.accounts.is_empty() && recipients.resolved.iter().all(|to| self.is_exempt(to.owner))
+            {
+                return Ok(None);
+            }
+            return self.scan_submission(content, recipients, recipients.accounts.clone()).await.map(Some);
+        }
         match content {
-            Content::Memory(text) if self.is_filtered() => Some(self.scan_text(text, recipients, true).await),
-            Content::Memory(_) => None,
+            Content::Memory(text) => {
+                Ok(Some(self.scan_text(text, recipients, recipients.accounts.clone(), true).await))
+            }
             Content::Spooled(blob, prefix) => {
-                let mut scan = prefix.as_mut()?.scan.take()?;
-                self.inbound.spam_filter.rescan(&mut scan, &self.caller(), &recipients.addresses, blob).await;
-                Some(scan)
+                let mut scan = prefix.as_mut().and_then(|prefix| prefix.scan.take());
+                if let Some(scan) = &mut scan {
+                    spam_filter.rescan(scan, &self.caller(), &recipients.addresses, blob).await;
+                }
+                Ok(scan)
             }
         }
     }
 
-    /// Scans a message in memory, or the beginning of a large one.
+    /// Runs the filter's checks on a complete submission, for the sake of `accounts`.
+    pub(crate) fn scan_submission<'a>(
+        &'a self,
+        content: &'a Content,
+        recipients: &'a Recipients,
+        accounts: Vec<u64>,
+    ) -> BoxFuture<'a, Result<Box<ScanResult>, Reply>> {
+        Box::pin(async move {
+            let mut scan = match content {
+                Content::Memory(text) => self.scan_text(text, recipients, accounts, true).await,
+                Content::Spooled(blob, prefix) => {
+                    let text = prefix.as_deref().ok_or_else(replies::temporary)?.read_beginning(blob).await?;
+                    let mut scan = self.scan_text(&text, recipients, accounts, false).await;
+                    self.inbound
+                        .spam_filter
+                        .rescan(&mut scan, &self.caller(), &recipients.addresses, blob)
+                        .await;
+                    scan
+                }
+            };
+            scan.unscanned = self.unscanned.get().copied();
+            Ok(scan)
+        })
+    }
+
+    /// Scans a message in memory, or the beginning of a large one. `accounts` count as its recipients.
     pub(crate) async fn scan_text(
         &self,
         text: &Text,
         recipients: &Recipients,
+        accounts: Vec<u64>,
         is_whole: bool,
     ) -> Box<ScanResult> {
         let input = ScanInput {
@@ -223,7 +286,8 @@ impl Pipeline<'_> {
             hello: self.client.hello.clone(),
             sender: self.envelope.reverse_path.to_string(),
             recipients: recipients.addresses.clone(),
-            accounts: recipients.accounts.clone(),
+            accounts,
+            submitter: self.client.identity.as_ref().map(|identity| identity.account),
             pieces: text.pieces().cloned().collect(),
             is_whole,
         };
@@ -287,6 +351,20 @@ impl Pipeline<'_> {
         vec![reply(failed.unwrap_or(&Outcome::Done))]
     }
 
+    /// Whether the message is a submission that is not filtered for `owner`.
+    pub(crate) fn is_exempt(&self, owner: PolicyOwner) -> bool {
+        self.client.identity.as_ref().is_some_and(|identity| {
+            let sender = self.envelope.reverse_path.to_string();
+            self.inbound.spam_filter.is_exempt(Some(identity.account), &sender, owner)
+        })
+    }
+
+    /// Whether any copy of the message can be filtered.
+    pub(crate) fn may_be_filtered(&self) -> bool {
+        self.is_filtered() || (self.client.identity.is_some() && self.inbound.spam_filter.settings().enabled)
+    }
+
+    /// Whether the message comes from outside, and all of its copies are filtered.
     pub(crate) fn is_filtered(&self) -> bool {
         let filter = self.inbound.spam_filter.settings();
         filter.enabled

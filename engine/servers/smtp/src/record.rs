@@ -51,17 +51,20 @@ impl Pipeline<'_> {
         // After any failure, the client sends the message again, and it is counted then.
         if completed.delivered.outcomes.iter().all(Outcome::is_done) {
             self.update_reports(&completed);
+            self.update_training(&completed);
             self.update_limits(&mut completed);
         }
         let targets = completed.recipients.routes.iter().filter_map(|route| route.targets.as_ref().ok());
-        self.inbound.notifier.received(targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account));
+        let indirect = completed.delivered.indirect.iter().copied().map(AccountId);
+        let direct = targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account);
+        self.inbound.notifier.received(direct.chain(indirect));
         self.update_logs(&completed);
         self.update_filter(completed);
     }
 
     /// Shows mail whose author is known to a higher layer, which applies the replies to invitations.
     fn update_observer(&self, Completed { blob, scan, groups, recipients, delivered, .. }: &Completed<'_>) {
-        let (blob, scan) = (blob.as_ref(), scan.as_deref());
+        let (blob, scan) = (blob.as_ref(), scan.as_deref().filter(|_| self.client.identity.is_none()));
         let author = scan.filter(|scan| scan.is_author_authenticated).map(|scan| scan.author.as_str());
         let is_known = author.is_some() || self.client.identity.is_some();
         let Some(blob) = blob.filter(|blob| is_known && !blob.is_spooled()) else { return };
@@ -73,8 +76,19 @@ impl Pipeline<'_> {
         };
         let routes = recipients.routes.iter().enumerate().filter(|(index, _)| is_wanted(index));
         let targets = routes.filter_map(|(_, route)| route.targets.as_ref().ok());
-        let accounts: Vec<_> = targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account).collect();
+        let accounts = targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account);
+        let accounts: Vec<_> = accounts.filter(|account| !delivered.spam.contains(account)).collect();
         observer.delivered(blob, author, &accounts);
+    }
+
+    /// Trains the filter on a submission as ham, unless it was spam for some recipient.
+    fn update_training(&self, Completed { blob, groups, delivered, .. }: &Completed<'_>) {
+        if let (Some(identity), Some(blob)) = (&self.client.identity, blob)
+            && delivered.spam.is_empty()
+            && groups.iter().all(|group| group.disposition == Disposition::Deliver)
+        {
+            self.inbound.spam_filter.learn_sent(identity.account, blob.clone());
+        }
     }
 
     /// Counts a message for DMARC, unless it goes to a report address. LMTP is left out, because its

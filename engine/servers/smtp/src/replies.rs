@@ -16,10 +16,14 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
         }
         Problem::Bounce => Reply::new(550, (5, 7, 1), "Recipient address rejected: Access denied"),
         Problem::Rejected(reason) => Reply::new(550, (5, 7, 1), reason.clone()),
-        Problem::Loop => Reply::new(550, (5, 4, 6), "Recipient address rejected: Mail forwarding loop"),
+        Problem::Unfiltered => Reply::new(451, (4, 3, 0), "Content filter unavailable, try again later"),
+        Problem::Loop | Problem::TooMany => {
+            Reply::new(550, (5, 4, 6), "Recipient address rejected: Mail forwarding loop")
+        }
         Problem::Srs(error) => Reply::new(550, (5, 1, 1), format!("Recipient address rejected: {error}")),
         Problem::OverQuota => over_quota(),
         Problem::MailboxFull => Reply::new(452, (4, 2, 2), "Mailbox full, try again later"),
+        Problem::SendingLimit => Reply::new(450, (4, 4, 5), "Forwarding limit exceeded, try again later"),
         Problem::DiskFull => disk_full(),
         Problem::Fault(error) => {
             match error.is_fatal() {

@@ -6,10 +6,8 @@ use crate::pipeline::{Pipeline, Transaction};
 use crate::{Inbound, limits, replies};
 use bytes::Bytes;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
-use estafette_delivery::ReportAddress;
 use estafette_directory::Targets;
 use estafette_machine::SpoolHandle;
-use estafette_mailbox::AccountRef;
 use estafette_message_log::QueueId;
 use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service, SessionId};
 use estafette_smtp::Reply;
@@ -266,18 +264,9 @@ impl SmtpService {
         }
         self.inbound.check_declared_size(&recipient.path, envelope, (self.kind, client))?;
         self.check_restrictions(recipient, envelope, client, targets, refusal).await?;
-        // A report needs no room in the postmaster's mailbox.
-        let sole = targets
-            .sole()
-            .filter(|_| self.inbound.report_address(recipient) != Some(ReportAddress::Implicit));
-        if self.inbound.report_address(recipient).is_none()
-            && self.inbound.mail.directory().read().lacks_storage(targets)
-        {
-            return Err(replies::over_quota());
-        }
-        if let Some(at) = sole.and_then(|sole| self.inbound.mail.account_ref(sole)) {
-            self.check_quota(at, envelope.declared_size.unwrap_or(0)).await?;
-        }
+        let room =
+            self.inbound.acceptor.check_room(&recipient.path, targets, envelope.declared_size.unwrap_or(0));
+        room.await.map_err(|problem| replies::of_problem(&problem))?;
         self.inbound.check_rate((&recipient.path, &route), client, &mut self.transaction.sending)?;
         self.transaction.accept(&recipient.path, route);
         Ok(())
@@ -302,18 +291,6 @@ impl SmtpService {
             .spam_filter
             .check_recipient(&caller, &mut self.transaction.greylist, &recipient.path.to_string(), &leads)
             .await
-    }
-
-    /// Rejects a recipient whose account has no room for the declared size. Delivery makes the binding check.
-    async fn check_quota(&self, at: AccountRef, size: u64) -> Result<(), Reply> {
-        let mail = &self.inbound.mail;
-        let Some(quota) = mail.quota(at.account) else { return Ok(()) };
-        let (used, _) = match mail.shards().is_local(at.shard) {
-            true => estafette_mailbox::read::usage(mail.store(), at)
-                .map_err(|error| replies::of_error(error.into()))?,
-            false => mail.usage(&[at]).await.into_iter().flatten().next().unwrap_or_default(),
-        };
-        if used.saturating_add(size) > quota || used >= quota { Err(replies::over_quota()) } else { Ok(()) }
     }
 
     /// Spools the next part of a large message.
@@ -448,6 +425,7 @@ impl SmtpService {
             id,
             queue_id,
             message: OnceLock::new(),
+            unscanned: OnceLock::new(),
             refusal: OnceLock::new(),
         }
     }

@@ -111,7 +111,7 @@ impl Index {
             match touched {
                 Touched::Account(id) => accounts.push(id),
                 Touched::Alias(id) => aliases.push(id),
-                // Subdomains follow the plan of their parent.
+                // All domains of a customer follow its plan.
                 Touched::Domain(id) => domains.extend(directory().plan_family(id).chain([id])),
                 Touched::Plan(id) => {
                     let directory = directory();

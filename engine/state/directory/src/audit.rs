@@ -207,7 +207,7 @@ pub(crate) fn expired_index(from_ms: u64) -> Range<Vec<u8>> {
 pub(crate) struct AuditDraft {
     pub(crate) object: String,
     pub(crate) domain: Option<DomainId>,
-    /// The domain that holds the plan of `domain`, and lists the entry too.
+    /// The parent of `domain`, which lists the entry too.
     pub(crate) parent: Option<DomainId>,
     /// The account in whose history the entry appears.
     pub(crate) account: Option<AccountId>,

@@ -24,7 +24,7 @@ use crate::policy::sending::{DomainSendingChange, LimitChanges};
 use crate::refusal::Refusal;
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode, as_bytes, nested_option};
-use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, LocalPart, ShardId, Username};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
@@ -450,6 +450,15 @@ pub enum Change {
     },
     /// Chooses which accounts the cluster moves by itself.
     #[n(61)] SetRebalancing(#[n(0)] Rebalancing),
+    /// Creates, updates or deletes a customer.
+    #[n(62)] Customer(#[n(0)] crate::CustomerChange),
+    /// Sets or removes the sending limits of a customer. Only operators may.
+    #[n(63)] ChangeCustomerLimits {
+        /// The customer.
+        #[n(0)] customer: estafette_types::CustomerId,
+        /// The limits to set or remove.
+        #[n(1)] limits: LimitChanges,
+    },
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -493,7 +502,7 @@ pub struct NewDomain {
     #[n(0)] pub name: Domain,
     /// The prefix of the domain's usernames. If `None`, a unique one is derived from the name.
     #[n(1)] pub prefix: Option<String>,
-    /// The domain's plan, or its parent domain.
+    /// The domain's plan, customer or parent domain.
     #[n(2)] pub plan_source: PlanSource,
     /// A free-text description.
     #[n(3)] pub description: String,
@@ -513,7 +522,7 @@ pub enum Administrator {
     /// An account that is created with the domain. Its role is raised to domain administrator if
     /// lower.
     #[n(0)] New(#[n(0)] NewAccount),
-    /// An account of the parent domain. Allowed only for subdomains.
+    /// An account of the same customer.
     #[n(1)] Existing(#[n(0)] AccountId),
 }
 
@@ -573,7 +582,7 @@ pub struct DomainChange {
     #[cbor(n(1), with = "nested_option")] pub contact: Option<Option<Address>>,
     /// The default quota in bytes.
     #[n(2)] pub default_quota_bytes: Option<u64>,
-    /// A new plan, which must cover the current usage. Not allowed for subdomains.
+    /// A new plan for the customer, which must cover its usage. Not allowed for subdomains.
     #[n(3)] pub plan: Option<PlanId>,
     /// Whether the domain is suspended.
     #[n(4)] pub suspended: Option<bool>,
@@ -632,6 +641,8 @@ pub enum Reply {
     #[n(6)] Node(#[n(0)] NodeId),
     /// The shards that were added.
     #[n(7)] Shards(#[n(0)] Vec<ShardId>),
+    /// The ID of the new customer.
+    #[n(8)] Customer(#[n(0)] CustomerId),
 }
 
 /// A deleted account.
@@ -659,6 +670,7 @@ impl Change {
             Change::Certificate(change) => change.code(),
             Change::Credential(change) => change.code(),
             Change::Hosting(change) => change.code(),
+            Change::Customer(change) => change.code(),
             Change::Permissions(change) => change.code(),
             Change::CreatePlan(_) => "plan.create",
             Change::ChangePlan { .. } => "plan.change",
@@ -712,6 +724,7 @@ impl Change {
             Change::SetSendAs { .. } => "account.send-as",
             Change::ChangeDomainSending { .. } => "domain.sending",
             Change::ChangeAccountLimits { .. } => "account.limits",
+            Change::ChangeCustomerLimits { .. } => "customer.limits",
             Change::HoldSending { .. } => "account.hold",
             Change::ReleaseSending { .. } => "account.release",
             Change::ImapImport { change, .. } => change.code(),

@@ -1,9 +1,9 @@
 //! The cluster format of each command. The directory refuses a command whose format is not active.
 
 use crate::{
-    AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit, DkimChange,
-    HostingChange, ImapImportChange, NodeChange, OwnerChange, PermissionsChange, ScramChange, ScriptChange,
-    SignInChange, SrsChange,
+    AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit, CustomerChange,
+    DkimChange, HostingChange, ImapImportChange, NodeChange, OwnerChange, PermissionsChange, ScramChange,
+    ScriptChange, SignInChange, SrsChange,
 };
 use estafette_record::cluster_formats;
 
@@ -17,11 +17,12 @@ cluster_formats!(Change {
         SetClusterSettings, StartShardMove, FinishShardMove, AbortShardMove, RestartShardMove,
         SetShardMoveRate, ChangeFilter, SetBcc, SetResponder, SetSieve, SetSendAs, ChangeDomainSending,
         ChangeAccountLimits, HoldSending, ReleaseSending, RenameDomain, MoveAccount, ActivateFormat,
+        ChangeCustomerLimits,
     ],
     FORMAT_RECOMPRESSION: [SetRebalancing],
 } nested {
     ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
-    SignIn: change, Permissions: 0, ImapImport: change,
+    SignIn: change, Permissions: 0, ImapImport: change, Customer: 0,
 });
 
 cluster_formats!(PermissionsChange {
@@ -39,7 +40,7 @@ cluster_formats!(CertificateChange {
 });
 
 cluster_formats!(CredentialChange {
-    FORMAT_FIRST: [RecordUse, RequireSecondFactor, CreateSetupLink, UseSetupLink, UpgradePassword],
+    FORMAT_FIRST: [RecordUse, RequireSecondFactor, CreateSetupLink, UseSetupLink, UpgradePassword, Announced],
 } nested {
     Account: 1, Scram: 0,
 });
@@ -60,8 +61,12 @@ cluster_formats!(CredentialEdit {
         ProposeRecoveryAddress,
         ConfirmRecoveryAddress,
         RemoveRecoveryAddress,
+        ReplacePassword,
+        TakeBack,
     ],
 });
+
+cluster_formats!(CustomerChange { FORMAT_FIRST: [Create, Update, Delete] });
 
 cluster_formats!(DkimChange { FORMAT_FIRST: [Initialize, Add, Confirm, Activate, Remove] });
 
@@ -78,10 +83,12 @@ cluster_formats!(HostingChange {
         ManagerHost,
         AddressBook,
         RestoreRecords,
+        HandOver,
+        SetRestrictions,
     ],
 });
 
-cluster_formats!(ImapImportChange { FORMAT_FIRST: [Start, SetPaused, Cancel, Report] });
+cluster_formats!(ImapImportChange { FORMAT_FIRST: [Start, SetPaused, Cancel, Report, Wait] });
 
 cluster_formats!(NodeChange { FORMAT_FIRST: [Address, Zone, State] });
 

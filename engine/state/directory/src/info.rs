@@ -1,13 +1,14 @@
 //! Read-only summaries of directory records, for the API. They contain no secrets.
 
-use crate::model::{Account, Alias, CatchAll, HostedDomain, Plan, PlanSource};
-use crate::store::indexes::Usage;
+use crate::customer::Customer;
+use crate::model::{Account, Alias, CatchAll, HostedDomain, Plan};
+use crate::store::table::Owner;
 use crate::store::tables::Directory;
+use estafette_model::CustomerInfo;
 pub use estafette_model::{
     AccountInfo, AddressInfo, AliasInfo, DomainDetails, DomainInfo, PlanInfo, PlanUsage,
 };
 use estafette_types::{AccountId, DomainId};
-use std::collections::BTreeSet;
 
 /// The most entries in one page.
 pub const PAGE_MAX: usize = 1_000;
@@ -20,7 +21,40 @@ impl Directory {
 
     /// The domains that use a plan, without their subdomains.
     pub fn domains_with_plan(&self, plan: crate::PlanId) -> impl Iterator<Item = DomainId> {
-        self.plan_domains.get(&plan).into_iter().flatten().copied()
+        let all = self.customers_with_plan(plan).flat_map(|customer| self.customer_entries(customer.id));
+        all.filter(|entry| entry.record.parent.is_none()).map(|entry| entry.record.id)
+    }
+
+    pub(crate) fn customers_with_plan(&self, plan: crate::PlanId) -> impl Iterator<Item = &Customer> {
+        self.plan_customers.get(&plan).into_iter().flatten().filter_map(|id| self.customer(*id))
+    }
+
+    /// Summarizes a customer with its use of the plan. Only the domains that are `visible` are named.
+    pub fn customer_info(&self, customer: &Customer, visible: impl Fn(DomainId) -> bool) -> CustomerInfo {
+        let used = self.customer_usage(customer);
+        let limits = self.plan(customer.plan).map(|plan| customer.limits(plan)).unwrap_or_default();
+        let overcommit = self.use_limit_bytes(customer.id).is_some();
+        let administrator = self.customer_administrator(customer.id).and_then(|id| self.account(id));
+        let shown = self.customer_entries(customer.id).filter(|entry| visible(entry.record.id));
+        CustomerInfo {
+            id: customer.id.0,
+            name: customer.name.clone(),
+            plan: limits.name,
+            extra_storage_bytes: customer.extra_storage_bytes,
+            extra_mailboxes: customer.extra_mailboxes,
+            suspended: customer.suspended,
+            overcommit,
+            storage_full: overcommit && customer.storage_full,
+            administrator: administrator.map(|account| account.username.to_string()),
+            domain_names: shown.map(|entry| entry.record.name.to_string()).collect(),
+            domains: PlanUsage::new(used.domains, limits.max_domains.map(u64::from)),
+            subdomains: PlanUsage::new(used.subdomains, limits.subdomains.map(u64::from)),
+            mailboxes: PlanUsage::new(used.mailboxes, limits.mailboxes.map(u64::from)),
+            storage_bytes: PlanUsage::new(used.quota_bytes, limits.storage_bytes),
+            aliases: PlanUsage::new(used.aliases, limits.aliases.map(u64::from)),
+            created_ms: customer.created_ms,
+            created_by: customer.created_by.clone(),
+        }
     }
 
     /// Summarizes a plan.
@@ -33,7 +67,8 @@ impl Directory {
             subdomains: plan.fields.subdomains,
             aliases: plan.fields.aliases,
             overcommit: plan.fields.overcommit,
-            domains: self.plan_domains.get(&plan.id).map_or(0, BTreeSet::len),
+            domains: self.domains_with_plan(plan.id).count(),
+            max_domains: plan.fields.max_domains,
         }
     }
 
@@ -49,50 +84,44 @@ impl Directory {
                 .map_or_else(Vec::new, |e| e.domain_aliases.iter().map(ToString::to_string).collect()),
             prefix: domain.prefix.clone(),
             plan: self.plan_of(domain).map_or_else(String::new, |plan| plan.fields.name.clone()),
-            subdomain_of: match domain.plan_source {
-                PlanSource::Plan(_) => None,
-                PlanSource::Subdomain { of } => name_of(of),
-            },
+            customer: self.customer(domain.customer).map_or_else(String::new, |one| one.name.clone()),
+            subdomain_of: domain.parent.and_then(name_of),
             description: domain.description.clone(),
             contact: domain.contact.as_ref().map(ToString::to_string),
             default_quota_bytes: domain.default_quota_bytes,
             administrator: username(domain.administrator).unwrap_or_default(),
-            suspended: domain.suspended,
+            suspended: self.is_suspended(domain.id),
+            suspended_with: self.suspended_with(domain).map(str::to_owned),
             catch_all: domain.catch_all.and_then(|to| match to {
                 CatchAll::Account(id) => username(id),
                 CatchAll::Alias(id) => self.alias(id).map(|alias| self.alias_address(alias)),
             }),
             manager_host: self.manager_host(domain.id).map(ToString::to_string),
             address_book: self.has_address_book(domain.id),
-            overcommit: self.use_limit_bytes(domain).is_some(),
+            overcommit: self.use_limit_bytes(domain.customer).is_some(),
             created_ms: domain.created_ms,
             created_by: domain.created_by.clone(),
         }
     }
 
-    /// The domains that share a plan with this one: its parent or itself, and the subdomains of that.
+    /// The domains that share a plan with this one: all domains of its customer.
     pub fn plan_family(&self, id: DomainId) -> impl Iterator<Item = DomainId> {
-        let root = self.domain(id).map(|domain| self.root_of(domain));
-        root.into_iter().flat_map(|root| self.family(root)).map(|entry| entry.record.id)
+        self.customer_of_domain(id).into_iter().flat_map(|customer| self.domains_of_customer(customer))
     }
 
     /// Reports the plan usage of a domain; `None` if the domain does not exist.
     /// The default addresses are left empty, because lists do not show them.
     pub fn domain_summary(&self, id: DomainId) -> Option<DomainDetails> {
         let entry = self.domains.get(&id)?;
-        let root = self.root_of(&entry.record);
-        let Usage { mailboxes, quota_bytes, aliases, .. } = self.family_usage(root);
-        let subdomains = self.domains.get(&root).map_or(0, |top| top.subdomains.len() as u64);
-        let limits = self.plan_of(&entry.record).map(|plan| &plan.fields);
-        let limit = |of: fn(&crate::PlanFields) -> Option<u32>| limits.and_then(of).map(u64::from);
+        let customer = self.customer_info(self.customer(entry.record.customer)?, |_| false);
         Some(DomainDetails {
             domain: self.domain_info(&entry.record),
             accounts: entry.accounts.len(),
             aliases: entry.aliases.len(),
-            mailboxes: PlanUsage::new(mailboxes, limit(|l| l.mailboxes)),
-            storage_bytes: PlanUsage::new(quota_bytes, limits.and_then(|l| l.storage_bytes)),
-            subdomains: PlanUsage::new(subdomains, limit(|l| l.subdomains)),
-            plan_aliases: PlanUsage::new(aliases, limit(|l| l.aliases)),
+            mailboxes: customer.mailboxes,
+            storage_bytes: customer.storage_bytes,
+            subdomains: customer.subdomains,
+            plan_aliases: customer.aliases,
             default_addresses: Vec::new(),
         })
     }
@@ -100,9 +129,7 @@ impl Directory {
     /// Summarizes an account.
     pub fn account_info(&self, account: &Account) -> AccountInfo {
         let domain = account.domain.and_then(|id| self.domain(id)).map(|d| &d.name);
-        let names = |list: Option<&[crate::Destination]>| {
-            list.unwrap_or_default().iter().map(|d| self.destination_name(d)).collect::<Vec<_>>()
-        };
+        let names = |list: Option<&[crate::Destination]>| self.destination_names(list.unwrap_or_default());
         let bcc = self.user_rules(account.id).map(|user_rules| &user_rules.bcc);
         let addresses = account.addresses.iter().filter_map(|address| {
             let bcc = bcc.and_then(|bcc| bcc.get(&address.local.folded()));
@@ -122,12 +149,14 @@ impl Directory {
             role: account.role,
             services: account.services,
             disabled: account.disabled,
+            imposed: self.restrictions(Owner::Account(account.id)).map(ToString::to_string).collect(),
             locked: account.locked,
             has_password: account.password_hash.is_some(),
             shard: account.shard.map(|shard| shard.0),
             forward_to: names(account.forwarding.as_ref().map(|r| r.to.as_slice())),
             forward_keeps_copy: account.forwarding.as_ref().is_some_and(|r| r.keep_copy),
             members: names(account.group.as_ref().map(|g| g.members.as_slice())),
+            dead_destinations: self.dead_in_account(account),
             created_ms: account.created_ms,
             password_ms: account.password_ms,
         }
@@ -144,14 +173,15 @@ impl Directory {
         AliasInfo {
             id: alias.id.0,
             address: self.alias_address(alias),
-            destinations: alias.destinations.iter().map(|d| self.destination_name(d)).collect(),
+            destinations: self.destination_names(&alias.destinations),
+            dead_destinations: self.dead_in_alias(alias),
             options: alias.options,
             default: alias.is_default(),
             created_ms: alias.created_ms,
         }
     }
 
-    fn alias_address(&self, alias: &Alias) -> String {
+    pub(crate) fn alias_address(&self, alias: &Alias) -> String {
         match self.domain(alias.domain) {
             Some(domain) => format!("{}@{}", alias.local, domain.name),
             None => alias.local.to_string(),

@@ -1,5 +1,5 @@
-//! The directory: plans, domains, accounts, aliases, passwords, the audit log, and the cluster's
-//! nodes and shard placement. It is the deterministic state machine of the control group.
+//! The directory: plans, customers, domains, accounts, aliases, passwords, the audit log, and the
+//! cluster's nodes and shard placement. It is the deterministic state machine of the control group.
 //!
 //! Every node holds the whole directory in memory, so logins and routing read it locally through a
 //! [`View`]. It knows nothing of mailboxes, sessions or queues.
@@ -30,7 +30,9 @@ mod account;
 mod audit;
 mod cluster;
 mod command;
+mod customer;
 mod decide;
+mod destinations;
 mod domain;
 mod error;
 mod format;
@@ -70,6 +72,8 @@ pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
     NewCluster, NewDomain, NodeChange, Origin, QuotaChoice, Removed, Reply,
 };
+pub use customer::{Customer, CustomerChange, CustomerFields, CustomerRefusal};
+pub use destinations::Binding;
 pub use domain::certificates::{
     CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText,
     StoredCertificate,
@@ -82,6 +86,7 @@ pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainDetails, DomainInfo, PAGE_MAX, PlanInfo, PlanUsage,
 };
+pub use login::announcements::{Announcements, SecurityEvent};
 pub use login::credentials::{
     APP_PASSWORDS_MAX, AccountCredentials, AppPassword, AppProtocol, CredentialChange, CredentialEdit,
     CredentialRefusal, Digest, LinkPurpose, RESET_LINKS_MAX, SecondFactor, SingleUseLink, TotpSecret,
@@ -103,6 +108,7 @@ pub use policy::filter_options::{
     FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, QUOTA_WARNING_PERCENT, SUBJECT_TAG_MAX_BYTES,
     WARNING_TEXT_MAX_BYTES,
 };
+pub use policy::imposed::Restriction;
 pub use policy::permissions::{
     Activity, Delegation, Denial, OWN_ALIASES_MAX, Permission, PermissionChoices, PermissionScope,
     Permissions, PermissionsChange, Right, STAFF_MAX,

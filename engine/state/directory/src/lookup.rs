@@ -1,9 +1,8 @@
 //! Lookups by ID, domain name, username and address.
 
 use crate::login::password::PasswordHash;
-use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, PlanSource, Settings};
-use crate::refusal::Refusal;
-use crate::store::indexes::{DomainEntry, LocalPartEntry, Referrer, Usage};
+use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, Settings};
+use crate::store::indexes::{DomainEntry, LocalPartEntry, Referrer};
 use crate::store::tables::Directory;
 use estafette_types::{AccountId, Address, Domain, DomainId, ShardId, Username};
 use std::sync::Arc;
@@ -14,7 +13,7 @@ pub enum LoginBlock {
     /// The account is disabled.
     #[error("this account is disabled")]
     Disabled,
-    /// The domain is suspended.
+    /// The domain, its parent or its customer is suspended.
     #[error("this domain is suspended")]
     Suspended,
 }
@@ -65,6 +64,22 @@ impl Directory {
     /// Looks up a domain by its name or a domain alias.
     pub fn domain_named(&self, name: &Domain) -> Option<&Arc<HostedDomain>> {
         self.names.get(name).and_then(|id| self.domain(*id))
+    }
+
+    /// The domain that a login name points to by its domain part or its username prefix, whether or not
+    /// such an account exists.
+    pub fn domain_of_login_name(&self, name: &str) -> Option<DomainId> {
+        let name = name.trim();
+        if let Some((_, domain)) = name.rsplit_once('@') {
+            return self.names.get(&Domain::parse(domain).ok()?).copied();
+        }
+        let username = Username::parse(name).ok()?;
+        self.prefixes.get(username.as_str().trim_end_matches(|c: char| c.is_ascii_digit()))?.domain
+    }
+
+    /// Whether the server has exactly one customer.
+    pub fn has_one_customer(&self) -> bool {
+        self.customers.len() == 1
     }
 
     /// Whether `name` is a hosted domain or domain alias, even a suspended one.
@@ -130,7 +145,7 @@ impl Directory {
 
     /// Why an account may not log in; `None` if it may.
     pub fn block(&self, account: &Account) -> Option<LoginBlock> {
-        let suspended = account.domain.and_then(|id| self.domain(id)).is_some_and(|domain| domain.suspended);
+        let suspended = account.domain.is_some_and(|id| self.is_suspended(id));
         match (account.disabled, suspended) {
             (true, _) => Some(LoginBlock::Disabled),
             (false, true) => Some(LoginBlock::Suspended),
@@ -145,50 +160,13 @@ impl Directory {
         Some(Address { local: first.local.clone(), domain: domain.name.clone() })
     }
 
-    /// Parses a destination that a user typed: a local username or an email address.
-    ///
-    /// # Errors
-    /// [`Refusal::UnknownDestination`] if the text is neither.
-    pub fn destination(&self, text: &str) -> Result<Destination, Refusal> {
-        let text = text.trim();
-        let unknown = || Refusal::UnknownDestination { text: text.to_owned() };
-        if text.contains('@') {
-            return Address::parse(text).map(Destination::Address).map_err(|_| unknown());
-        }
-        let username = Username::parse(text).map_err(|_| unknown())?;
-        let account = self.account_named(&username).ok_or_else(unknown)?;
-        Ok(Destination::Account(account.id))
-    }
-
-    /// Formats a destination as a username or an address.
-    pub fn destination_name(&self, destination: &Destination) -> String {
-        match destination {
-            Destination::Account(id) => {
-                self.account(*id).map_or_else(|| format!("#{id}"), |account| account.username.to_string())
-            }
-            Destination::Address(address) => address.to_string(),
-        }
-    }
-
-    /// The groups that list an account by its username, and those in its domain that list one of
-    /// its addresses.
+    /// The groups of its own customer that list an account.
     pub fn groups_of(&self, id: AccountId) -> Vec<Arc<Account>> {
-        let Some(account) = self.account(id) else { return Vec::new() };
-        let Some(entry) = account.domain.and_then(|domain| self.domains.get(&domain)) else {
-            return Vec::new();
-        };
-        let is_self = |member: &Destination| match member {
-            Destination::Account(member) => *member == id,
-            Destination::Address(address) => self.account_at(address).is_some_and(|a| a.id == id),
-        };
-        let in_domain = entry.accounts.iter().copied();
-        let referrers = self.referrers.get(&id).into_iter().flatten();
-        let elsewhere = referrers.filter_map(|referrer| match referrer {
-            Referrer::Account(group) => Some(*group),
-            Referrer::Alias(_) | Referrer::UserRules(_) => None,
+        let is_self = |member: &Destination| member.account() == Some(id);
+        let groups = self.referrers.get(&id).into_iter().flatten().filter_map(|referrer| match referrer {
+            Referrer::Account(group) => self.account(*group),
+            Referrer::Alias(_) | Referrer::UserRules(_) | Referrer::Redirects(_) => None,
         });
-        let candidates: std::collections::BTreeSet<AccountId> = in_domain.chain(elsewhere).collect();
-        let groups = candidates.into_iter().filter_map(|group| self.account(group));
         groups
             .filter(|account| account.group.as_ref().is_some_and(|group| group.members.iter().any(is_self)))
             .cloned()
@@ -272,20 +250,14 @@ impl Directory {
         self.aliases.values()
     }
 
-    /// The domain that holds the plan: the domain itself or its parent.
+    /// The parent of a subdomain, or else the domain itself.
     pub(crate) fn root_of(&self, domain: &HostedDomain) -> DomainId {
-        match domain.plan_source {
-            PlanSource::Plan(_) => domain.id,
-            PlanSource::Subdomain { of } => of,
-        }
+        domain.parent.unwrap_or(domain.id)
     }
 
-    /// The plan that applies to a domain.
+    /// The plan of a domain's customer, without the customer's extras.
     pub fn plan_of(&self, domain: &HostedDomain) -> Option<&Plan> {
-        match self.domain(self.root_of(domain))?.plan_source {
-            PlanSource::Plan(plan) => self.plan(plan),
-            PlanSource::Subdomain { .. } => None,
-        }
+        self.plan(self.customer(domain.customer)?.plan)
     }
 
     /// A domain and its subdomains.
@@ -293,9 +265,5 @@ impl Directory {
         let top = self.domains.get(&root);
         let below = top.into_iter().flat_map(|entry| entry.subdomains.iter());
         top.into_iter().chain(below.filter_map(|id| self.domains.get(id)))
-    }
-
-    pub(crate) fn family_usage(&self, root: DomainId) -> Usage {
-        self.family(root).fold(Usage::default(), |sum, entry| sum.plus(entry.usage))
     }
 }

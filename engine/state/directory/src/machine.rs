@@ -1,13 +1,15 @@
 //! Runs the directory as the Raft state machine of the control group.
 
-use crate::command::{At, Change, Command, Reply};
+use crate::command::{Actor, At, Change, Command, Reply};
 use crate::error::Error;
 use crate::store::rows::{RowSource, Rows, Visit, key_range};
 use crate::store::tables::Directory;
 use crate::view::View;
+use crate::{CredentialChange, HostingChange};
 use bytes::Bytes;
-use estafette_raft::{Context, Machine, MachineError};
+use estafette_raft::{Context, Machine, MachineError, Subject};
 use estafette_storage::{BlobHash, Direction, Family, Read, Transaction};
+use estafette_types::AccountId;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -62,6 +64,16 @@ impl Machine for DirectoryMachine {
         Ok(Bytes::from(Reply::encode_applied(&applied)))
     }
 
+    fn subject(&self, command: &[u8], _: &dyn Read) -> Subject {
+        let Ok(Command { actor, change, .. }) = Command::decode(command) else { return Subject::default() };
+        let author = if let Actor::Account(account) = actor { Some(account) } else { None };
+        Subject::of_variant(&change, changed_account(&change).or(author).map(|account| account.0))
+    }
+
+    fn scratch(&self, _: &[u8]) -> Option<Box<dyn Machine>> {
+        Some(Box::new(DirectoryMachine::new()))
+    }
+
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
         vec![(Family::Directory, key_range())]
     }
@@ -71,6 +83,44 @@ impl Machine for DirectoryMachine {
         self.view.replace(directory);
         self.view.notify(|observer, directory| observer.replaced(directory));
         Ok(())
+    }
+}
+
+/// Returns the account that a change names, if it concerns a single one.
+fn changed_account(change: &Change) -> Option<AccountId> {
+    match change {
+        Change::ChangeAccount { account, .. }
+        | Change::DeleteAccount { account, .. }
+        | Change::MoveAccount { account, .. }
+        | Change::AddAddress { account, .. }
+        | Change::EnableAddress { account, .. }
+        | Change::RemoveAddress { account, .. }
+        | Change::SetPassword { account, .. }
+        | Change::SetServices { account, .. }
+        | Change::SetForwarding { account, .. }
+        | Change::SetBcc { account, .. }
+        | Change::SetResponder { account, .. }
+        | Change::SetSieve { account, .. }
+        | Change::SetSendAs { account, .. }
+        | Change::ChangeAccountLimits { account, .. }
+        | Change::HoldSending { account, .. }
+        | Change::ReleaseSending { account, .. }
+        | Change::AssignShard { account, .. }
+        | Change::StartShardMove { account, .. }
+        | Change::Owner { account, .. }
+        | Change::SignIn { account, .. }
+        | Change::ImapImport { account, .. }
+        | Change::ChangeMembers { group: account, .. }
+        | Change::Credential(
+            CredentialChange::Account(account, _) | CredentialChange::UpgradePassword(account, _),
+        )
+        | Change::Hosting(
+            HostingChange::DeleteAccount(account)
+            | HostingChange::RestoreAccount(account)
+            | HostingChange::PurgeAccount(account)
+            | HostingChange::HandOver { account, .. },
+        ) => Some(*account),
+        _ => None,
     }
 }
 

@@ -1,9 +1,11 @@
 //! The directory's records, as held in memory and stored in rows.
 
+use crate::destinations::Binding;
 use crate::login::password::PasswordHash;
+use crate::store::references::{IdMap, References};
 pub use estafette_model::{AliasOptions, PlanFields, Role, Services};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, LocalPart, ShardId, Username};
 use std::fmt;
 
 /// The local parts that every domain must have (RFC 2142; RFC 5321 §4.5.1).
@@ -46,15 +48,16 @@ pub struct Plan {
 impl Plan {
     /// The plans that a new installation starts with.
     pub fn shipped() -> [PlanFields; 3] {
-        let plan = |name: &str, gib: u64, mailboxes, subdomains| PlanFields {
+        let plan = |name: &str, gib: u64, mailboxes, subdomains, domains| PlanFields {
             name: name.to_owned(),
             storage_bytes: Some(gib * GIB),
             mailboxes: Some(mailboxes),
             subdomains: Some(subdomains),
             aliases: None,
             overcommit: false,
+            max_domains: Some(domains),
         };
-        [plan("simple", 3, 1, 1), plan("recommended", 30, 10, 5), plan("large", 300, 100, 15)]
+        [plan("simple", 3, 1, 1, 1), plan("recommended", 30, 10, 5, 3), plan("large", 300, 100, 15, 10)]
     }
 
     /// The default quota in bytes: an equal share of the plan's storage, or 3 GiB if storage or
@@ -67,18 +70,20 @@ impl Plan {
     }
 }
 
-/// Where a domain's limits come from.
+/// Where a new domain's limits come from.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum PlanSource {
-    /// The domain has its own plan.
+    /// A customer with this plan is made for the domain.
     #[n(0)] Plan(#[n(0)] PlanId),
     /// The domain is a subdomain, and shares its parent's plan.
     #[n(1)] Subdomain {
         /// The parent, which is not itself a subdomain.
         #[n(0)] of: DomainId,
     },
+    /// The domain is a further domain of this customer.
+    #[n(2)] Customer(#[n(0)] CustomerId),
 }
 
 /// A domain for which this server accepts mail.
@@ -91,8 +96,6 @@ pub struct HostedDomain {
     #[n(1)] pub name: Domain,
     /// The prefix of the domain's usernames: `example` gives `example0001`.
     #[n(2)] pub prefix: String,
-    /// The domain's plan, or its parent domain.
-    #[n(3)] pub plan_source: PlanSource,
     /// A free-text description.
     #[n(4)] pub description: String,
     /// A contact address, which may be external.
@@ -101,7 +104,7 @@ pub struct HostedDomain {
     #[n(6)] pub default_quota_bytes: u64,
     /// The account that initially receives mail to the default addresses.
     #[n(7)] pub administrator: AccountId,
-    /// Whether mail is deferred and logins are refused.
+    /// Whether the domain itself is suspended; see [`crate::Directory::is_suspended`].
     #[n(8)] pub suspended: bool,
     /// The recipient of mail to unknown addresses.
     #[n(9)] pub catch_all: Option<CatchAll>,
@@ -113,10 +116,12 @@ pub struct HostedDomain {
     #[n(12)] pub manager_host: Option<Domain>,
     /// Whether the accounts see each other in an address book.
     #[n(13)] pub address_book: bool,
-    /// Whether real use has reached the storage of an overcommitted plan.
-    #[n(14)] pub storage_full: bool,
     /// Changes whenever all web sessions in the domain must end.
     #[n(15)] pub session_epoch: u64,
+    /// The customer, which holds the plan.
+    #[n(16)] pub customer: CustomerId,
+    /// The parent of a subdomain. It has the same customer, and is not itself a subdomain.
+    #[n(17)] pub parent: Option<DomainId>,
 }
 
 /// The recipient of mail to a domain's unknown addresses.
@@ -145,10 +150,16 @@ pub struct AccountAddress {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(flat)]
 pub enum Destination {
-    /// A local account. The destination is removed when the account is deleted.
+    /// An account by its username. The destination is removed when the account is deleted.
     #[n(0)] Account(#[n(0)] AccountId),
-    /// A local or external address.
+    /// An address as text. In a command, one of the own customer is bound before it is stored.
     #[n(1)] Address(#[n(0)] Address),
+    /// An account or alias of the same customer that was entered as an address.
+    #[n(2)] Bound(#[n(0)] Box<Binding>),
+    /// An account in the place of these deleted ones. The undo of any of the deletions withdraws it.
+    #[n(3)] Successor(#[n(0)] AccountId, #[n(1)] Vec<AccountId>),
+    /// The address, as text, of a successor that a move has made a stranger. An undo withdraws it too.
+    #[n(4)] ForeignSuccessor(#[n(0)] Box<Address>, #[n(1)] Vec<AccountId>),
 }
 
 /// Forwards all mail of an account.
@@ -259,14 +270,10 @@ impl Alias {
         is_default_name(&self.local)
     }
 
-    /// Keeps only some destinations; a default address falls back to `administrator`. Returns
+    /// Translates the destinations; a default address falls back to `administrator`. Returns
     /// whether the alias has any effect left.
-    pub(crate) fn retain_destinations(
-        &mut self,
-        stays: impl Fn(&Destination) -> bool,
-        administrator: AccountId,
-    ) -> bool {
-        self.destinations.retain(stays);
+    pub(crate) fn translate_destinations(&mut self, ids: &dyn IdMap, administrator: AccountId) -> bool {
+        self.destinations.translate(ids);
         if self.destinations.is_empty() && self.is_default() && !self.options.everyone {
             self.destinations.push(Destination::Account(administrator));
         }
@@ -302,12 +309,14 @@ pub(crate) struct Counters {
     #[n(6)] pub(crate) last_shard: ShardId,
     /// The `started_ms` of the latest shard move.
     #[n(7)] pub(crate) last_shard_move: Option<u64>,
+    #[n(8)] pub(crate) customer: u64,
 }
 
 impl Default for Counters {
     fn default() -> Counters {
         Counters {
             plan: 1,
+            customer: 1,
             domain: 1,
             account: 1,
             alias: 1,

@@ -22,6 +22,8 @@ pub enum LimitKind {
     #[n(2)] Subdomains,
     /// Number of aliases.
     #[n(3)] Aliases,
+    /// Number of domains.
+    #[n(4)] Domains,
 }
 
 impl fmt::Display for LimitKind {
@@ -30,6 +32,7 @@ impl fmt::Display for LimitKind {
             LimitKind::Mailboxes => "mailboxes",
             LimitKind::Storage => "bytes of storage",
             LimitKind::Subdomains => "subdomains",
+            LimitKind::Domains => "domains",
             LimitKind::Aliases => "aliases",
         })
     }
@@ -322,6 +325,24 @@ pub enum Refusal {
         /// The format that it needs.
         #[n(0)] format: u32,
     },
+    /// A destination is in a domain of the same customer, but no account or alias has the address.
+    #[error("no account or alias has the address {text}; {}", advice(suggestion.as_deref()))]
+    #[n(58)] UnknownRecipient {
+        /// The rejected address.
+        #[n(0)] text: String,
+        /// An existing address that is spelt similarly.
+        #[n(1)] suggestion: Option<String>,
+    },
+    /// The account cannot take the places of the deleted one.
+    #[error("the successor must be another account of the same customer, and must accept mail")]
+    #[n(59)] InvalidSuccessor,
+    /// A refusal that concerns a customer.
+    #[error(transparent)]
+    #[n(60)] Customer(#[n(0)] crate::CustomerRefusal),
+}
+
+fn advice(suggestion: Option<&str>) -> String {
+    suggestion.map_or_else(|| "create it first".to_owned(), |address| format!("did you mean {address}?"))
 }
 
 impl Refusal {
@@ -335,6 +356,8 @@ impl Refusal {
             Refusal::UnknownAddress { .. } => "unknown-address",
             Refusal::UnknownShard { .. } => "unknown-shard",
             Refusal::UnknownDestination { .. } => "unknown-destination",
+            Refusal::UnknownRecipient { .. } => "unknown-recipient",
+            Refusal::InvalidSuccessor => "invalid-successor",
             Refusal::NameTaken { .. } => "name-taken",
             Refusal::PrefixTaken { .. } => "prefix-taken",
             Refusal::InvalidPrefix => "invalid-prefix",
@@ -359,6 +382,7 @@ impl Refusal {
             Refusal::ShardInUse { .. } => "shard-in-use",
             Refusal::PasswordHash => "password-hash",
             Refusal::Credential(refusal) => refusal.code(),
+            Refusal::Customer(refusal) => refusal.code(),
             Refusal::NotAllowed => "not-allowed",
             Refusal::Denied(denial) => denial.code(),
             Refusal::Exhausted => "exhausted",
@@ -395,6 +419,7 @@ impl Refusal {
             self,
             Refusal::UnknownPlan
                 | Refusal::UnknownDomain
+                | Refusal::Customer(crate::CustomerRefusal::Unknown)
                 | Refusal::UnknownAccount
                 | Refusal::UnknownAlias
                 | Refusal::UnknownResponder { .. }

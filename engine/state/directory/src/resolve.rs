@@ -5,15 +5,23 @@
 //! and a loop loses no mail: the back edge is skipped and reported in [`Targets::loops`]. The
 //! limits are [`DEPTH_MAX`], [`STEPS_MAX`] and [`TARGETS_MAX`].
 //!
+//! An account whose forward and group reach nobody keeps the mail. Mail to `postmaster` that would be
+//! refused goes to the mailbox of the domain's administrator (RFC 5321 §4.5.1).
+//!
+//! An address is deferred if all of its recipients are suspended. Beside another recipient, suspended ones
+//! are targets too, because the sender will not retry.
+//!
 //! The same search over an [`Overlay`] detects a loop before a change is saved.
 
+mod destinations;
 pub(crate) mod explain;
 
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
 use crate::refusal::Refusal;
 use crate::store::indexes::LocalPartEntry;
 use crate::store::tables::Directory;
-use estafette_types::{AccountId, Address, Domain, DomainId, ShardId};
+use estafette_record::{Decode, Encode};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, ShardId};
 use std::collections::HashSet;
 
 /// The deepest nesting of aliases and accounts.
@@ -55,10 +63,16 @@ pub struct Targets {
     pub mailboxes: Vec<MailboxTarget>,
     /// External addresses.
     pub outside: Vec<OutsideTarget>,
-    /// A few of the undeliverable destinations, for the log.
-    pub dead_ends: Vec<String>,
+    /// Whether the administrator's mailbox takes mail that would be refused, even during a suspension.
+    pub is_last_resort: bool,
+    /// A few of the undeliverable destinations, each after the list that names it, for the log.
+    pub dead_ends: Vec<(Via, String)>,
     /// A few of the names at which the expansion looped, for the log.
     pub loops: Vec<String>,
+    /// The accounts that got the message from another account, each before that account.
+    pub passed_by: Vec<(AccountId, AccountId)>,
+    /// The forwards and Bcc lists that delivery has left out at a limit, for the log.
+    pub limited: Vec<Via>,
 }
 
 /// A local recipient.
@@ -83,6 +97,8 @@ pub struct OutsideTarget {
     pub via: Via,
     /// Whether this is a Bcc recipient.
     pub is_bcc: bool,
+    /// The last account on the way to the address. [`Targets::passed_by`] gives the earlier ones.
+    pub passed_by: Option<AccountId>,
 }
 
 /// The feature that sends a message to an external address.
@@ -101,10 +117,12 @@ pub enum Via {
 }
 
 /// A vertex of the expansion graph.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
+#[cbor(flat)]
 pub(crate) enum Node {
-    Account(AccountId),
-    Alias(AliasId),
+    #[n(0)] Account(#[n(0)] AccountId),
+    #[n(1)] Alias(#[n(0)] AliasId),
 }
 
 /// The directory as it would be after a pending change to some records.
@@ -118,6 +136,8 @@ pub(crate) struct Overlay<'a> {
     /// Treats suspended domains and disabled addresses as enabled, because they may be enabled
     /// later.
     pub(crate) all_on: bool,
+    /// Goes on into suspended domains. Delivery lets the copies for their mailboxes wait.
+    pub(crate) past_suspension: bool,
 }
 
 /// The name by which an account was reached.
@@ -138,7 +158,15 @@ enum Found {
 
 impl<'a> Overlay<'a> {
     pub(crate) fn plain(directory: &'a Directory) -> Overlay<'a> {
-        Overlay { directory, account: None, alias: None, domain: None, domain_alias: None, all_on: false }
+        Overlay {
+            directory,
+            account: None,
+            alias: None,
+            domain: None,
+            domain_alias: None,
+            all_on: false,
+            past_suspension: false,
+        }
     }
 
     /// An overlay for checking a change before it is saved.
@@ -165,6 +193,10 @@ impl<'a> Overlay<'a> {
             Some(domain) if domain.id == id => Some(domain),
             _ => self.directory.domains.get(&id).map(|entry| entry.record.as_ref()),
         }
+    }
+
+    fn is_suspended(&self, domain: DomainId) -> bool {
+        !self.past_suspension && self.directory.is_suspended(domain)
     }
 
     fn domain_named(&self, name: &Domain) -> Option<DomainId> {
@@ -194,7 +226,7 @@ impl<'a> Overlay<'a> {
         let Some(domain) = self.domain_named(&address.domain).and_then(|id| self.domain(id)) else {
             return Found::NotLocal;
         };
-        if (domain.suspended || self.directory.changing.contains(&domain.id)) && !self.all_on {
+        if (self.is_suspended(domain.id) || self.directory.changing.contains(&domain.id)) && !self.all_on {
             return Found::Suspended;
         }
         let folded = address.local.folded();
@@ -285,9 +317,7 @@ impl<'a> Overlay<'a> {
     /// Refuses if mail to `node` would return to it.
     pub(crate) fn check_loop(&self, node: Node) -> Result<(), Refusal> {
         match self.path(node, &[node])? {
-            Some(path) => {
-                Err(Refusal::AliasLoop { path: path.into_iter().map(|node| self.name(node)).collect() })
-            }
+            Some(path) => Err(self.loop_refusal(path)),
             None => Ok(()),
         }
     }
@@ -316,6 +346,15 @@ struct Walk<'a> {
     /// Treats accounts as final recipients, ignoring their groups and forwards.
     stop_at_accounts: bool,
     without_everyone: bool,
+    /// Treats the addresses of all customers but this one as external.
+    within: Option<CustomerId>,
+    /// The first vertex, and the account whose Bcc list is being expanded.
+    start: Option<Node>,
+    copier: Option<Node>,
+    /// Grows whenever an edge ends in a recipient, even a known or a suspended one.
+    reached: usize,
+    /// The vertices in `done` that have led to no recipient.
+    dead: HashSet<Node>,
     path: Vec<Node>,
     done: HashSet<Node>,
     outside: HashSet<&'a Address>,
@@ -339,6 +378,11 @@ impl<'a> Walk<'a> {
             goal: None,
             stop_at_accounts: false,
             without_everyone: false,
+            within: None,
+            start: None,
+            copier: None,
+            reached: 0,
+            dead: HashSet::new(),
             path: Vec::new(),
             done: HashSet::new(),
             outside: HashSet::new(),
@@ -354,21 +398,26 @@ impl<'a> Walk<'a> {
     }
 
     fn destination(&mut self, destination: &'a Destination, via: Via) -> Result<(), TooMany> {
-        let address = match destination {
-            Destination::Account(id) => return self.node(Node::Account(*id), Name::default()),
-            Destination::Address(address) => address,
-        };
-        match self.overlay.find(address) {
-            Found::Node(node, name) => return self.node(node, name),
-            Found::NotLocal => return self.send_out(address, via),
-            Found::Nobody => {}
-            Found::Disabled => self.disabled = true,
-            Found::Suspended => {
+        let directory = self.overlay.directory;
+        let is_foreign =
+            self.within.is_some() && self.within != directory.customer_of_destination(destination);
+        let found = if is_foreign { Found::NotLocal } else { self.overlay.locate(destination) };
+        match (found, destination) {
+            (Found::Node(node, name), _) => return self.node(node, name),
+            (Found::NotLocal, Destination::Address(address)) => return self.send_out(address, via),
+            (Found::NotLocal, Destination::ForeignSuccessor(address, _)) => {
+                return self.send_out(address, via);
+            }
+            (Found::NotLocal | Found::Nobody, _) => {}
+            (Found::Disabled, _) => self.disabled = true,
+            (Found::Suspended, _) => {
                 self.suspended = true;
-                self.note_domain(self.overlay.domain_named(&address.domain));
+                self.reached += 1;
+                let address = directory.destination_address(destination);
+                self.note_domain(address.and_then(|address| self.overlay.domain_named(&address.domain)));
             }
         }
-        self.dead_end(address.to_string());
+        self.dead_end(directory.destination_name(destination));
         Ok(())
     }
 
@@ -377,11 +426,20 @@ impl<'a> Walk<'a> {
     }
 
     fn send_out(&mut self, address: &'a Address, via: Via) -> Result<(), TooMany> {
+        self.reached += 1;
         if self.outside.insert(address) {
-            let is_bcc = self.is_copying;
-            self.targets.outside.push(OutsideTarget { address: address.clone(), via, is_bcc });
+            let (is_bcc, passed_by) = (self.is_copying, self.last_account());
+            self.targets.outside.push(OutsideTarget { address: address.clone(), via, is_bcc, passed_by });
         }
         self.within_limits()
+    }
+
+    /// The nearest account through which the search has come.
+    fn last_account(&self) -> Option<AccountId> {
+        self.path.iter().rev().chain(&self.copier).find_map(|node| match node {
+            Node::Account(id) => Some(*id),
+            Node::Alias(_) => None,
+        })
     }
 
     fn within_limits(&self) -> Result<(), TooMany> {
@@ -404,18 +462,26 @@ impl<'a> Walk<'a> {
             return Ok(());
         }
         if self.done.contains(&node) {
+            self.reached += usize::from(!self.dead.contains(&node));
             return Ok(());
         }
         if self.path.len() >= DEPTH_MAX {
             return Err(TooMany);
         }
+        if let (Node::Account(id), Some(before)) = (node, self.last_account()) {
+            self.targets.passed_by.push((id, before));
+        }
         self.path.push(node);
+        let reached = self.reached;
         let expanded = match node {
             Node::Account(id) => self.account(id, name),
             Node::Alias(id) => self.alias(id, name),
         };
         self.path.pop();
         self.done.insert(node);
+        if self.reached == reached {
+            self.dead.insert(node);
+        }
         expanded
     }
 
@@ -455,6 +521,7 @@ impl<'a> Walk<'a> {
     fn bcc(&mut self) -> Result<(), TooMany> {
         self.is_copying = true;
         while let Some((id, local)) = self.copied.pop() {
+            self.copier = Some(Node::Account(id));
             let bcc = self.overlay.directory.user_rules(id).and_then(|user_rules| user_rules.bcc.get(&local));
             for destination in bcc.into_iter().flatten() {
                 if self.overlay.account(id).is_some_and(|from| self.overlay.may_pass(from, destination)) {
@@ -467,7 +534,8 @@ impl<'a> Walk<'a> {
 
     /// Expands an address and its Bcc lists. If those exceed a limit, the message is delivered
     /// without them.
-    fn whole(mut self, node: Node, name: Name) -> Resolution {
+    fn whole(&mut self, node: Node, name: Name) -> Resolution {
+        self.start = Some(node);
         let walked = self.node(node, name);
         if walked.is_ok() && self.bcc().is_err() {
             self.targets.without_bcc();
@@ -483,12 +551,13 @@ impl<'a> Walk<'a> {
         };
         self.note_domain(account.domain);
         let domain = account.domain.and_then(|domain| self.overlay.domain(domain));
-        if domain.is_none_or(|domain| domain.suspended) && !self.overlay.all_on {
+        if domain.is_none_or(|domain| self.overlay.is_suspended(domain.id)) && !self.overlay.all_on {
+            self.reached += 1;
             self.suspended = true;
             self.dead_end(account.username.to_string());
             return Ok(());
         }
-        let mut passed = false;
+        let reached = self.reached;
         let may_copy = account.services.forward && !self.stop_at_accounts;
         if !self.stop_at_accounts {
             for (destination, pass) in account.passes_to() {
@@ -496,7 +565,6 @@ impl<'a> Walk<'a> {
                     self.dead_end(self.overlay.directory.destination_name(destination));
                     continue;
                 }
-                passed = true;
                 let via = match pass {
                     Pass::Group => Via::Group(id),
                     Pass::Forwarding => Via::Forwarding(id),
@@ -504,33 +572,44 @@ impl<'a> Walk<'a> {
                 self.destination(destination, via)?;
             }
         }
-        // Mail that may not be passed on to any of the destinations stays in the mailbox.
+        // Mail that none of the destinations may or can receive stays in the mailbox.
+        let passed = self.reached > reached;
         let keeps = account.keeps() || (account.services.mailbox && !passed);
-        if may_copy && (passed || keeps) {
+        if may_copy && (keeps || account.passes_to().any(|(to, _)| self.overlay.may_pass(account, to))) {
             self.copied.extend(name.local.clone().map(|local| (id, local)));
         }
         if keeps || self.stop_at_accounts {
+            self.reached += 1;
             let (detail, is_bcc) = (name.detail, self.is_copying);
             self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_bcc });
         } else if !passed {
-            self.disabled = true;
+            self.disabled |= self.targets.loops.is_empty();
             self.dead_end(account.username.to_string());
         }
         self.within_limits()
     }
 
+    /// Notes an undeliverable destination, unless it belongs to a list or account of another customer.
     fn dead_end(&mut self, name: String) {
-        if self.targets.dead_ends.len() < REMARKS_MAX {
-            self.targets.dead_ends.push(name);
+        let customer = |node: Option<Node>| self.overlay.directory.customer_of_node(node?);
+        let is_own = customer(self.path.last().copied().or(self.copier)) == customer(self.start);
+        if is_own && self.targets.dead_ends.len() < REMARKS_MAX {
+            let via = match (self.copier, self.path.last().copied()) {
+                (Some(Node::Account(id)), _) => Via::Copy(id),
+                (_, Some(Node::Account(id))) => Via::Forwarding(id),
+                (_, Some(Node::Alias(id))) => Via::Alias(id),
+                (_, None) => return,
+            };
+            self.targets.dead_ends.push((via, name));
         }
     }
 
-    fn finish(self, walked: Result<(), TooMany>) -> Resolution {
+    fn finish(&mut self, walked: Result<(), TooMany>) -> Resolution {
         match walked {
             Err(TooMany) => Resolution::TooMany,
             Ok(()) if self.changing => Resolution::Suspended,
             Ok(()) if !(self.targets.mailboxes.is_empty() && self.targets.outside.is_empty()) => {
-                Resolution::Deliver(self.targets)
+                Resolution::Deliver(std::mem::take(&mut self.targets))
             }
             Ok(()) if self.bounced => Resolution::Bounce,
             Ok(()) if self.suspended => Resolution::Suspended,
@@ -544,7 +623,24 @@ impl<'a> Walk<'a> {
 impl Directory {
     /// Expands an address to its recipients.
     pub fn resolve(&self, address: &Address) -> Resolution {
-        let overlay = Overlay::plain(self);
+        let resolution = self.expand(address);
+        self.last_resort(address, &resolution).map_or(resolution, Resolution::Deliver)
+    }
+
+    /// Expands the address of a redirect, whose sender will not retry, to suspended recipients too.
+    pub fn resolve_redirect(&self, address: &Address) -> Resolution {
+        match self.resolve(address) {
+            Resolution::Suspended => self.expand_past(address, true),
+            resolution => resolution,
+        }
+    }
+
+    fn expand(&self, address: &Address) -> Resolution {
+        self.expand_past(address, false)
+    }
+
+    fn expand_past(&self, address: &Address, past_suspension: bool) -> Resolution {
+        let overlay = Overlay { past_suspension, ..Overlay::plain(self) };
         match overlay.find(address) {
             Found::NotLocal => Resolution::NotLocal,
             Found::Nobody => Resolution::Unknown,
@@ -556,7 +652,12 @@ impl Directory {
                     Node::Account(id) => Some(id),
                     Node::Alias(_) => None,
                 };
-                walk.whole(node, name)
+                match walk.whole(node, name) {
+                    Resolution::Deliver(_) if walk.suspended && !past_suspension => {
+                        self.expand_past(address, true)
+                    }
+                    resolution => resolution,
+                }
             }
         }
     }
@@ -570,11 +671,8 @@ impl Directory {
     /// Expands `postmaster` without a domain (RFC 5321 §4.5.1).
     pub fn resolve_postmaster(&self) -> Resolution {
         let Some(domain) = self.postmaster_domain() else { return Resolution::Unknown };
-        let overlay = Overlay::plain(self);
-        match overlay.held(domain, "postmaster", None) {
-            Found::Node(node, name) => Walk::new(&overlay).whole(node, name),
-            _ => Resolution::Unknown,
-        }
+        let address = Address::parse(&format!("postmaster@{}", domain.name));
+        address.map_or(Resolution::Unknown, |address| self.resolve(&address))
     }
 
     /// Whether an account may use an address as its sender; see [`Directory::owners`].
@@ -584,7 +682,7 @@ impl Directory {
 
     /// The accounts that may use an address as their sender. It must be an enabled address of the
     /// account, possibly with a domain alias or a detail, or an alias that expands to that account
-    /// alone.
+    /// alone without leaving its customer.
     pub fn owners(&self, address: &Address) -> Vec<AccountId> {
         let overlay = Overlay::plain(self);
         let Some(domain) = overlay.domain_named(&address.domain).and_then(|id| overlay.domain(id)) else {
@@ -596,8 +694,12 @@ impl Directory {
         match overlay.find(address) {
             Found::Node(Node::Account(id), _) => vec![id],
             Found::Node(node, _) => {
+                fail::fail_point!("planted::send-as-foreign-alias", |_| {
+                    overlay.listed_accounts(node).unwrap_or_default()
+                });
                 let mut walk = Walk::new(&overlay);
                 walk.stop_at_accounts = true;
+                walk.within = self.customer_of_domain(domain.id);
                 let walked = walk.node(node, Name::default());
                 let sole = walk.targets.sole().filter(|_| walked.is_ok());
                 // An alias with local delivery shares its address with an account.

@@ -110,6 +110,7 @@ pub(crate) fn parties(record: &Record) -> Vec<Party> {
 pub(crate) fn index_entries(shard: ShardId, record: &Record) -> Vec<Vec<u8>> {
     let Body::Arrival(message, _) = &record.body else { return Vec::new() };
     let mut scopes = vec![Scope::All];
+    scopes.extend(message.signer.map(Scope::Domain));
     for party in parties(record) {
         scopes.extend(party.domain.map(Scope::Domain).into_iter().chain(party.account.map(Scope::Account)));
     }

@@ -60,6 +60,8 @@ pub struct Message {
     #[cbor(n(9), with = "as_bytes")] pub blob: Option<[u8; 32]>,
     /// The results of the filter's stages, in the filter's encoding.
     #[cbor(n(10), with = "as_bytes")] pub results: Vec<u8>,
+    /// The hosted domain in whose name the message is sent, unless that is the submitter's own.
+    #[n(11)] pub signer: Option<DomainId>,
 }
 
 /// The owner of a part of the log. With neither field, only operators see that part.

@@ -303,3 +303,30 @@ fn storage_sums_leave_out_the_excepted_accounts() {
         assert_eq!(Vec::from_iter(sums.into_values()), [10], "{grouping:?}");
     }
 }
+
+#[test]
+fn no_command_fails_at_the_boundaries() {
+    let script = [
+        Command::Record(vec![submission(NOW), submission(NOW + 1)]),
+        Command::Record(vec![update("far@x", Status::Bounced, 1)]),
+        Command::Storage(7, vec![(ANN, 5), (BOB, 5)]),
+        Command::ExpireRecords(7),
+        Command::ExpireCounters(7),
+        Command::Forget(AccountId(11)),
+    ];
+    let mut bench = Bench::new();
+    let empty = bench.tx.savepoint();
+    for mut case in estafette_fixture::boundaries::cases(100) {
+        let mut first = submission(NOW + 2);
+        if let Body::Arrival(message, _) = &mut first.body {
+            case.raise(&mut message.size);
+        }
+        case.raise(&mut first.arrival_ms);
+        bench.record(first);
+        for sample in &script {
+            bench.apply(SHARD, &case.vary(sample));
+        }
+        bench.counters(BOB);
+        bench.tx.rollback_to(empty);
+    }
+}

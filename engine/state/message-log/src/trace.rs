@@ -61,6 +61,10 @@ impl Delivery {
     /// Reduces a local recipient to what its sender may know: that the message was accepted.
     fn conceal(&mut self) {
         let recipient = &mut self.recipient;
+        // The domain that signs a redirect sees its destination, and not the account that it passed.
+        if let (false, Destination::Remote(address)) = (recipient.is_direct, &recipient.destination) {
+            (recipient.address, recipient.is_direct) = (address.clone(), true);
+        }
         (recipient.owner, recipient.destination) = (Party::default(), Destination::None);
         (recipient.verdict, recipient.is_spam, recipient.counter) = (Vec::new(), false, None);
         self.updates.retain(|event| !is_move(event));
@@ -95,22 +99,39 @@ impl Trace {
             events.sort_by_key(|event| (event.time_ms, event.status == Status::Notified, event.attempt));
             events.dedup();
         }
-        let (mut best, mut deliveries) = (None::<(QueueId, u64, Message)>, Vec::new());
+        let (mut best, mut deliveries) = (None::<(QueueId, u64, Message)>, Vec::<Delivery>::new());
+        let detail = |message: &Message| (message.size, message.size > 0 && !message.results.is_empty());
         for (id, arrival_ms, mut message, recipients) in arrivals {
+            let account = message.submitter.as_ref().and_then(|submitter| submitter.party.account);
+            message.signer.take_if(|signer| !viewer.sees(Party { domain: Some(*signer), account }));
             message.submitter.take_if(|submitter| !viewer.sees(submitter.party));
             let before = deliveries.len();
-            let is_sender = message.submitter.is_some();
-            deliveries
-                .extend(recipients.into_iter().filter_map(|one| visible(one, &updates, viewer, is_sender)));
+            let is_sender = message.submitter.is_some() || message.signer.is_some();
+            // The submitter's own redirects leave with the signature too.
+            let signed = account.filter(|_| message.signer.is_some());
+            deliveries.extend(recipients.into_iter().filter_map(|one| {
+                let is_remote = matches!(one.destination, Destination::Remote(_));
+                let is_redirect = is_remote && signed.is_some() && one.owner.account == signed;
+                let is_sent = is_sender && (one.is_direct || is_redirect);
+                visible(one, &updates, viewer, is_sent)
+            }));
+            // The results of the filter would show a sender how to get past it.
+            if is_sender && deliveries.iter().skip(before).all(|one| one.recipient.verdict.is_empty()) {
+                message.results.clear();
+            }
             // A recipient that was rejected at RCPT must not learn the subject that others received.
-            if deliveries.len() > before && best.as_ref().is_none_or(|(.., known)| known.size < message.size)
+            if deliveries.len() > before
+                && best.as_ref().is_none_or(|(.., known)| detail(known) < detail(&message))
             {
                 best = Some((id, arrival_ms, message));
             }
         }
         let order = |delivery: &Delivery| {
             let Recipient { position, address, is_direct, destination, event, .. } = &delivery.recipient;
-            (*position, address.clone(), !is_direct, destination.clone(), event.status as u8)
+            // Copies that went nowhere differ only in their descriptions.
+            let is_unstored = !is_direct && *destination == Destination::None;
+            let description = is_unstored.then(|| event.description.to_string());
+            (*position, address.clone(), !is_direct, destination.clone(), event.status as u8, description)
         };
         deliveries.sort_by_cached_key(order);
         deliveries.dedup_by_key(|delivery| order(delivery));
@@ -122,10 +143,10 @@ fn visible(
     recipient: Recipient,
     updates: &BTreeMap<Destination, Vec<Event>>,
     viewer: &Viewer,
-    is_sender: bool,
+    is_sent: bool,
 ) -> Option<Delivery> {
     let is_owner = viewer.sees(recipient.owner);
-    if !(is_owner || (is_sender && recipient.is_direct)) {
+    if !(is_owner || is_sent) {
         return None;
     }
     // The queue also handles delivered messages, for the sake of a success DSN.
@@ -176,12 +197,14 @@ impl Filter {
             self.account.is_none_or(|id| party.account == Some(id))
                 && self.domain.is_none_or(|id| party.domain == Some(id))
         };
+        let signer = message.signer.map(|domain| Party { domain: Some(domain), account: None });
+        let is_sender = submitter.is_some_and(is_party) || signer.is_some_and(is_party);
         let is_wanted = |delivery: &Delivery| {
             names(delivery, &self.recipient)
                 && self.status.is_none_or(|status| delivery.latest().status == status)
                 && match (self.is_outgoing, delivery.recipient.owner) {
-                    (None, owner) => is_party(owner) || submitter.is_some_and(is_party),
-                    (Some(true), _) => submitter.is_some_and(is_party),
+                    (None, owner) => is_party(owner) || is_sender,
+                    (Some(true), _) => is_sender,
                     // The sender owns the recipients on other servers.
                     (Some(false), owner) => {
                         let is_remote = matches!(delivery.recipient.destination, Destination::Remote(_));

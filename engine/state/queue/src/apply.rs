@@ -10,7 +10,7 @@
 
 use super::command::{AttemptResult, Command, Response};
 use super::read::{self, Counters, LeaseRow};
-use super::{Cause, Change, Entry, EntryId, LastReply, Retry, Transcript, edit, key};
+use super::{Cause, Change, Entry, EntryId, LastReply, Retry, Transcript, edit, key, waiting};
 use crate::Error;
 use bytes::Bytes;
 use estafette_raft::Context;
@@ -84,6 +84,11 @@ impl Work<'_> {
                     edit::cancel(entry, time_ms, domain.as_ref(), bounce, reply)
                 })
             }
+            Command::CancelForwards { id, account } => {
+                self.change(id, Cause::Cancelled { bounce: true }, |entry| {
+                    edit::cancel_forwards(entry, time_ms, account)
+                })
+            }
             Command::Hold { id, reason } => {
                 self.change(id, Cause::Held, |entry| edit::hold(entry, time_ms, &reason))
             }
@@ -117,6 +122,7 @@ impl Work<'_> {
         if let Some(hold) = &mut entry.control.hold {
             hold.since_ms = self.time_ms;
         }
+        waiting::admit(self.tx, self.shard, &mut entry)?;
         self.tx.add_blob_ref(entry.body, self.shard.0, 1);
         let recipients = edit::pending_in(&entry, None);
         self.replace(id, Cause::Enqueued, None, entry, recipients)?;
@@ -177,6 +183,7 @@ impl Work<'_> {
         let Some(before) = read::entry(self.tx, self.shard, id)? else { return Ok(Response::Gone) };
         let mut entry = before.clone();
         let recipients = edit(&mut entry);
+        waiting::release(self.tx, self.shard, &before, &entry)?;
         if entry.is_settled() {
             self.tx.add_blob_ref(entry.body, self.shard.0, -1);
             self.remember(id)?;

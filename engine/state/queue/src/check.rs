@@ -5,11 +5,13 @@
 use super::apply::EMPTY_ROW;
 use super::key::{self, Parsed, shard_range};
 use super::read::{Counters, LeaseRow};
+use super::waiting::Totals;
 use super::{Entry, Transcript};
 use crate::Error;
 use estafette_mailbox::{HexKey, Problem};
 use estafette_storage::{BlobHash, Direction, Family, Read};
-use estafette_types::ShardId;
+use estafette_types::{AccountId, ShardId};
+use std::collections::BTreeMap;
 
 /// The maximum number of problems that a report lists.
 pub const PROBLEMS_MAX: usize = 1000;
@@ -51,8 +53,8 @@ pub fn check<R: Read + ?Sized>(
     reference: &mut dyn FnMut(BlobHash, u64),
 ) -> Result<Report, Error> {
     let mut report = Report::default();
-    let mut stored = Counters::default();
-    let mut counted = Counters::default();
+    let (mut stored, mut counted) = (Counters::default(), Counters::default());
+    let mut waiting = WaitingCopies::default();
     let entry = |id| -> Result<Option<Entry>, Error> {
         Ok(rows.read(Family::Queue, &key::entry(shard, id))?.and_then(|value| Entry::decode(&value)))
     };
@@ -72,6 +74,7 @@ pub fn check<R: Read + ?Sized>(
                     }
                     reference(entry.body, entry.size);
                     counted.add(Some(&entry));
+                    waiting.count(&entry);
                     for (lane, time_ms) in entry.lanes() {
                         if rows.read(Family::Queue, &key::due(shard, &lane, time_ms, id))?.is_none() {
                             report.problem(&row.key, "queue entry has no due row");
@@ -92,6 +95,7 @@ pub fn check<R: Read + ?Sized>(
                 }
                 empty(&mut report, &row.key, &row.value);
             }
+            Some(Parsed::Waiting(account)) => waiting.read(account, &row.value),
             Some(Parsed::Lease(id)) => {
                 if LeaseRow::decode(&row.value).is_none() {
                     report.problem(&row.key, "damaged lease row");
@@ -109,13 +113,37 @@ pub fn check<R: Read + ?Sized>(
         }
     }
     if stored != (Counters { period: stored.period, ..counted }) {
-        report.problem(
-            &key::counters(shard),
-            format!("counter mismatch: stored {stored:?}, counted {counted:?}"),
-        );
+        let what = format!("counter mismatch: stored {stored:?}, counted {counted:?}");
+        report.problem(&key::counters(shard), what);
     }
+    waiting.compare(shard, &mut report);
     (report.entries, report.recipients, report.bytes) = (counted.entries, counted.recipients, counted.bytes);
     Ok(report)
+}
+
+/// For each account, the totals of its waiting copies as counted, and as stored.
+#[derive(Default)]
+struct WaitingCopies(BTreeMap<AccountId, (Totals, Option<Totals>)>);
+
+impl WaitingCopies {
+    fn count(&mut self, entry: &Entry) {
+        for (_, account) in entry.waiting_copies() {
+            self.0.entry(account).or_default().0.add(entry.size);
+        }
+    }
+
+    fn read(&mut self, account: AccountId, row: &[u8]) {
+        self.0.entry(account).or_default().1 = estafette_record::decode(row).ok();
+    }
+
+    fn compare(self, shard: ShardId, report: &mut Report) {
+        for (account, (counted, stored)) in self.0 {
+            if stored != Some(counted) {
+                let what = format!("mismatch of waiting copies: stored {stored:?}, counted {counted:?}");
+                report.problem(&key::waiting(shard, account), what);
+            }
+        }
+    }
 }
 
 fn empty(report: &mut Report, key: &[u8], value: &[u8]) {

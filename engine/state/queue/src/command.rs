@@ -3,7 +3,7 @@
 use super::{DsnKind, Entry, EntryId, LastReply, State};
 use crate::Error;
 use estafette_record::{Decode, Encode, as_bytes};
-use estafette_types::Domain;
+use estafette_types::{AccountId, Domain};
 use std::collections::HashMap;
 
 /// The size limit of a command with attempt results. Commands up to 16 KiB are accepted even on a
@@ -126,12 +126,20 @@ pub enum Command {
     },
     /// Applies encoded commands in order. Returns `Counted`. A batch within a batch is ignored.
     #[n(13)] Batch(#[cbor(n(0), with = "as_bytes")] Vec<Vec<u8>>),
+    /// Fails the pending recipients whose copies have passed through an account. The sender gets a
+    /// DSN. Returns `Changed` or `Gone`.
+    #[n(14)] CancelForwards {
+        /// The entry.
+        #[n(0)] id: EntryId,
+        /// The forwarding account.
+        #[n(1)] account: AccountId,
+    },
 }
 
 estafette_record::cluster_formats!(unchecked Command {
     FORMAT_FIRST: [
         Enqueue, Attempted, DsnSent, RetryNow, Remove, Lease, Release, Transcribe, Delayed, Hold, Unhold,
-        Reroute, Cancel, Batch,
+        Reroute, Cancel, Batch, CancelForwards,
     ],
 });
 
@@ -193,6 +201,25 @@ impl Command {
         }
         batches.extend((!batch.is_empty()).then_some(Command::Batch(batch)));
         batches
+    }
+
+    /// The entry that the command changes; `None` for a command about several entries.
+    pub fn entry_id(&self) -> Option<EntryId> {
+        match self {
+            Command::Enqueue { id, .. }
+            | Command::Attempted { id, .. }
+            | Command::DsnSent { id, .. }
+            | Command::RetryNow { id, .. }
+            | Command::Remove { id, .. }
+            | Command::Transcribe { id, .. }
+            | Command::Delayed { id, .. }
+            | Command::Hold { id, .. }
+            | Command::Unhold { id, .. }
+            | Command::Reroute { id, .. }
+            | Command::CancelForwards { id, .. }
+            | Command::Cancel { id, .. } => Some(*id),
+            Command::Lease { .. } | Command::Release { .. } | Command::Batch(_) => None,
+        }
     }
 
     /// Sets the lease fields of `Attempted`. Other commands are unchanged.

@@ -3,6 +3,7 @@
 use crate::{DsnKind, Entry};
 pub use estafette_model::{Hold, Transcript};
 use estafette_record::{Decode, Encode};
+use estafette_types::{AccountId, DomainId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The part of an [`Entry`] that version 3 of its encoding added. Maps are by recipient index.
@@ -26,6 +27,30 @@ pub struct Control {
     #[n(6)] pub delay_dsn_due: bool,
     /// The destinations for which a [`Transcript`] is stored.
     #[n(7)] pub transcripts: BTreeSet<String>,
+    /// The account on whose behalf the message leaves. Unlike the submitter, it entitles to no signature.
+    #[n(8)] pub author: Option<AccountId>,
+    /// The forwarders of the remote recipients that the sender did not name.
+    #[cbor(n(9), default)] pub forwarders: BTreeMap<u32, Forwarders>,
+}
+
+/// The account or the domain against whose limits a forwarded recipient counts.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Forwarder {
+    /// The account; `None` for an alias.
+    #[n(0)] pub account: Option<AccountId>,
+    /// The domain of an alias. An account counts in the domain that it belongs to at the time.
+    #[n(1)] pub domain: Option<DomainId>,
+}
+
+/// The hops by which a message reached a remote address.
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Forwarders {
+    /// Every account that passed the message on. A hold on any of them stops the copy.
+    #[n(0)] pub accounts: Vec<AccountId>,
+    /// The account or alias that names the remote address.
+    #[n(1)] pub last: Forwarder,
 }
 
 /// The retry schedule of one recipient.
@@ -39,6 +64,18 @@ pub struct Retry {
 }
 
 impl Entry {
+    /// Returns the account whose hold or suspension stops the whole entry.
+    pub fn author(&self) -> Option<AccountId> {
+        self.control.author.or(self.submitter)
+    }
+
+    /// Iterates over the indexes of the pending recipients whose copies have passed through `account`.
+    pub fn forwarded_by(&self, account: AccountId) -> impl Iterator<Item = u32> {
+        self.pending().map(|(index, _)| index).filter(move |index| {
+            self.control.forwarders.get(index).is_some_and(|hops| hops.accounts.contains(&account))
+        })
+    }
+
     /// Returns the schedule of the pending recipient at `index`.
     pub fn retry(&self, index: u32) -> Retry {
         let shared = Retry { attempts: self.attempts, next_ms: self.next_ms };

@@ -2,7 +2,7 @@
 //! that it affected.
 
 use crate::{AttemptResult, DsnKind, Entry, Hold, LastReply, REPLY_TEXT_MAX, Retry, State};
-use estafette_types::Domain;
+use estafette_types::{AccountId, Domain};
 
 /// Applies results to pending recipients. A final state never changes.
 pub(crate) fn results(
@@ -109,6 +109,13 @@ pub(crate) fn cancel(
         }
     }
     affected
+}
+
+/// Fails the pending recipients whose copies have passed through `account`.
+pub(crate) fn cancel_forwards(entry: &mut Entry, time_ms: u64, account: AccountId) -> Vec<u32> {
+    let failed = |index| AttemptResult { index, state: State::Failed, reply: 0 };
+    let failed: Vec<AttemptResult> = entry.forwarded_by(account).map(failed).collect();
+    results(entry, time_ms, &[LastReply::own(550, (5, 7, 1), "Forwarding was cancelled")], &failed)
 }
 
 /// Returns the indexes of the pending recipients of `domain`, or of all.

@@ -34,7 +34,7 @@ impl Entry {
             queue_id: EntryId(self.message).to_string(),
             hold: self.control.hold.clone(),
             sender: self.reverse_path.to_string(),
-            submitter: self.submitter.map(|account| account.0),
+            submitter: self.author().map(|account| account.0),
             username: None,
             transcripts: Vec::new(),
             size: self.size,

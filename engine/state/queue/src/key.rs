@@ -3,7 +3,7 @@
 use super::{Destination, EntryId, Lane};
 use estafette_record::{decode_prefix, encode};
 use estafette_storage::{Key, prefix_range};
-use estafette_types::{Domain, ShardId};
+use estafette_types::{AccountId, Domain, ShardId};
 use std::ops::Range;
 
 /// Kinds of rows. Numbers are on disk: never change or reuse one.
@@ -22,6 +22,8 @@ pub(crate) enum Kind {
     Due = 6,
     /// `id ‖ destination` → a transcript.
     Transcript = 7,
+    /// `account (u64)` → the totals of the copies that wait for its mailbox.
+    Waiting = 8,
 }
 
 impl Kind {
@@ -33,6 +35,7 @@ impl Kind {
             Kind::Transcript => "transcript",
             Kind::Known => "deduplication",
             Kind::Lease => "lease",
+            Kind::Waiting => "waiting copies",
         }
     }
 }
@@ -120,6 +123,10 @@ pub(crate) fn lease(shard: ShardId, id: EntryId) -> Vec<u8> {
     start(shard, Kind::Lease).bytes(&id.0).build()
 }
 
+pub(crate) fn waiting(shard: ShardId, account: AccountId) -> Vec<u8> {
+    start(shard, Kind::Waiting).u64(account.0).build()
+}
+
 /// A decoded key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Parsed {
@@ -129,6 +136,7 @@ pub(crate) enum Parsed {
     Transcript { id: EntryId, destination: String },
     Known { period: u32 },
     Lease(EntryId),
+    Waiting(AccountId),
 }
 
 impl Parsed {
@@ -139,6 +147,9 @@ impl Parsed {
             kind if kind == Kind::Counters as u8 => tail.is_empty().then_some(Parsed::Counters),
             kind if kind == Kind::Entry as u8 => Some(Parsed::Entry(EntryId(tail.try_into().ok()?))),
             kind if kind == Kind::Lease as u8 => Some(Parsed::Lease(EntryId(tail.try_into().ok()?))),
+            kind if kind == Kind::Waiting as u8 => {
+                Some(Parsed::Waiting(AccountId(u64::from_be_bytes(tail.try_into().ok()?))))
+            }
             kind if kind == Kind::Due as u8 => {
                 let (lane, tail) = split_lane(tail)?;
                 let (time, id) = tail.split_first_chunk::<8>()?;

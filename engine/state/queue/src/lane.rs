@@ -31,7 +31,7 @@ pub enum Destination {
 pub struct Lane {
     /// Where the mail goes.
     #[n(0)] pub destination: Destination,
-    /// The account that submitted the mail.
+    /// The account on whose behalf the mail is sent.
     #[n(1)] pub account: Option<AccountId>,
     /// The domain on whose behalf remote mail is sent: that of the forwarding address, or else that
     /// of the envelope sender. It selects the relay host and the source address pool.
@@ -43,7 +43,7 @@ pub struct Lane {
 impl Entry {
     /// Returns the lane of this entry's local recipients and DSNs.
     pub fn local_lane(&self) -> Lane {
-        Lane { destination: Destination::Local, account: self.submitter, sender: None, forwarded: false }
+        Lane { destination: Destination::Local, account: self.author(), sender: None, forwarded: false }
     }
 
     /// Returns the lane of `recipient`, which has this `index` in the entry.
@@ -60,7 +60,7 @@ impl Entry {
         let (domain, via) = (recipient.address.domain.clone(), self.route(index).map(str::to_owned));
         Lane {
             destination: Destination::Remote { domain, via },
-            account: self.submitter,
+            account: self.author(),
             sender,
             forwarded: recipient.forwarded,
         }

@@ -1,7 +1,7 @@
 //! The mail queue: a state machine that is replicated with the mailboxes of each shard.
 //!
 //! The rows in [`estafette_storage::Family::Queue`] hold the entries, an index of due times by
-//! [`Lane`], counters, the IDs of removed entries, leases and transcripts.
+//! [`Lane`], counters, the IDs of removed entries, leases, transcripts and totals of waiting copies.
 //! [`check`] verifies their consistency.
 //!
 //! Invariants:
@@ -40,13 +40,14 @@ pub mod samples;
 mod select;
 #[cfg(test)]
 mod tests;
+mod waiting;
 mod wakeup;
 
 pub use apply::{KNOWN_MS, apply};
 pub use change::{Cause, Change};
 pub use check::{PROBLEMS_MAX, Report, check};
 pub use command::{AttemptResult, Command, Response};
-pub use control::{Control, Hold, Retry, Transcript};
+pub use control::{Control, Forwarder, Forwarders, Hold, Retry, Transcript};
 pub use entry::{DsnKind, Entry, LastReply, REPLY_TEXT_MAX, Recipient, State};
 pub use error::Error;
 pub use id::{EntryId, EntryKey, EntryKeyError};
@@ -54,10 +55,12 @@ pub use info::{EntryInfo, EntryPage, RecipientInfo};
 pub use key::shard_range;
 pub use lane::{Destination, Lane};
 pub use listing::{Listed, Listing, Place, Sort};
-pub use local_action::{AutoReply, FileTarget, LocalAction, Notification, TextKind};
+pub use local_action::{AutoReply, FileTarget, LocalAction, Notification, TextKind, WaitingCopy};
 pub use read::{Counters, LeaseRow};
 pub use select::{Filter, Selection, select};
+pub use waiting::can_wait;
 pub use wakeup::{News, Notice, Subscription, Wakeup};
 
-/// The reason on a queue entry that is held because its submitter is. It is stored in rows.
+/// The reason on a queue entry that is held because its author is held or suspended. It is stored in
+/// rows.
 pub const ACCOUNT_HOLD: &str = "account hold";

@@ -20,6 +20,21 @@ pub enum LocalAction {
     #[n(3)] Forward(#[n(0)] Address),
     /// Send a notification for a Sieve script.
     #[n(4)] Notify(#[n(0)] Box<Notification>),
+    /// Store the message once the mailbox has room and is not suspended.
+    #[n(5)] Wait(#[n(0)] WaitingCopy),
+}
+
+/// A copy that waits for a full or suspended mailbox.
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct WaitingCopy {
+    /// The mailbox and the flags.
+    #[n(0)] pub filing: FileTarget,
+    /// Whether the owner of the mailbox gets a notice if the copy expires.
+    #[n(1)] pub tells_owner: bool,
+    /// Set by the queue if too much mail already waits for the account. The copy then expires as soon
+    /// as the mailbox refuses it again.
+    #[n(2)] pub is_excess: bool,
 }
 
 /// The content of a notification by mail (RFC 5436).

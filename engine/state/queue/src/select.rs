@@ -13,7 +13,7 @@ pub struct Filter {
     #[cbor(n(0), with = "as_bytes")] pub message: Option<[u8; 16]>,
     /// The envelope sender: an address, a domain, or `<>` for the null sender.
     #[n(1)] pub sender: Option<String>,
-    /// The account that submitted the message.
+    /// The author of the message; see [`Entry::author`].
     #[n(2)] pub account: Option<AccountId>,
     /// The address or the domain of a pending recipient.
     #[n(3)] pub destination: Option<String>,
@@ -21,6 +21,8 @@ pub struct Filter {
     #[n(4)] pub held: Option<bool>,
     /// A part of the sender or of a recipient, in any case.
     #[n(5)] pub search: String,
+    /// An account that has forwarded the message to a pending recipient.
+    #[n(6)] pub forwarder: Option<AccountId>,
 }
 
 /// One page of selected entries. It may be empty although further pages follow.
@@ -83,7 +85,8 @@ impl Filter {
             let goes_to = |to: &Pattern| entry.pending().any(|(_, one)| to.matches(Some(&one.address)));
             let mut addresses = entry.recipients.iter().map(|recipient| &recipient.address).chain(from);
             self.message.is_none_or(|message| message == entry.message)
-                && self.account.is_none_or(|account| Some(account) == entry.submitter)
+                && self.account.is_none_or(|account| Some(account) == entry.author())
+                && self.forwarder.is_none_or(|account| entry.forwarded_by(account).next().is_some())
                 && self.held.is_none_or(|held| held == entry.control.hold.is_some())
                 && sender.as_ref().is_none_or(|sender| sender.matches(from))
                 && destination.as_ref().is_none_or(goes_to)

@@ -357,3 +357,24 @@ proptest! {
         prop_assert_eq!(rows(&stores[0]), rows(&stores[1]), "equal commands, equal rows");
     }
 }
+
+#[test]
+fn waiting_copies_are_bounded_for_each_account() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = store(folder.path());
+    let is_excess = |id: u8, account: u64| {
+        let mut waiting = Entry { size: 30 << 20, ..entry(vec![recipient("a@example.org")]) };
+        waiting.recipients[0].local = Some(estafette_types::AccountId(account));
+        waiting.local_actions.insert(0, crate::LocalAction::Wait(crate::WaitingCopy::default()));
+        run(&store, 1, &Command::Enqueue { id: EntryId([id; 16]), entry: Box::new(waiting) });
+        read::entry(&store, SHARD, EntryId([id; 16])).unwrap().unwrap().waiting_copies().is_empty()
+    };
+    let first = [(1, 7), (1, 7), (2, 7), (3, 7), (4, 8)].map(|(id, account)| is_excess(id, account));
+    assert_eq!(first, [false, false, false, true, false]);
+    run(&store, 2, &attempted(1, 1, 0, vec![result(0, State::Delivered)]));
+    assert!(!is_excess(5, 7));
+    for id in 2..=5 {
+        run(&store, 3, &Command::Remove { id: EntryId([id; 16]), bounce: false });
+        assert_eq!(checked(&store), u64::from(5 - id));
+    }
+}

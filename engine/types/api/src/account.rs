@@ -101,6 +101,8 @@ pub struct NewPassword {
     pub current_password: Option<String>,
     /// Whether the next sign-in must replace the password. Not for the caller's own account.
     pub must_change: bool,
+    /// Whether the app passwords and API tokens stay valid. Only for the caller's own account.
+    pub keep_credentials: bool,
 }
 
 /// A login whose password has just been set.

@@ -28,6 +28,57 @@ pub struct ClusterStatus {
     /// The shards that are being emptied.
     #[serde(default)]
     pub draining_shards: Vec<u32>,
+    /// The failed commands of all nodes that respond; at most 100 per group are listed as set aside.
+    #[serde(default)]
+    pub failed_commands: Vec<FailedCommand>,
+}
+
+/// A committed command on which the state machine of a Raft group has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FailedCommand {
+    /// The group, the entry and the position within the entry, such as `shard-1:120.0`.
+    pub id: String,
+    /// The name of the Raft group.
+    pub group: String,
+    /// The index of the log entry.
+    pub entry: u64,
+    /// The state of the command on `nodes`.
+    pub state: FailedCommandState,
+    /// The nodes that report this state.
+    pub nodes: Vec<u64>,
+    /// The kind of command, such as `Deliver`. The names may change between versions.
+    pub kind: String,
+    /// The IDs of the accounts that the command concerns.
+    pub accounts: Vec<u64>,
+    /// The usernames of those accounts. A deleted account is shown as `#` and its ID.
+    pub usernames: Vec<String>,
+    /// The error of the state machine.
+    pub cause: String,
+    /// The number of messages that are kept with a command that was set aside.
+    pub messages: u64,
+}
+
+/// The state of a failed command on a replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum FailedCommandState {
+    /// The replica has failed on the command, and waits for the other replicas.
+    Stalled,
+    /// The replica has applied a command that the others set aside, and waits for a snapshot.
+    Diverged,
+    /// The command was skipped, and is kept until an operator discards it.
+    SetAside,
+}
+
+impl FailedCommandState {
+    /// The name in JSON and in metrics.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            FailedCommandState::Stalled => "stalled",
+            FailedCommandState::Diverged => "diverged",
+            FailedCommandState::SetAside => "set-aside",
+        }
+    }
 }
 
 /// A member of the cluster.

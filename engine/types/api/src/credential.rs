@@ -3,7 +3,7 @@
 //! A member `current_password` is required of a caller who changes their own account in a web
 //! session. It is ignored otherwise: HTTP Basic authentication has just proved the password.
 
-use crate::{AppProtocol, LinkPurpose, Role};
+use crate::{AppProtocol, AuditEntry, ForwardKind, LinkPurpose, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -39,12 +39,14 @@ pub struct PendingLink {
     pub expires_ms: u64,
 }
 
-/// A request that needs nothing but the caller's password.
+/// A request that needs nothing but the caller's password and second factor.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PasswordConfirmation {
     /// The caller's password, for a change of their own account in a web session.
     pub current_password: Option<String>,
+    /// A code of the second factor or a recovery code, for a change of the caller's own account.
+    pub code: Option<String>,
 }
 
 /// The body of `PATCH /accounts/{account}/password`.
@@ -240,4 +242,47 @@ pub struct OperatorByLink {
     pub real_name: String,
     /// The password.
     pub password: String,
+}
+
+/// A destination that gets or can read an account's mail.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ReviewedForward {
+    /// The setting that names the destination.
+    pub kind: ForwardKind,
+    /// An address or a username, or `anyone` for a folder that is shared with the whole domain.
+    pub to: String,
+    /// Whether that setting is switched on.
+    pub enabled: bool,
+}
+
+/// The response to `POST /accounts/{account}/take-back`. The credentials are always revoked.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct TakenBack {
+    /// The login name.
+    pub username: String,
+    /// The generated password, which the owner must change. It cannot be retrieved later.
+    pub password: String,
+    /// Whether every step has succeeded. If not, the request should be repeated.
+    pub complete: bool,
+    /// The nodes that did not confirm the end of their sessions.
+    pub unreachable_nodes: Vec<u64>,
+    /// Whether all queued and scheduled mail was reached.
+    pub purged: bool,
+    /// The number of queue entries that were deleted.
+    pub queued: u64,
+    /// The number of scheduled messages that were cancelled.
+    pub scheduled: u64,
+    /// Whether the account's outgoing mail is held. Only an operator releases it.
+    pub held: bool,
+    /// The destinations to review, which are unchanged. Addresses that a script computes are missing.
+    pub forwards: Vec<ReviewedForward>,
+    /// Whether `forwards` covers the JMAP identities, which are stored in the account's shard.
+    pub identities_read: bool,
+    /// The name of the active Sieve script, which is unchanged.
+    pub active_script: Option<String>,
+    /// The newest changes of the last 30 days to forwards, rules and grants; `null` if the audit log
+    /// could not be read.
+    pub recent_changes: Option<Vec<AuditEntry>>,
+    /// Whether the audit log has further entries of that period.
+    pub more_changes: bool,
 }

@@ -18,7 +18,7 @@ pub struct CreatedDomain {
     pub onboarding: Option<crate::OnboardingResult>,
 }
 
-/// The body of `POST /domains`. Exactly one of `plan` and `subdomain_of` is required.
+/// The body of `POST /domains`. Exactly one of `plan`, `customer` and `subdomain_of` is required.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewDomain {
@@ -26,8 +26,10 @@ pub struct NewDomain {
     pub name: String,
     /// The prefix of usernames. By default it is derived from the name.
     pub prefix: Option<String>,
-    /// The name of the plan.
+    /// The name of the plan of a new customer, which is made for this domain.
     pub plan: Option<String>,
+    /// The name of an existing customer, whose plan is shared.
+    pub customer: Option<String>,
     /// The parent domain, whose plan is shared.
     pub subdomain_of: Option<String>,
     /// Free text.
@@ -37,10 +39,10 @@ pub struct NewDomain {
     pub contact: Option<String>,
     /// The quota of accounts that are created without one, in bytes.
     pub default_quota_bytes: Option<u64>,
-    /// The account to create as administrator. Ignored if `administrator` is set.
-    #[serde(default)]
-    pub new_administrator: NewAdministrator,
-    /// An existing account of the parent domain to use as administrator.
+    /// The account to create as administrator. Ignored if `administrator` is set. If both are omitted,
+    /// a further domain of a `customer` gets that customer's administrator, and any other gets `admin`.
+    pub new_administrator: Option<NewAdministrator>,
+    /// An existing account of the same customer to use as administrator.
     pub administrator: Option<String>,
     /// The invitation and the welcome mail for the administrator. By default nothing is sent.
     pub onboarding: Option<crate::Onboarding>,
@@ -54,7 +56,8 @@ pub struct NewAdministrator {
     pub local: String,
     /// The person's name.
     pub real_name: String,
-    /// The quota. By default the domain's default quota applies.
+    /// The quota. By default the domain's default quota applies, but a customer's first administrator
+    /// gets only the allowance that does not count in a plan with limited storage.
     pub quota: Option<Quota>,
     /// The password. If omitted, one is generated; `null` sets none.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
@@ -86,7 +89,7 @@ pub struct DomainUpdate {
     pub contact: Option<Option<String>>,
     /// The quota of accounts that are created without one, in bytes.
     pub default_quota_bytes: Option<u64>,
-    /// The name of the new plan.
+    /// The name of the new plan, which applies to all domains of the customer.
     pub plan: Option<String>,
     /// Whether mail and logins are rejected.
     pub suspended: Option<bool>,

@@ -82,15 +82,16 @@ pub use backup::{
 };
 pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
 pub use cluster::{
-    AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, GroupComparison,
-    JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeUpdate, PlannedMigration, RebalancePlan,
-    RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
+    AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, FailedCommand,
+    FailedCommandState, GroupComparison, JoinToken, Migration, NewJoinToken, NewMigration, NodeRef,
+    NodeUpdate, PlannedMigration, RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum,
+    StartedMigration,
 };
 pub use credential::{
     AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, NewAppPassword, NewSecondFactor,
     NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink, PasswordConfirmation,
-    PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate, RecoveryCodes,
-    SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUseToken,
+    PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate, RecoveryCodes, ReviewedForward,
+    SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUseToken, TakenBack,
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};
@@ -111,7 +112,7 @@ pub use import_export::{
     ImportCheck, ImportedPassword, MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep,
     NewImapImports, PasswordImport, PasswordImportOutcome, parse_logins,
 };
-pub use list::{ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
+pub use list::{AccountDeleteQuery, ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};
 pub use message_log::{
     Statistics, StatisticsQuery, StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
@@ -143,8 +144,8 @@ pub use search::{AccountQuery, DomainOverview, DomainQuery, DomainUsage, SearchQ
 pub use search_index::{SearchIndex, SearchIndexQuery, SearchIndexRebuild};
 pub use send_as::SendAsGrant;
 pub use sending::{
-    DomainSending, DomainSendingUpdate, LimitValue, NamedLimit, NewHold, Sender, SenderQuery,
-    SenderQueueChange, SenderUpdate, SendingLimit,
+    CustomerSending, DomainSending, DomainSendingUpdate, LimitValue, NamedLimit, NewHold, Sender,
+    SenderQuery, SenderQueueChange, SenderUpdate, SendingLimit,
 };
 pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
@@ -153,8 +154,8 @@ pub use session::{
 pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
 pub use sign_in::{
     AccountChoice, ApiToken, ApiTokenQuery, CreatedApiToken, LinkedAccount, LinkedAccounts, NewApiToken,
-    NewLink, NewSharedSignIn, SecondFactorAnswer, SessionAccount, SignInEntry, SignInRequest, SignInSettings,
-    SignInState, SignInStatus,
+    NewLink, NewSharedSignIn, SecondFactorAnswer, SessionAccount, SessionConfirmation, SignInEntry,
+    SignInRequest, SignInSettings, SignInState, SignInStatus,
 };
 pub use signing::{DkimImport, DkimKey, DkimRotation, NewSrsSecrets, Srs, SrsUpdate};
 pub use status::{

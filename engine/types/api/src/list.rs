@@ -79,15 +79,29 @@ pub struct ConfirmQuery {
     pub confirm: String,
 }
 
-/// The query that deletes a domain or an account.
+/// The query that deletes a domain.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct DeleteQuery {
-    /// The name of the domain or the username of the account, repeated.
+    /// The name of the domain, repeated.
     pub confirm: String,
     /// Removes the mail and the settings at once, so that the deletion cannot be undone.
     pub purge: bool,
+}
+
+/// The query that deletes an account.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AccountDeleteQuery {
+    /// The username of the account, repeated.
+    pub confirm: String,
+    /// Removes the mail and the settings at once, so that the deletion cannot be undone.
+    pub purge: bool,
+    /// The username or address of an account of the same customer, which takes the deleted one's
+    /// places in aliases, groups, forwards, Bcc lists and catch-alls.
+    pub successor: Option<String>,
 }
 
 /// The result of deleting a domain or an account.

@@ -44,6 +44,8 @@ pub struct PermissionChoices {
     pub switch_services: Option<bool>,
     /// Change the settings of the spam filter and the virus scan.
     pub change_filter: Option<bool>,
+    /// Give a disposable alias a name that does not contain the owner's.
+    pub choose_alias_names: Option<bool>,
     /// The number of aliases that the owner may create.
     pub aliases: Option<u32>,
 }
@@ -82,6 +84,9 @@ pub struct PermissionsUpdate {
     /// Change the settings of the spam filter and the virus scan.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub change_filter: Option<Option<bool>>,
+    /// Give a disposable alias a name that does not contain the owner's.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub choose_alias_names: Option<Option<bool>>,
     /// The number of aliases that the owner may create, at most 1,000.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub aliases: Option<Option<u32>>,

@@ -59,4 +59,6 @@ pub struct DomainWarnings {
     pub dns: Option<DnsStatus>,
     /// The DNS records that are missing or wrong.
     pub dns_faults: Vec<DnsPurpose>,
+    /// The addresses of up to 20 aliases and accounts that have a dead destination.
+    pub dead_destinations: Vec<String>,
 }

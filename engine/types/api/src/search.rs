@@ -1,6 +1,6 @@
 //! The lists of accounts and domains, and the search over both and aliases: `/search`.
 
-use crate::{AccountInfo, AccountState, AliasInfo, DomainInfo, Order, Page, PlanUsage};
+use crate::{AccountInfo, AccountState, AliasInfo, CustomerInfo, DomainInfo, Order, Page, PlanUsage};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -54,7 +54,7 @@ pub struct DomainQuery {
 pub struct DomainUsage {
     /// The total size of the messages in this domain, in bytes.
     pub used_bytes: u64,
-    /// The same for all domains that share its plan: a parent and its subdomains.
+    /// The same for all domains that share its plan, which are those of its customer.
     pub plan_used_bytes: u64,
     /// The number of mailboxes in this domain that hold at least 90% of their quota.
     pub nearly_full: u64,
@@ -81,12 +81,12 @@ pub struct DomainOverview {
     pub plan_aliases: PlanUsage,
 }
 
-/// A search over domains, accounts and aliases.
+/// A search over customers, domains, accounts and aliases.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct SearchQuery {
-    /// The text to look for, as in the three lists.
+    /// The text to look for, as in their lists.
     pub search: String,
     /// The maximum number of entries of each kind. The default is 10, and the upper bound 1,000.
     pub limit: Option<usize>,
@@ -95,6 +95,8 @@ pub struct SearchQuery {
 /// The first matches of each kind. Each `next` continues in the list of that kind.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SearchResults {
+    /// The customers, sorted by `created`.
+    pub customers: Page<CustomerInfo>,
     /// The domains, sorted by `name`.
     pub domains: Page<DomainInfo>,
     /// The accounts, sorted by `address`.

@@ -1,16 +1,17 @@
 //! Sending settings, limits and holds: `/domains/{domain}/sending` and `/senders`.
 
 use crate::nullable;
-use crate::{SendingHold, SentCounts};
+use crate::{ScheduledMessage, SendingHold, SentCounts};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
 
-/// A limit of a domain or an account, and its use.
+/// A limit of a customer, a domain or an account, and its use.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SendingLimit {
     /// `messages_per_hour`, `messages_per_day`, `recipients_per_hour`, `recipients_per_day`,
-    /// `new_recipients_per_hour`, `new_recipients_per_day`, or for a domain `max_message_size`.
+    /// `new_recipients_per_hour`, `new_recipients_per_day`, `forwarded_recipients_per_hour`,
+    /// `forwarded_recipients_per_day`, or for a domain `max_message_size`.
     pub name: String,
     /// The limit in force; `null` means unlimited.
     pub limit: Option<u64>,
@@ -18,6 +19,8 @@ pub struct SendingLimit {
     pub ceiling: Option<u64>,
     /// Who set the limit in force: `default`, `operator` or `administrator`.
     pub source: String,
+    /// For a domain, the limit of its parent domain or its customer if that is lower than `limit`.
+    pub shared_limit: Option<u64>,
     /// The amount used in the last hour or 24 hours; `null` for the message size.
     pub used: Option<u64>,
 }
@@ -55,7 +58,7 @@ pub struct DomainSending {
     pub mta_sts_mode: String,
     /// How long other servers may cache that policy.
     pub mta_sts_max_age_seconds: u32,
-    /// The limits on all accounts of the domain together.
+    /// The limits on all accounts of the domain and of its subdomains together.
     pub limits: Vec<SendingLimit>,
     /// Whether the limits on rates are enforced, by the setting `limits.enabled`.
     pub enforced: bool,
@@ -78,6 +81,17 @@ pub struct DomainSendingUpdate {
     pub limits: BTreeMap<String, LimitValue>,
 }
 
+/// The sending limits of a customer.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CustomerSending {
+    /// The name of the customer.
+    pub customer: String,
+    /// The limits on all its domains together.
+    pub limits: Vec<SendingLimit>,
+    /// Whether the limits are enforced, by the setting `limits.enabled`.
+    pub enforced: bool,
+}
+
 /// An account as a sender of mail to other servers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Sender {
@@ -97,6 +111,11 @@ pub struct Sender {
     pub busiest_day: u32,
     /// Its own limits. Those of its domain apply as well.
     pub limits: Vec<SendingLimit>,
+    /// The next 100 messages that it has scheduled. Only `GET /senders/{account}` gives them, and only
+    /// to a caller who may read the account's message log, while its shard is available.
+    pub scheduled: Option<Vec<ScheduledMessage>>,
+    /// The number of all its scheduled messages; `null` if `scheduled` is.
+    pub scheduled_count: Option<u64>,
     /// Whether mail is counted and the limits are enforced, by the setting `limits.enabled`.
     pub enforced: bool,
 }
@@ -114,7 +133,7 @@ pub struct SenderQuery {
     pub limit: Option<usize>,
 }
 
-/// The body of `PATCH /senders/{account}`.
+/// The body of `PATCH /senders/{account}` and of `PATCH /customers/{customer}/sending`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SenderUpdate {
@@ -135,6 +154,8 @@ pub struct NewHold {
 pub struct SenderQueueChange {
     /// The number of queue entries that this request changed.
     pub entries: u64,
+    /// The number of scheduled messages that a purge cancelled.
+    pub scheduled: u64,
     /// The shards that are unreachable. A hold or a release takes effect there when they return,
     /// but a purge must be repeated.
     pub missing_shards: Vec<u32>,

@@ -80,12 +80,24 @@ pub struct SignInStatus {
     pub sign_in_name: String,
     /// Whether the session was opened with this account's own password.
     pub direct: bool,
+    /// Whether the sign-in is recent enough for sensitive actions; see `POST /session/confirmation`.
+    pub recent: bool,
     /// Whether the user chose to stay signed in.
     pub remember: bool,
     /// The latest end of the session, in milliseconds since the Unix epoch.
     pub expires_ms: u64,
     /// The accounts among which the session can switch. Empty until the second factor is given.
     pub accounts: Vec<SessionAccount>,
+}
+
+/// The body of `POST /session/confirmation`, with one of its members.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SessionConfirmation {
+    /// The password that opened the session.
+    pub password: Option<String>,
+    /// A code of the second factor, or a recovery code, of the account that signed in.
+    pub code: Option<String>,
 }
 
 /// The session settings of an account.
@@ -129,7 +141,7 @@ pub struct NewApiToken {
     /// Allows only `GET` and `HEAD`.
     #[serde(default)]
     pub read_only: bool,
-    /// The allowed areas, at least one. By default all but `jmap` are allowed.
+    /// The allowed areas, at least one. By default all but `mail`, `jmap` and `dav` are allowed.
     #[serde(default)]
     pub areas: Option<Vec<TokenArea>>,
     /// Restricts the token to this domain and its subdomains.
@@ -151,7 +163,7 @@ pub struct ApiToken {
     pub account: String,
     /// Whether only `GET` and `HEAD` are allowed.
     pub read_only: bool,
-    /// The allowed areas; absent for all but `jmap`.
+    /// The allowed areas; absent for all but `mail`, `jmap` and `dav`.
     pub areas: Option<Vec<TokenArea>>,
     /// The only domain that the token reaches. Empty if that domain has been deleted.
     pub domain: Option<String>,

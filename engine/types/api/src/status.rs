@@ -1,6 +1,6 @@
 //! The state of one node: `/status`, `/limits` and `/health`.
 
-use crate::StoreHealth;
+use crate::{FailedCommand, StoreHealth};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -18,6 +18,9 @@ pub struct NodeStatus {
     /// The number of deleted accounts whose mail the node is still removing.
     #[serde(default)]
     pub purging_accounts: u64,
+    /// The failed commands of this node's replicas.
+    #[serde(default)]
+    pub failed_commands: Vec<FailedCommand>,
     /// The process ID.
     pub pid: u32,
     /// The start time, in milliseconds since the Unix epoch.

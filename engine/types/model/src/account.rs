@@ -82,6 +82,9 @@ pub struct AccountInfo {
     pub services: Services,
     /// Whether logins are rejected. Mail is still accepted.
     pub disabled: bool,
+    /// The restrictions that an operator has imposed, and only an operator lifts: `login`, `lock`, `quota`,
+    /// `mailbox`, `forward`, `group`, `auto-reply`, and the local part of an address followed by `@`.
+    pub imposed: Vec<String>,
     /// Whether the account is closed to the delegates whose appointment says so.
     pub locked: bool,
     /// Whether a password is set.
@@ -94,6 +97,8 @@ pub struct AccountInfo {
     pub forward_keeps_copy: bool,
     /// The members, if the account is a group.
     pub members: Vec<String>,
+    /// The members, forwards, Bcc recipients and redirects within the customer that receive no mail.
+    pub dead_destinations: Vec<String>,
     /// The time of creation, in milliseconds since the Unix epoch.
     pub created_ms: u64,
     /// The time of the last password change, in milliseconds since the Unix epoch, or 0.

@@ -15,7 +15,7 @@ pub struct PlanFields {
     #[n(0)] pub name: String,
     /// The limit on the sum of all account quotas, in bytes.
     #[n(1)] pub storage_bytes: Option<u64>,
-    /// The limit on the number of accounts that have a mailbox.
+    /// The limit on the number of accounts, not counting the customer's administrator.
     #[n(2)] pub mailboxes: Option<u32>,
     /// The limit on the number of subdomains.
     #[n(3)] pub subdomains: Option<u32>,
@@ -24,6 +24,8 @@ pub struct PlanFields {
     /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
     #[serde(default)]
     #[n(5)] pub overcommit: bool,
+    /// The limit on the domains of a customer, not counting subdomains and domain aliases.
+    #[n(6)] pub max_domains: Option<u32>,
 }
 
 /// A plan. A limit of `null` means unlimited.
@@ -36,7 +38,7 @@ pub struct PlanInfo {
     pub name: String,
     /// The limit on the sum of all account quotas, in bytes.
     pub storage_bytes: Option<u64>,
-    /// The limit on the number of accounts that have a mailbox.
+    /// The limit on the number of accounts, not counting the customer's administrator.
     pub mailboxes: Option<u32>,
     /// The limit on the number of subdomains.
     pub subdomains: Option<u32>,
@@ -46,9 +48,11 @@ pub struct PlanInfo {
     pub overcommit: bool,
     /// The number of domains on this plan.
     pub domains: usize,
+    /// The limit on the domains of a customer, not counting subdomains and domain aliases.
+    pub max_domains: Option<u32>,
 }
 
-/// The use of one limit of a plan, summed over a domain and its subdomains.
+/// The use of one limit of a plan, summed over all domains of a customer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PlanUsage {
     /// The amount in use.
@@ -78,7 +82,9 @@ pub struct DomainInfo {
     pub aliases: Vec<String>,
     /// The prefix of the usernames of its accounts.
     pub prefix: String,
-    /// The name of its plan. A subdomain shares the plan of its parent.
+    /// The name of its customer.
+    pub customer: String,
+    /// The name of its customer's plan.
     pub plan: String,
     /// The parent, if this is a subdomain.
     pub subdomain_of: Option<String>,
@@ -92,6 +98,8 @@ pub struct DomainInfo {
     pub administrator: String,
     /// Whether mail and logins are rejected.
     pub suspended: bool,
+    /// The name of the customer or the parent domain whose suspension covers this domain.
+    pub suspended_with: Option<String>,
     /// The account or alias that receives mail for unknown addresses.
     pub catch_all: Option<String>,
     /// The domain's own host name for the manager.
@@ -115,7 +123,7 @@ pub struct DomainDetails {
     pub accounts: usize,
     /// The number of aliases, including the default addresses.
     pub aliases: usize,
-    /// Accounts that have a mailbox.
+    /// The customer's accounts, not counting its administrator.
     pub mailboxes: PlanUsage,
     /// The sum of all account quotas, in bytes.
     pub storage_bytes: PlanUsage,
@@ -150,6 +158,8 @@ pub struct AliasInfo {
     pub address: String,
     /// The usernames and addresses that receive its mail.
     pub destinations: Vec<String>,
+    /// The destinations within the customer that are deleted, disabled or reject all mail.
+    pub dead_destinations: Vec<String>,
     /// The delivery options.
     pub options: AliasOptions,
     /// Whether this is one of the domain's default addresses, which cannot be deleted.
@@ -230,7 +240,7 @@ pub struct PlanUpdate {
     /// The limit on the sum of all account quotas, in bytes.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub storage_bytes: Option<Option<u64>>,
-    /// The limit on the number of accounts that have a mailbox.
+    /// The limit on the number of accounts, not counting the customer's administrator.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub mailboxes: Option<Option<u32>>,
     /// The limit on the number of subdomains.
@@ -241,6 +251,9 @@ pub struct PlanUpdate {
     pub aliases: Option<Option<u32>>,
     /// Whether `storage_bytes` limits real use, so that the sum of quotas may exceed it.
     pub overcommit: Option<bool>,
+    /// The limit on the domains of a customer, not counting subdomains and domain aliases.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub max_domains: Option<Option<u32>>,
 }
 
 impl PlanUpdate {
@@ -252,6 +265,7 @@ impl PlanUpdate {
             mailboxes: self.mailboxes.unwrap_or(before.mailboxes),
             subdomains: self.subdomains.unwrap_or(before.subdomains),
             aliases: self.aliases.unwrap_or(before.aliases),
+            max_domains: self.max_domains.unwrap_or(before.max_domains),
             overcommit: self.overcommit.unwrap_or(before.overcommit),
         }
     }

@@ -22,7 +22,7 @@ named_enum! {
 named_enum! {
     /// The state of an IMAP import.
     pub enum ImapImportState {
-        /// The job is copying mail, or waits for its turn.
+        /// The job is copying mail.
         Running = (0, "running"),
         /// The job waits to be resumed.
         Paused = (1, "paused"),
@@ -30,6 +30,15 @@ named_enum! {
         Done = (2, "done"),
         /// The pass has ended with errors.
         Failed = (3, "failed"),
+        /// The job waits for its turn.
+        Waiting = (4, "waiting"),
+    }
+}
+
+impl ImapImportState {
+    /// Whether the job is running, or will run without being resumed.
+    pub fn is_active(self) -> bool {
+        matches!(self, ImapImportState::Running | ImapImportState::Waiting)
     }
 }
 

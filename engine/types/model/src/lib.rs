@@ -15,6 +15,7 @@
 
 mod account;
 mod cluster;
+mod customer;
 mod domain;
 mod filter;
 mod import;
@@ -31,6 +32,7 @@ mod ticket;
 
 pub use account::*;
 pub use cluster::*;
+pub use customer::*;
 pub use domain::*;
 pub use filter::*;
 pub use import::*;

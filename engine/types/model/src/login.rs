@@ -89,3 +89,63 @@ named_enum! {
         Blocked = (4, "blocked"),
     }
 }
+
+named_enum! {
+    /// A change to an account that is announced to its owner.
+    pub enum SecurityChange {
+        /// The password was changed.
+        Password = (0, "password"),
+        /// The password was removed.
+        PasswordRemoved = (1, "password-removed"),
+        /// The second factor was switched on.
+        SecondFactor = (2, "second-factor"),
+        /// The second factor was switched off.
+        SecondFactorRemoved = (3, "second-factor-removed"),
+        /// The recovery codes were replaced.
+        RecoveryCodes = (4, "recovery-codes"),
+        /// The recovery address was set or removed.
+        RecoveryAddress = (5, "recovery-address"),
+        /// An app password was created.
+        AppPassword = (6, "app-password"),
+        /// One or more app passwords were revoked.
+        AppPasswordRevoked = (7, "app-password-revoked"),
+        /// An API token was created.
+        Token = (8, "token"),
+        /// One or more API tokens were revoked.
+        TokenRevoked = (9, "token-revoked"),
+        /// The password of the shared sign-in was set or removed.
+        SharedSignIn = (10, "shared-sign-in"),
+        /// Another account can now switch to this one.
+        Link = (11, "link"),
+        /// A forward or a copy of incoming mail was set up.
+        Forward = (12, "forward"),
+        /// A forward or a copy of incoming mail was stopped.
+        ForwardRemoved = (13, "forward-removed"),
+        /// The mailbox no longer keeps the mail that is forwarded.
+        NoCopy = (14, "no-copy"),
+        /// Rules that may forward mail were changed.
+        Rules = (15, "rules"),
+    }
+}
+
+named_enum! {
+    /// The setting by which an account's mail reaches somebody else.
+    pub enum ForwardKind {
+        /// The account's forward.
+        Forward = (0, "forward"),
+        /// The members of a group.
+        Group = (1, "group"),
+        /// The Bcc recipients of an address.
+        Bcc = (2, "bcc"),
+        /// The recipient who gets the mail while an auto-reply is active.
+        AutoReply = (3, "auto-reply"),
+        /// A `redirect` or `notify` in a Sieve script.
+        Rule = (4, "rule"),
+        /// A grant on a mailbox (RFC 4314).
+        SharedFolder = (5, "shared-folder"),
+        /// The `bcc` of a JMAP identity, which clients add to the mail that the account sends.
+        IdentityBcc = (6, "identity-bcc"),
+        /// The `replyTo` of a JMAP identity.
+        IdentityReplies = (7, "identity-replies"),
+    }
+}

@@ -29,12 +29,14 @@ pub struct Permissions {
     pub manager: bool,
     /// Change the password.
     pub change_password: bool,
-    /// Pass mail on beyond the domain and its subdomains: by forward, group, Bcc, auto-reply or rule.
+    /// Pass mail on beyond the customer's domains: by forward, group, Bcc, auto-reply or rule.
     pub forward_outside: bool,
     /// Switch the mailbox, forwarding, the group and auto-replies on or off.
     pub switch_services: bool,
     /// Change the settings of the spam filter and the virus scan.
     pub change_filter: bool,
+    /// Give a disposable alias a name that does not contain the owner's.
+    pub choose_alias_names: bool,
     /// The number of aliases that the owner may create.
     pub aliases: u32,
 }
@@ -47,6 +49,7 @@ impl Default for Permissions {
             forward_outside: true,
             switch_services: true,
             change_filter: true,
+            choose_alias_names: false,
             aliases: 10,
         }
     }
@@ -59,7 +62,7 @@ named_enum! {
         Accounts = (0, "accounts"),
         /// Aliases and catch-alls.
         Aliases = (1, "aliases"),
-        /// Domains, plans, DNS records and DKIM keys.
+        /// Customers, domains, plans, DNS records and DKIM keys.
         Domains = (2, "domains"),
         /// The spam filter and the quarantine.
         Filter = (3, "filter"),

@@ -63,7 +63,7 @@ pub struct EntryInfo {
     #[n(1)] pub queue_id: String,
     /// The envelope sender, which is empty for a DSN.
     #[n(3)] pub sender: String,
-    /// The `id` of the account that submitted the message.
+    /// The `id` of the account that submitted the message, or for which the server wrote it.
     #[n(4)] pub submitter: Option<u64>,
     /// The username of that account, unless it was deleted.
     #[n(10)] pub username: Option<String>,

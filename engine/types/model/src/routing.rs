@@ -1,6 +1,8 @@
 //! The steps by which an address resolves to mailboxes.
 
 use crate::named_enum;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 named_enum! {
     /// Why one step leads to the next.
@@ -57,6 +59,8 @@ named_enum! {
         Duplicate = (8, "duplicate"),
         /// It reaches a domain or an account that the caller may not look into.
         Hidden = (9, "hidden"),
+        /// The mailbox is full. Its copy waits if another recipient accepts the mail.
+        Full = (10, "full"),
     }
 }
 
@@ -79,5 +83,40 @@ named_enum! {
         Loop = (6, "loop"),
         /// The address expands to too many recipients or levels (550 5.4.6).
         TooMany = (7, "too-many"),
+        /// All mailboxes of the address are over quota (452 4.2.2).
+        MailboxFull = (8, "mailbox-full"),
+        /// The address has reached a limit on forwarded mail (450 4.7.1).
+        ForwardingLimit = (9, "forwarding-limit"),
     }
+}
+
+named_enum! {
+    /// A feature that leads mail to an account.
+    pub enum ReferenceKind {
+        /// An alias lists the account.
+        Alias = (0, "alias"),
+        /// The account owns a disposable alias, which ends with it.
+        DisposableAlias = (1, "disposable-alias"),
+        /// The account is a member of a group.
+        Group = (2, "group"),
+        /// Another account forwards to it.
+        Forward = (3, "forward"),
+        /// It gets a Bcc of another account's mail.
+        Bcc = (4, "bcc"),
+        /// An auto-reply forwards to it.
+        AutoReply = (5, "auto-reply"),
+        /// It is the catch-all of a domain.
+        CatchAll = (6, "catch-all"),
+        /// A Sieve script redirects to it. A successor does not take this place.
+        Rule = (7, "rule"),
+    }
+}
+
+/// A place from which mail is led to an account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AccountReference {
+    /// The feature.
+    pub kind: ReferenceKind,
+    /// The address of the alias or account, or the domain of a catch-all.
+    pub name: String,
 }

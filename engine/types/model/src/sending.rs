@@ -16,6 +16,20 @@ pub struct SendingHold {
     #[n(2)] pub reason: String,
 }
 
+/// A message that an account has submitted for a later time.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+pub struct ScheduledMessage {
+    /// The time at which it is due, in milliseconds since the Unix epoch.
+    #[n(0)] pub send_ms: u64,
+    /// The envelope sender.
+    #[n(1)] pub sender: String,
+    /// The first ten envelope recipients.
+    #[n(2)] pub recipients: Vec<String>,
+    /// The number of all envelope recipients.
+    #[n(3)] pub recipient_count: u64,
+}
+
 /// Counts of an account's mail to other servers.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
@@ -30,6 +44,8 @@ pub struct SentCounts {
     #[n(3)] pub bounces: u32,
     /// The first-time recipients of messages whose content scored as spam.
     #[n(4)] pub spam_recipients: u32,
+    /// The remote recipients of forwards and automatic mail. They are not part of `recipients`.
+    #[cbor(n(5), default)] pub forwarded_recipients: u32,
 }
 
 impl SentCounts {
@@ -40,6 +56,7 @@ impl SentCounts {
             new_recipients: with(self.new_recipients, other.new_recipients),
             bounces: with(self.bounces, other.bounces),
             spam_recipients: with(self.spam_recipients, other.spam_recipients),
+            forwarded_recipients: with(self.forwarded_recipients, other.forwarded_recipients),
         }
     }
 

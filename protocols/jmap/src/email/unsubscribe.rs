@@ -1,10 +1,12 @@
 //! Finds the URL for unsubscribing with one click (RFC 8058).
 
 use super::header::bracketed;
-use estafette_mime::field_values;
+use estafette_mime::{field_values, fields};
 
 /// The body of the request, and the value of `List-Unsubscribe-Post` (RFC 8058 §3.1).
 pub const ONE_CLICK: &str = "List-Unsubscribe=One-Click";
+/// The last of the fields that this server puts above a filtered message.
+pub const QUEUE_ID_FIELD: &str = "X-Queue-ID";
 /// The most results and signatures that are examined.
 const SIGNATURES_MAX: usize = 16;
 
@@ -18,9 +20,11 @@ fn tag(signature: &str, name: &str) -> Option<String> {
 }
 
 /// Whether a DKIM signature that passed on arrival covers both headers (RFC 8058 §4). The result
-/// names only the domain, so all signatures of that domain must cover them.
+/// names only the signer, by its tag `i` or `d`, so all signatures of that signer must cover them.
 fn is_signed(block: &[u8]) -> bool {
-    let results = field_values(block, "Authentication-Results").next().map(lower).unwrap_or_default();
+    let mut added = fields(block).take_while(|field| !field.is(QUEUE_ID_FIELD));
+    let results = added.find(|field| field.is("Authentication-Results"));
+    let results = results.map(|field| lower(field.value())).unwrap_or_default();
     let signatures: Vec<String> = field_values(block, "DKIM-Signature").map(lower).collect();
     let covers = |signature: &&String| {
         let names = tag(signature, "h").unwrap_or_default();
@@ -28,17 +32,21 @@ fn is_signed(block: &[u8]) -> bool {
         has("list-unsubscribe") && has("list-unsubscribe-post")
     };
     let passed = results.split(';').filter(|result| result.trim_start().starts_with("dkim=pass"));
-    let domains =
-        passed.filter_map(|result| result.split_whitespace().find_map(|word| word.strip_prefix("header.d=")));
-    let is_covered = |domain: &str| {
-        let is_own = |signature: &&String| tag(signature, "d").as_deref() == Some(domain);
+    let signers = passed.filter_map(|result| {
+        let words = result.split_whitespace();
+        let mut properties = words.filter_map(|word| word.strip_prefix("header.")?.split_once('='));
+        properties.find(|(name, _)| matches!(*name, "d" | "i"))
+    });
+    let is_covered = |(name, signer): (&str, &str)| {
+        let is_own = |signature: &&String| tag(signature, name).as_deref() == Some(signer.trim_matches('"'));
         let own: Vec<&String> = signatures.iter().filter(is_own).collect();
         !own.is_empty() && own.iter().all(covers)
     };
-    signatures.len() <= SIGNATURES_MAX && domains.take(SIGNATURES_MAX).any(is_covered)
+    signatures.len() <= SIGNATURES_MAX && signers.take(SIGNATURES_MAX).any(is_covered)
 }
 
-/// Returns the `https` URL that [`ONE_CLICK`] may be posted to, given the header of a message.
+/// Returns the `https` URL that [`ONE_CLICK`] may be posted to, given the header of a message. The
+/// caller must know that this server wrote the header down to [`QUEUE_ID_FIELD`].
 pub fn one_click_url(block: &[u8]) -> Option<String> {
     // A signature covers the last instance of a field.
     let post = field_values(block, "List-Unsubscribe-Post").last()?;
@@ -57,12 +65,20 @@ mod tests {
         List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n\r\n";
 
     #[test]
+    fn a_result_may_name_the_identity_instead_of_the_domain() {
+        let header = HEADER.replace("header.d=", "header.i=news@");
+        assert_eq!(one_click_url(header.as_bytes()), None);
+        assert!(one_click_url(header.replace("v=1;", "v=1; i=News@example.net;").as_bytes()).is_some());
+    }
+
+    #[test]
     fn one_click_needs_https_and_a_signature_of_both_headers() {
         assert_eq!(one_click_url(HEADER.as_bytes()).unwrap(), "https://example.net/u?Id=1");
         for (from, to) in [
             ("dkim=pass", "dkim=fail"),
             ("; d=example.net", "; d=example.com"),
             (" List-Unsubscribe-Post;", " Subject;"),
+            ("Authentication-Results:", "X-Queue-ID: 1\r\nAuthentication-Results:"),
             ("https:", "http:"),
             ("=One-Click", "=Other"),
         ] {

@@ -15,8 +15,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
-    Change, DeletedAccount, DeletedDomain, Directory, HostingChange, PlanSource, Refusal, Removed, Reply,
-    Right,
+    Change, DeletedAccount, DeletedDomain, Directory, HostingChange, Refusal, Removed, Reply, Right,
 };
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
@@ -94,11 +93,11 @@ fn domain(directory: &Directory, caller: Caller, deleted: &DeletedDomain) -> wir
     wire::DeletedDomain {
         id: domain.id.0,
         name: domain.name.to_string(),
-        plan: match domain.plan_source {
-            PlanSource::Plan(plan) => directory.plan(plan).map(|plan| plan.fields.name.clone()),
-            PlanSource::Subdomain { .. } => None,
-        },
-        subdomain: matches!(domain.plan_source, PlanSource::Subdomain { .. }),
+        plan: directory
+            .plan_of(domain)
+            .filter(|_| domain.parent.is_none())
+            .map(|plan| plan.fields.name.clone()),
+        subdomain: domain.parent.is_some(),
         accounts: directory.deleted_accounts_of(domain.id).filter(|one| one.with_domain).count(),
         deleted_ms: note.time_ms,
         deleted_by: note.by.clone(),
@@ -218,10 +217,10 @@ async fn list_domains(
 ) -> Result<Json<wire::Page<wire::DeletedDomain>>, ApiError> {
     let directory = api.directory();
     let parent = match &query.domain {
-        Some(name) => Some(PlanSource::Subdomain { of: caller.domain(&directory, name)?.id }),
+        Some(name) => Some(caller.domain(&directory, name)?.id),
         None => caller.require_operator(&directory).map(|()| None)?,
     };
-    let found = directory.deleted_domains().filter(|one| parent.is_none_or(|p| p == one.domain.plan_source));
+    let found = directory.deleted_domains().filter(|one| parent.is_none() || parent == one.domain.parent);
     DOMAINS.page(found.map(|one| domain(&directory, caller, one)), &query).map(Json)
 }
 
@@ -246,9 +245,7 @@ async fn restore_domain(
         let restore = HostingChange::RestoreDomain { domain, plan: plan.map(|plan| plan.id) };
         caller.require_permission(&directory, &Change::Hosting(restore.clone()))?;
         let deleted = directory.deleted_domain(domain).ok_or(Refusal::UnknownDomain)?;
-        if let PlanSource::Subdomain { of } = deleted.domain.plan_source {
-            require_domain(&directory, Some(of))?;
-        }
+        require_domain(&directory, deleted.domain.parent)?;
         restore
     };
     change(&api, caller, restore).await?;

@@ -1,12 +1,11 @@
 //! Handlers for `/accounts/{account}/messages`, which import messages.
 //!
 //! The account remembers the import ID of every message permanently, so a repeated request adds
-//! nothing. A batch is applied atomically and in order.
+//! nothing. A batch is applied in order.
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
-use crate::state::IMPORT_BUDGET_KIB;
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::body::Body;
@@ -18,9 +17,10 @@ use estafette_api_types::batch;
 use estafette_directory::Refusal;
 use estafette_mailbox::{AccountRef, DeliveryId, Flags, Imported, MailboxName};
 use estafette_mailstore::ImportedMessage;
-use http_body_util::{BodyExt, LengthLimitError, Limited};
+use estafette_node::admission::Permit;
+use estafette_types::AccountId;
+use http_body_util::BodyExt;
 use std::time::Duration;
-use tokio::sync::SemaphorePermit;
 use utoipa_axum::router::OpenApiRouter;
 
 /// The amount by which a batch may exceed the maximum size of one message.
@@ -59,14 +59,15 @@ pub(crate) async fn one(
     let id = import_id(&params.id)?;
     let flags = flags(params.flags.split(' ').filter(|flag| !flag.is_empty()))?;
     let limit = api.message_max_bytes;
-    let (body, _permit) = body(&api, request, "message/rfc822", limit).await?;
+    let (body, _permit) = body(&api, at.account, request, "message/rfc822", limit).await?;
     let message = ImportedMessage { id, flags, date_ms: params.date_ms, body };
     let imported = api.mail.import(at, name, vec![message]).await?;
     imported.first().map(to_wire).map(Json).ok_or(ApiError::Unexpected)
 }
 
-/// Imports several messages atomically. The `application/x-estafette-messages` body has, for each
-/// message, a `BatchHeader` as one line of JSON, a line feed, and `size` bytes.
+/// Imports several messages in order. The `application/x-estafette-messages` body has, for each
+/// message, a `BatchHeader` as one line of JSON, a line feed, and `size` bytes. After an error, the
+/// first messages may have been stored; the request can be repeated.
 #[utoipa::path(
     post, path = "/accounts/{account}/messages/batch", operation_id = "import_batch", tag = "mailboxes",
     params(wire::BatchQuery),
@@ -82,7 +83,7 @@ pub(crate) async fn batch(
 ) -> Result<Json<wire::ImportedBatch>, ApiError> {
     let at = target(&api, caller, &account)?;
     let name = MailboxName::parse(&params.mailbox)?;
-    let (body, _permit) = body(&api, request, batch::MEDIA_TYPE, batch_max_bytes(&api)).await?;
+    let (body, _permit) = body(&api, at.account, request, batch::MEDIA_TYPE, batch_max_bytes(&api)).await?;
     let messages = parse_batch(body, api.message_max_bytes)?;
     let imported = api.mail.import(at, name, messages).await?;
     Ok(Json(wire::ImportedBatch { items: imported.iter().map(to_wire).collect() }))
@@ -106,39 +107,49 @@ pub(crate) fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountRef
     Ok(AccountRef { shard, account: account.id })
 }
 
-/// Buffers the body after checking its type and size. The permit counts it against the memory
-/// budget of all imports, and must be held until the messages are stored.
-pub(crate) async fn body<'a>(
-    api: &'a Api,
+/// Buffers a body for `account` after checking its type and size. The permit counts the bytes that
+/// have arrived against the memory for imports, and must be held until the messages are stored.
+pub(crate) async fn body(
+    api: &Api,
+    account: AccountId,
     request: Request,
     kind: &'static str,
     limit: u64,
-) -> Result<(Bytes, SemaphorePermit<'a>), ApiError> {
-    let announced = announced(request.headers(), kind, limit)?;
-    let permit = usize::try_from(announced / 1024).unwrap_or(usize::MAX).clamp(1, IMPORT_BUDGET_KIB);
-    let permit = u32::try_from(permit).unwrap_or(u32::MAX);
-    let permit = api.import_budget.acquire_many(permit).await.map_err(|_| ApiError::Unexpected)?;
-    Ok((collect(request.into_body(), limit).await?, permit))
+) -> Result<(Bytes, Permit), ApiError> {
+    check_headers(request.headers(), kind, limit)?;
+    let memory = api.import_bodies.empty_permit(api.peers.claimant(account));
+    let body = tokio::time::timeout(BODY_TIMEOUT, collect(request.into_body(), limit, memory)).await;
+    body.map_err(|_| ApiError::IncompleteBody)?
 }
 
-/// Returns the `Content-Length`, or `limit` if there is none.
-fn announced(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<u64, ApiError> {
+fn check_headers(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<(), ApiError> {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let given = text(header::CONTENT_TYPE).unwrap_or_default();
     if !given.get(..kind.len()).is_some_and(|start| start.eq_ignore_ascii_case(kind)) {
         return Err(ApiError::ContentType { wanted: kind });
     }
     let length = text(header::CONTENT_LENGTH).and_then(|text| text.parse().ok()).unwrap_or(limit);
-    if length > limit { Err(ApiError::TooLarge { limit }) } else { Ok(length) }
+    if length > limit { Err(ApiError::TooLarge { limit }) } else { Ok(()) }
 }
 
-async fn collect(body: Body, limit: u64) -> Result<Bytes, ApiError> {
-    let limited = Limited::new(body, usize::try_from(limit).unwrap_or(usize::MAX));
-    match tokio::time::timeout(BODY_TIMEOUT, limited.collect()).await {
-        Ok(Ok(collected)) => Ok(collected.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(ApiError::TooLarge { limit }),
-        Ok(Err(_)) | Err(_) => Err(ApiError::IncompleteBody),
+/// A body that finds no memory is discarded to its end, so that its sender gets the response.
+async fn collect(mut body: Body, limit: u64, memory: Permit) -> Result<(Bytes, Permit), ApiError> {
+    let (mut kept, mut size) = (Ok((Vec::new(), memory)), 0);
+    while let Some(frame) = body.frame().await {
+        let piece = frame.map_err(|_| ApiError::IncompleteBody)?.into_data().unwrap_or_default();
+        size += piece.len() as u64;
+        if size > limit {
+            return Err(ApiError::TooLarge { limit });
+        }
+        if let Ok((bytes, memory)) = &mut kept {
+            match memory.try_grow(piece.len()) {
+                Ok(()) => bytes.extend_from_slice(&piece),
+                Err(busy) => kept = Err(busy),
+            }
+        }
     }
+    let (bytes, memory) = kept?;
+    Ok((bytes.into_boxed_slice().into(), memory))
 }
 
 pub(crate) fn parse_batch(body: Bytes, message_max: u64) -> Result<Vec<ImportedMessage>, ApiError> {

@@ -16,6 +16,7 @@ pub(crate) mod user_rules;
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
+use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::login::credentials::Onboarding;
 use crate::login::passwords::Names;
@@ -25,7 +26,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
-    AccountChange, AccountInfo, Change, HostingChange, NewAccount, Refusal, Reply, Right,
+    AccountChange, AccountInfo, Change, HostingChange, NewAccount, QuotaChoice, Refusal, Reply, Right,
 };
 use estafette_mailbox::{AccountRef, Action};
 use estafette_mailstore::AccountActivity;
@@ -34,7 +35,11 @@ use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(me)).routes(routes!(create)).routes(routes!(show, change, delete))
+    OpenApiRouter::new()
+        .routes(routes!(me))
+        .routes(routes!(create))
+        .routes(routes!(show, change, delete))
+        .routes(routes!(references))
 }
 
 /// Returns an account with its current storage use.
@@ -143,6 +148,34 @@ pub(super) async fn ensure_mailboxes(api: &Api, account: AccountId) {
     }
 }
 
+/// Refuses that a customer lowers a quota below the stored mail, if its plan limits the sum of quotas. It
+/// could otherwise give the same storage to one account after another.
+async fn check_quota(api: &Api, caller: Caller, id: AccountId, quota: QuotaChoice) -> Result<(), ApiError> {
+    let bytes = {
+        let directory = api.directory();
+        let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
+        let Some(domain) = account.domain.and_then(|id| directory.domain(id)) else { return Ok(()) };
+        let bytes = match quota {
+            QuotaChoice::Default => domain.default_quota_bytes,
+            QuotaChoice::Bytes(bytes) => bytes,
+            QuotaChoice::Unlimited => return Ok(()),
+        };
+        let plan = directory.plan_of(domain).map(|plan| &plan.fields);
+        if caller.is_operator(&directory)
+            || plan.is_none_or(|plan| plan.overcommit || plan.storage_bytes.is_none())
+            || account.quota_bytes.is_some_and(|old| old <= bytes)
+        {
+            return Ok(());
+        }
+        bytes
+    };
+    if details(api, id).await?.used_bytes.ok_or(ApiError::NotReady)? > bytes {
+        let message = "the account stores more mail than this quota; delete mail first";
+        return Err(Coded::invalid("quota", "quota-below-use", message).into());
+    }
+    Ok(())
+}
+
 /// Changes an account.
 #[utoipa::path(
     patch, path = "/accounts/{account}", operation_id = "change_account", tag = "accounts",
@@ -168,28 +201,60 @@ pub(super) async fn change(
         locked: input.locked,
         primary,
     };
-    api.peers.change(caller.actor, caller.origin, Change::ChangeAccount { account, change }).await?;
+    let (quota, change) = (change.quota, Change::ChangeAccount { account, change });
+    if let Some(quota) = quota {
+        caller.require_permission(&api.directory(), &change)?;
+        check_quota(&api, caller, account, quota).await?;
+    }
+    api.peers.change(caller.actor, caller.origin, change).await?;
     details(&api, account).await.map(Json)
+}
+
+/// Lists the aliases, groups, forwards and catch-alls in the caller's domains that lead to an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/references", operation_id = "list_account_references", tag = "accounts",
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountReference>)),
+)]
+async fn references(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Page<wire::AccountReference>>, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, &name)?.id;
+    caller.require_permission(&directory, &Change::DeleteAccount { account })?;
+    let mut all = directory.references_to(account);
+    all.retain(|(domain, _)| caller.has_right(&directory, *domain, Right::Accounts));
+    Ok(Json(wire::Page::complete(all.into_iter().map(|(_, reference)| reference).collect())))
 }
 
 /// Deletes an account. Unless `purge` is given, its mail and settings are kept for a restore.
 #[utoipa::path(
     delete, path = "/accounts/{account}", operation_id = "delete_account", tag = "accounts",
-    params(wire::DeleteQuery),
+    params(wire::AccountDeleteQuery),
     responses((status = 200, description = "Success.", body = wire::Deletion)),
 )]
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
-    QueryParams(wire::DeleteQuery { confirm, purge }): QueryParams<wire::DeleteQuery>,
+    QueryParams(wire::AccountDeleteQuery { confirm, purge, successor }): QueryParams<
+        wire::AccountDeleteQuery,
+    >,
 ) -> Result<Json<wire::Deletion>, ApiError> {
     let account = caller.account(&api.directory(), &name)?;
     let change = Change::DeleteAccount { account: account.id };
     caller.require_permission(&api.directory(), &change)?;
     extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())?;
-    let undoable = Change::Hosting(HostingChange::DeleteAccount(account.id));
-    let change = if purge { change } else { undoable };
+    let change = match successor {
+        Some(name) => {
+            let found = caller.account_for(&api.directory(), name.trim(), Right::Aliases);
+            let successor = found.map_err(|_| Refusal::InvalidSuccessor)?.id;
+            Change::Hosting(HostingChange::HandOver { account: account.id, successor, purge })
+        }
+        None if purge => change,
+        None => Change::Hosting(HostingChange::DeleteAccount(account.id)),
+    };
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(Json(deleted::finish(&api, account.id.0, reply, 1).await))
 }

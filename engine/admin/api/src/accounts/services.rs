@@ -7,7 +7,8 @@ use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Forwarding, OwnerChange};
+use estafette_directory::{Change, Forwarding, HostingChange, Owner, OwnerChange, Restriction};
+use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -30,9 +31,25 @@ pub(crate) async fn change(
     JsonBody(input): JsonBody<wire::ServicesUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?;
+    let named = [
+        (input.mailbox, Restriction::Mailbox),
+        (input.forward, Restriction::Forward),
+        (input.group, Restriction::Group),
+        (input.auto_reply, Restriction::AutoReply),
+    ];
     let services = input.apply(account.services);
     let change = Change::SetServices { account: account.id, services };
-    api.peers.change(caller.actor, caller.origin, change).await?;
+    api.change_forwards(caller, change).await?;
+    // An operator also imposes a service that was off already, which the directory cannot tell.
+    let owner = Owner::Account(account.id);
+    let mut restrictions: BTreeSet<Restriction> = api.directory().restrictions(owner).cloned().collect();
+    let recorded = restrictions.len();
+    restrictions.extend(named.into_iter().filter(|(on, _)| *on == Some(false)).map(|(_, one)| one));
+    let imposes = caller.is_operator(&api.directory()) && caller.own() != Some(account.id);
+    if imposes && restrictions.len() > recorded {
+        accounts::deleted::change(&api, caller, HostingChange::SetRestrictions { owner, restrictions })
+            .await?;
+    }
     accounts::details(&api, account.id).await.map(Json)
 }
 
@@ -50,14 +67,14 @@ pub(crate) async fn set_forward(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, to) = {
         let directory = api.directory();
-        (caller.account(&directory, &name)?.id, extract::destinations(&directory, &input.to)?)
+        (caller.account(&directory, &name)?.id, extract::destinations(&directory, caller, &input.to)?)
     };
     let forwarding = Forwarding { to, keep_copy: input.keep_copy };
     let change = match input.enabled {
         true => Change::SetForwarding { account, forwarding: Some(forwarding) },
         false => Change::Owner { account, change: OwnerChange::PauseForwarding(forwarding) },
     };
-    api.peers.change(caller.actor, caller.origin, change).await?;
+    api.change_forwards(caller, change).await?;
     accounts::details(&api, account).await.map(Json)
 }
 
@@ -73,7 +90,7 @@ pub(crate) async fn remove_forward(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
     let change = Change::SetForwarding { account, forwarding: None };
-    api.peers.change(caller.actor, caller.origin, change).await?;
+    api.change_forwards(caller, change).await?;
     accounts::details(&api, account).await.map(Json)
 }
 
@@ -91,10 +108,14 @@ pub(crate) async fn change_members(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (group, add, remove) = {
         let directory = api.directory();
-        let add = extract::destinations(&directory, &input.add)?;
-        (caller.account(&directory, &name)?.id, add, extract::destinations(&directory, &input.remove)?)
+        let add = extract::destinations(&directory, caller, &input.add)?;
+        (
+            caller.account(&directory, &name)?.id,
+            add,
+            extract::destinations(&directory, caller, &input.remove)?,
+        )
     };
     let change = Change::ChangeMembers { group, add, remove, keep_copy: input.keep_copy };
-    api.peers.change(caller.actor, caller.origin, change).await?;
+    api.change_forwards(caller, change).await?;
     accounts::details(&api, group).await.map(Json)
 }

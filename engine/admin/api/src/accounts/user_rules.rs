@@ -24,7 +24,11 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(show_sieve, set_sieve, remove_sieve))
 }
 
-fn from_wire(input: wire::NewAutoReply, directory: &Directory) -> Result<AutoReplyRule, ApiError> {
+fn from_wire(
+    input: wire::NewAutoReply,
+    directory: &Directory,
+    caller: Caller,
+) -> Result<AutoReplyRule, ApiError> {
     if input.from_ms.zip(input.until_ms).is_some_and(|(from, until)| until <= from) {
         return Err(
             Coded::invalid("until_ms", "invalid-period", "until_ms: the end must follow the start").into()
@@ -44,7 +48,11 @@ fn from_wire(input: wire::NewAutoReply, directory: &Directory) -> Result<AutoRep
         per_day: input.per_day.unwrap_or(defaults.per_day),
         interval_ms: input.interval_ms.unwrap_or(defaults.interval_ms),
         max_tracked: input.max_tracked.unwrap_or(defaults.max_tracked),
-        forward_to: input.forward_to.as_deref().map(|text| directory.destination(text)).transpose()?,
+        forward_to: input
+            .forward_to
+            .as_deref()
+            .map(|text| caller.destination(directory, text))
+            .transpose()?,
     })
 }
 
@@ -88,8 +96,8 @@ pub(crate) async fn set_bcc(
     JsonBody(input): JsonBody<wire::Bcc>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, local) = find(&api, caller, &account, &address)?;
-    let to = extract::destinations(&api.directory(), &input.to)?;
-    api.peers.change(caller.actor, caller.origin, Change::SetBcc { account, local, to }).await?;
+    let to = extract::destinations(&api.directory(), caller, &input.to)?;
+    api.change_forwards(caller, Change::SetBcc { account, local, to }).await?;
     accounts::details(&api, account).await.map(Json)
 }
 
@@ -123,10 +131,10 @@ pub(crate) async fn set_auto_reply(
 ) -> Result<Json<wire::Page<wire::AutoReply>>, ApiError> {
     let (account, responder) = {
         let directory = api.directory();
-        (caller.account(&directory, &account)?.id, from_wire(input, &directory)?)
+        (caller.account(&directory, &account)?.id, from_wire(input, &directory, caller)?)
     };
     let change = Change::SetResponder { account, name, responder: Some(Box::new(responder)) };
-    api.peers.change(caller.actor, caller.origin, change).await?;
+    api.change_forwards(caller, change).await?;
     Ok(Json(auto_replies(&api, account)))
 }
 
@@ -150,7 +158,7 @@ pub(crate) async fn preview_auto_reply(
             "" => address.to_string(),
             name => format!("{name} <{address}>"),
         };
-        (from, from_wire(input, &directory)?)
+        (from, from_wire(input, &directory, caller)?)
     };
     let (subject, text) =
         auto_reply::preview(responder.subject.as_deref(), &responder.text, responder.is_html);
@@ -172,7 +180,7 @@ pub(crate) async fn remove_auto_reply(
 ) -> Result<Json<wire::Page<wire::AutoReply>>, ApiError> {
     let account = caller.account(&api.directory(), &account)?.id;
     let change = Change::SetResponder { account, name, responder: None };
-    api.peers.change(caller.actor, caller.origin, change).await?;
+    api.change_forwards(caller, change).await?;
     Ok(Json(auto_replies(&api, account)))
 }
 
@@ -208,7 +216,7 @@ pub(crate) async fn set_sieve(
     let account = caller.account(&api.directory(), &name)?.id;
     let script = super::own_account::checked_script(&api, account, &script)?;
     let change = Change::SetSieve { account, rules: Some(script.clone()) };
-    api.peers.change(caller.actor, caller.origin, change).await?;
+    api.change_forwards(caller, change).await?;
     Ok(Json(wire::SieveScript { script: Some(script) }))
 }
 
@@ -223,6 +231,6 @@ pub(crate) async fn remove_sieve(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::SieveScript>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    api.peers.change(caller.actor, caller.origin, Change::SetSieve { account, rules: None }).await?;
+    api.change_forwards(caller, Change::SetSieve { account, rules: None }).await?;
     Ok(Json(wire::SieveScript { script: None }))
 }

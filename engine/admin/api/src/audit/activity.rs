@@ -11,11 +11,13 @@ use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::Response;
 use estafette_api_types as wire;
-use estafette_directory::{Activity, Change, PermissionsChange};
+use estafette_directory::{Activity, Change, Directory, PermissionsChange, Right};
 use estafette_types::AccountId;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
 
 /// How long one entry stands for repetitions of the same activity through the same listener.
 const COALESCE_PERIOD: Duration = Duration::from_secs(3600);
@@ -55,7 +57,11 @@ enum Kind {
 /// administrator's own records, and for changes that the directory audits itself.
 fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
     let area = match segments {
-        ["accounts", _, "access" | "permissions" | "preferences" | "send-as" | "credentials"] => return None,
+        [
+            "accounts",
+            _,
+            "access" | "permissions" | "preferences" | "references" | "send-as" | "credentials",
+        ] => return None,
         ["accounts", _, "mailboxes", "acl", _] => return None,
         ["accounts", _, "storage", "backups", "browse"] => return Some(Kind::Opens("mail")),
         ["accounts", _, "quarantine", ..] => "quarantine",
@@ -70,6 +76,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         ["sessions" | "login-blocks" | "search-index" | "store", ..]
         | ["queue" | "backups", ..]
         | ["filter", "training"]
+        | ["cluster", "failed-commands", ..]
         | ["reports", "send"]
         | ["senders", _, "purge"]
             if !is_read =>
@@ -81,7 +88,35 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
     Some(if is_read { Kind::Opens(area) } else { Kind::Changes(area) })
 }
 
-/// Middleware that records the activity of a successful request before it is answered.
+/// Whether a request may change something although it gets no answer. A stranger's request cannot, and
+/// must not reach the history of the account.
+fn may_take_effect(directory: &Directory, caller: Caller, activity: &Activity) -> bool {
+    match activity {
+        Activity::Opened(..) => false,
+        Activity::Changed(id, _) => directory
+            .account(*id)
+            .is_some_and(|account| Right::ALL.iter().any(|right| caller.opens(directory, account, *right))),
+        Activity::Operated(..) => true,
+    }
+}
+
+/// Records its activity when it is dropped: the client has disconnected, or the outcome is unknown.
+struct Unanswered<'a> {
+    api: &'a Api,
+    caller: Caller,
+    activity: Option<Activity>,
+}
+
+impl Drop for Unanswered<'_> {
+    fn drop(&mut self) {
+        if let Some(activity) = self.activity.take() {
+            begin_write(self.api, self.caller, activity);
+        }
+    }
+}
+
+/// Middleware that records the activity of a successful request before it is answered. A change whose
+/// outcome stays unknown is recorded too.
 pub(crate) async fn record(
     State(api): State<Api>,
     request: Request,
@@ -116,7 +151,12 @@ pub(crate) async fn record(
             Some(Activity::Operated(area, format!("{} {path}{query}", parts.method)))
         }
     };
+    let attempt = activity.clone().filter(|activity| may_take_effect(&api.directory(), caller, activity));
+    let mut unanswered = Unanswered { api: &api, caller, activity: attempt };
     let response = next.run(Request::from_parts(parts, body)).await;
+    if !response.status().is_server_error() {
+        unanswered.activity.take();
+    }
     if let Some(activity) = activity.filter(|_| response.status().is_success()) {
         write(&api, caller, activity).await;
     }
@@ -125,19 +165,25 @@ pub(crate) async fn record(
 
 /// Records an activity. Handlers call this for the accounts that only a request's body names.
 pub(crate) async fn write(api: &Api, caller: Caller, activity: Activity) {
-    let Some(actor) = caller.own().filter(|id| api.directory().is_staff(*id)) else { return };
+    if let Some(written) = begin_write(api, caller, activity) {
+        let _ = tokio::time::timeout(RECORD_TIMEOUT, written).await;
+    }
+}
+
+fn begin_write(api: &Api, caller: Caller, activity: Activity) -> Option<JoinHandle<()>> {
+    let actor = caller.own().filter(|id| api.directory().is_staff(*id))?;
     let key = (actor, activity.clone());
     if !matches!(activity, Activity::Operated(..)) && !api.recent_activity.insert(key.clone()) {
-        return;
+        return None;
     }
     let api = api.clone();
     // In a task of its own, so that a client cannot avoid the entry by closing its connection.
-    let written = tokio::spawn(async move {
+    let written = Handle::try_current().ok()?.spawn(async move {
         let change = Change::Permissions(PermissionsChange::Note(activity));
         if let Err(error) = api.peers.change(caller.actor, caller.origin, change).await {
             tracing::warn!(%error, actor = actor.0, activity = ?key.1, "cannot write an entry to the audit log");
             api.recent_activity.0.lock().remove(&key);
         }
     });
-    let _ = tokio::time::timeout(RECORD_TIMEOUT, written).await;
+    Some(written)
 }

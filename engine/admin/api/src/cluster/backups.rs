@@ -66,7 +66,6 @@ fn activities(directory: &Directory, task: &Task) -> Vec<Activity> {
         live(name).map_or_else(|| operated("read", name), |id| Activity::Opened(id, "mail".to_owned()))
     };
     match task {
-        Task::Create(location) => location.repository.iter().map(|name| operated("write to", name)).collect(),
         Task::Browse(request) => request.account.iter().map(reads).collect(),
         Task::Restore(request) => {
             let source =
@@ -76,14 +75,24 @@ fn activities(directory: &Directory, task: &Task) -> Vec<Activity> {
             let changed = target.map(|id| Activity::Changed(id, "mail".to_owned()));
             source.map(reads).into_iter().chain(changed).chain(domain).collect()
         }
-        Task::Verify(_) | Task::Prune(_) | Task::Scheduled => Vec::new(),
+        Task::Create(_) | Task::Verify(_) | Task::Prune(_) | Task::Scheduled => Vec::new(),
     }
+}
+
+/// Only the control socket may name a repository or a key, because both are paths on the node.
+fn check_location(caller: Caller, location: &wire::BackupLocation) -> Result<(), ApiError> {
+    if caller.own().is_none() || *location == wire::BackupLocation::default() {
+        return Ok(());
+    }
+    let message = "only the configured repository is used over the network; run `estafette backup` on a node";
+    Err(Coded::new(StatusCode::FORBIDDEN, "configured-repository-only", message).into())
 }
 
 async fn submit(api: &ClusterApi, caller: Caller, only: Option<AccountId>, task: Task) -> Job {
     match only {
         None => {
             caller.require_operator(&api.directory())?;
+            check_location(caller, &task.location())?;
             let activities = activities(&api.directory(), &task);
             for activity in activities {
                 crate::audit::record_activity(api, caller, activity).await;
@@ -93,7 +102,7 @@ async fn submit(api: &ClusterApi, caller: Caller, only: Option<AccountId>, task:
         Some(_) => return Err(Refusal::NotAllowed.into()),
     }
     let by = Requester { actor: caller.actor, origin: caller.origin, only };
-    api.group.backups.submit(task, by).await.map(Json).map_err(failure)
+    std::sync::Arc::clone(&api.group.backups).submit(task, by).await.map(Json).map_err(failure)
 }
 
 /// Lists the backups of a repository, and the latest jobs.
@@ -108,6 +117,7 @@ async fn list(
     QueryParams(location): QueryParams<wire::BackupLocation>,
 ) -> Result<Json<wire::BackupList>, ApiError> {
     caller.require_operator(&api.directory())?;
+    check_location(caller, &location)?;
     api.group.backups.list(location, None).await.map(Json).map_err(failure)
 }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod activity;
 pub(crate) mod backups;
+mod failed_commands;
 pub(crate) mod health;
 pub(crate) mod jobs;
 pub(crate) mod monitoring;
@@ -29,6 +30,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(compare))
         .routes(routes!(token))
         .routes(routes!(change_node, remove_node))
+        .merge(failed_commands::routes())
 }
 
 /// Returns the nodes, Raft groups and migrations of the cluster.

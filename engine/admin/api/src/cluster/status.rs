@@ -136,6 +136,7 @@ pub(crate) async fn status(
         hostname: api.hostname.to_string(),
         waiting_for: api.waiting_for(),
         purging_accounts: api.mail.purging_accounts(),
+        failed_commands: api.group.cluster.local_failed_commands(),
         pid: std::process::id(),
         started_ms: api.started_ms,
         uptime_seconds: now_ms().saturating_sub(api.started_ms) / 1000,

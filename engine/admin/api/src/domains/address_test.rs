@@ -1,5 +1,7 @@
 //! The handler for `/domains/{domain}/address-test`, which explains where mail to an address goes.
 //!
+//! The verdict comes from the functions that answer RCPT.
+//!
 //! A branch ends where it enters another customer's domain, or an account that is closed to the
 //! caller, so that it reveals no forward that the caller could not read otherwise.
 
@@ -11,7 +13,9 @@ use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Directory, Resolution, Right, RouteStep};
+use estafette_delivery::{Acceptor, Problem};
+use estafette_directory::{Directory, Right, RouteStep};
+use estafette_types::{AccountId, Address, ForwardPath};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -30,29 +34,63 @@ async fn test(
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<wire::AddressTestQuery>,
 ) -> Result<Json<wire::AddressTest>, ApiError> {
+    let address = tested_address(&api.directory(), caller, &name, &query.address)?;
+    let acceptor = Acceptor::of(&api.mail, &api.hostname);
+    let verdict = verdict(&acceptor, &ForwardPath::Address(address.clone())).await;
+    let (mut steps, truncated) = api.directory().explain(&address);
+    let mailbox = |step: &RouteStep| step.account.filter(|_| step.outcome == wire::RouteOutcome::Mailbox);
+    let accounts: Vec<AccountId> = steps.iter().filter_map(mailbox).collect();
+    let full = acceptor.full_mailboxes(&accounts, 0).await;
     let directory = api.directory();
-    let domain = caller.domain_for(&directory, &name, Right::Aliases)?;
-    let (text, name) = (query.address.trim(), domain.name.as_str());
+    for step in &mut steps {
+        if mailbox(step).is_some_and(|account| full.contains(&account)) {
+            step.outcome = match step.domain.is_some_and(|domain| directory.is_suspended(domain)) {
+                true => wire::RouteOutcome::Suspended,
+                false => wire::RouteOutcome::Full,
+            };
+        }
+    }
+    Ok(Json(wire::AddressTest { verdict, steps: visible(&directory, caller, steps), truncated }))
+}
+
+/// Parses an address, or a local part, of the domain called `name`.
+fn tested_address(
+    directory: &Directory,
+    caller: Caller,
+    name: &str,
+    text: &str,
+) -> Result<Address, ApiError> {
+    let domain = caller.domain_for(directory, name, Right::Aliases)?;
+    let (text, name) = (text.trim(), domain.name.as_str());
     let text = if text.contains('@') { text.to_owned() } else { format!("{text}@{name}") };
     let address = extract::address("address", &text)?;
     if directory.domain_named(&address.domain).is_none_or(|found| found.id != domain.id) {
         let error = Coded::invalid("address", "not-in-domain", format!("the address must end in @{name}"));
         return Err(error.value("domain", name).into());
     }
-    let verdict = match directory.resolve(&address) {
-        Resolution::Deliver(targets) if directory.lacks_storage(&targets) => {
-            wire::AddressVerdict::StorageFull
-        }
-        Resolution::Deliver(_) => wire::AddressVerdict::Accepted,
-        Resolution::NotLocal | Resolution::Unknown => wire::AddressVerdict::Unknown,
-        Resolution::Disabled => wire::AddressVerdict::Disabled,
-        Resolution::Suspended => wire::AddressVerdict::Suspended,
-        Resolution::Bounce => wire::AddressVerdict::Rejected,
-        Resolution::Loop => wire::AddressVerdict::Loop,
-        Resolution::TooMany => wire::AddressVerdict::TooMany,
+    Ok(address)
+}
+
+async fn verdict(acceptor: &Acceptor, path: &ForwardPath) -> wire::AddressVerdict {
+    let targets = match acceptor.resolve(path, false).targets {
+        Ok(targets) => targets,
+        Err(Problem::Disabled) => return wire::AddressVerdict::Disabled,
+        Err(Problem::Suspended) => return wire::AddressVerdict::Suspended,
+        Err(Problem::Bounce) => return wire::AddressVerdict::Rejected,
+        Err(Problem::Loop) => return wire::AddressVerdict::Loop,
+        Err(Problem::TooMany) => return wire::AddressVerdict::TooMany,
+        Err(Problem::SendingLimit) => return wire::AddressVerdict::ForwardingLimit,
+        Err(_) => return wire::AddressVerdict::Unknown,
     };
-    let (steps, truncated) = directory.explain(&address);
-    Ok(Json(wire::AddressTest { verdict, steps: visible(&directory, caller, steps), truncated }))
+    if acceptor.check_room(path, &targets, 0).await.is_ok() {
+        return wire::AddressVerdict::Accepted;
+    }
+    let directory = acceptor.directory().read();
+    let mut domains = targets.accounts().into_iter().filter_map(|account| directory.account(account)?.domain);
+    match domains.all(|domain| directory.is_storage_full(domain)) {
+        true => wire::AddressVerdict::StorageFull,
+        false => wire::AddressVerdict::MailboxFull,
+    }
 }
 
 /// Drops the steps below those that the caller may not look into, and numbers the rest anew.

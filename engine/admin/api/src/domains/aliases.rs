@@ -52,7 +52,7 @@ pub(crate) async fn create(
         NewAlias {
             domain: caller.domain_for(&directory, address.domain.as_str(), Right::Aliases)?.id,
             local: address.local,
-            destinations: extract::destinations(&directory, &input.destinations)?,
+            destinations: extract::destinations(&directory, caller, &input.destinations)?,
             options: input.options,
         }
     };
@@ -78,16 +78,16 @@ pub(crate) async fn change(
         let directory = api.directory();
         let alias = caller.alias(&directory, &name)?;
         let mut destinations = match &input.destinations {
-            Some(texts) => extract::destinations(&directory, texts)?,
+            Some(texts) => extract::destinations(&directory, caller, texts)?,
             None => alias.destinations.clone(),
         };
-        for destination in extract::destinations(&directory, &input.add)? {
-            if !destinations.contains(&destination) {
-                destinations.push(destination);
-            }
+        let customer = directory.customer_of_domain(alias.domain).ok_or(Refusal::UnknownDomain)?;
+        // An added address means its present holder, and replaces a dead destination of that name.
+        for typed in extract::destinations(&directory, caller, &input.add)? {
+            destinations.push(directory.stored_form(customer, &typed));
         }
-        let remove = extract::destinations(&directory, &input.remove)?;
-        destinations.retain(|destination| !remove.contains(destination));
+        let remove = extract::destinations(&directory, caller, &input.remove)?;
+        directory.remove_destinations(customer, &mut destinations, &remove);
         let options = AliasOptions {
             deliver_locally: input.deliver_locally.unwrap_or(alias.options.deliver_locally),
             bounce: input.bounce.unwrap_or(alias.options.bounce),

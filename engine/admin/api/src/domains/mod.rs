@@ -3,6 +3,7 @@
 pub(crate) mod address_test;
 pub(crate) mod aliases;
 pub(crate) mod certificates;
+pub(crate) mod customers;
 pub(crate) mod dns;
 pub(crate) mod overcommit;
 pub(crate) mod plans;
@@ -78,13 +79,21 @@ fn plan_source(
     caller: Caller,
     input: &wire::NewDomain,
 ) -> Result<PlanSource, ApiError> {
-    match (&input.plan, &input.subdomain_of) {
-        (Some(plan), None) => Ok(PlanSource::Plan(caller.plan(directory, plan)?.id)),
-        (None, Some(of)) => Ok(PlanSource::Subdomain { of: caller.domain(directory, of)?.id }),
-        (None, None) => {
-            Err(ApiError::invalid("plan", "value-required", "either 'plan' or 'subdomain_of' is required"))
-        }
-        (Some(_), Some(_)) => Err(ApiError::invalid(
+    match (&input.plan, &input.customer, &input.subdomain_of) {
+        (Some(plan), None, None) => Ok(PlanSource::Plan(caller.plan(directory, plan)?.id)),
+        (None, Some(name), None) => Ok(PlanSource::Customer(caller.customer(directory, name)?.id)),
+        (None, None, Some(of)) => Ok(PlanSource::Subdomain { of: caller.domain(directory, of)?.id }),
+        (None, None, None) => Err(ApiError::invalid(
+            "plan",
+            "value-required",
+            "'plan', 'customer' or 'subdomain_of' is required",
+        )),
+        (_, Some(_), _) => Err(ApiError::invalid(
+            "customer",
+            "customer-plan",
+            "a further domain shares the plan of its customer; omit 'plan' and 'subdomain_of'",
+        )),
+        (Some(_), None, Some(_)) => Err(ApiError::invalid(
             "plan",
             "subdomain-plan",
             "a subdomain shares the plan of its parent; omit 'plan'",
@@ -136,19 +145,24 @@ pub(super) async fn create(
         let directory = api.directory();
         caller.require_administrator(&directory)?;
         let plan_source = plan_source(&directory, caller, &input)?;
-        if matches!(plan_source, PlanSource::Plan(_)) {
+        if !matches!(plan_source, PlanSource::Subdomain { .. }) {
             caller.require_operator(&directory)?;
         }
         (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
     let onboarding = Onboarding::parse(input.onboarding)?;
-    let (administrator, password) = match &input.administrator {
-        Some(account) => {
-            (Administrator::Existing(caller.account(&api.directory(), account)?.id), NewPassword::default())
+    let existing = match (&input.administrator, plan_source) {
+        (Some(account), _) => Some(caller.account(&api.directory(), account)?.id),
+        (None, PlanSource::Customer(id)) if input.new_administrator.is_none() => {
+            api.directory().customer_administrator(id)
         }
+        (None, _) => None,
+    };
+    let (administrator, password) = match existing {
+        Some(account) => (Administrator::Existing(account), NewPassword::default()),
         None => {
             let prefix = input.prefix.as_deref();
-            let mut new = input.new_administrator;
+            let mut new = input.new_administrator.unwrap_or_default();
             new.password = onboarding.password(new.password);
             new_administrator(&api, caller, &name, prefix, new, shard).await?
         }

@@ -9,7 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Directory, PlanId, PlanInfo, PlanSource, Reply};
+use estafette_directory::{Change, Directory, PlanId, PlanInfo, Reply};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -20,8 +20,9 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 fn visible(directory: &Directory, caller: Caller, plan: PlanInfo) -> wire::PlanInfo {
     let Some(own) = caller.domains_with(directory, None) else { return plan };
     let own = own.into_iter().filter(|id| caller.administers(directory, *id));
-    let source = PlanSource::Plan(PlanId(plan.id));
-    let domains = own.filter_map(|id| directory.domain(id)).filter(|own| own.plan_source == source).count();
+    let own = own.filter_map(|id| directory.domain(id)).filter(|domain| domain.parent.is_none());
+    let domains =
+        own.filter_map(|one| directory.plan_of(one)).filter(|one| one.id == PlanId(plan.id)).count();
     PlanInfo { domains, ..plan }
 }
 

@@ -13,13 +13,13 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::Directory;
+use estafette_node::admission::{Claimant, Pool, Shares};
 use estafette_queue::{EntryInfo, Filter};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, Domain, DomainId};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
-use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
 /// The time in the queue after which a message counts as stuck.
@@ -52,7 +52,7 @@ pub(crate) struct Findings {
     stuck: tokio::sync::Mutex<Option<(Instant, HashMap<DomainId, u64>)>>,
     /// The summary is `None` while the check waits or runs.
     dns: Mutex<HashMap<Domain, (Instant, Option<DnsSummary>)>>,
-    dns_checks: Semaphore,
+    dns_checks: Pool,
 }
 
 impl Default for Findings {
@@ -60,7 +60,7 @@ impl Default for Findings {
         Findings {
             stuck: Default::default(),
             dns: Mutex::default(),
-            dns_checks: Semaphore::new(DNS_CHECKS_MAX),
+            dns_checks: Pool::new("dns-checks", Shares::new(DNS_CHECKS_MAX, DNS_CHECKS_MAX.div_ceil(2))),
         }
     }
 }
@@ -96,7 +96,15 @@ async fn show(
     let nearly_full = api.lists.read().await.usage(domain.id).nearly_full;
     let storage_full = api.directory().is_storage_full(domain.id);
     let dns_faults = dns_faults.unwrap_or_default();
-    Ok(Json(wire::DomainWarnings { nearly_full, storage_full, stuck_messages, dns, dns_faults }))
+    let dead_destinations = api.directory().with_dead_destinations(domain.id);
+    Ok(Json(wire::DomainWarnings {
+        dead_destinations,
+        nearly_full,
+        storage_full,
+        stuck_messages,
+        dns,
+        dns_faults,
+    }))
 }
 
 /// Returns the remembered check of a domain, or starts one.
@@ -114,7 +122,8 @@ fn dns(api: &DomainApi, name: &Domain) -> Option<DnsSummary> {
     known.insert(name.clone(), (Instant::now(), None));
     let (api, name) = (api.clone(), name.clone());
     tokio::spawn(async move {
-        let _permit = api.findings.dns_checks.acquire().await;
+        let claimant = Claimant::domain_named(&api.directory(), &name);
+        let _permit = api.findings.dns_checks.acquire(claimant).await;
         let checked = tokio::time::timeout(DNS_TIME_MAX, dns::look_up(&api, &name)).await;
         api.findings.note_dns(&name, checked.ok().and_then(Result::ok).as_ref());
     });

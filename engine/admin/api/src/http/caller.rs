@@ -6,11 +6,11 @@
 
 use super::authentication::Credential;
 use estafette_directory::{
-    Account, AccountInfo, Actor, Alias, Change, Directory, HostedDomain, Origin, Permission, Plan, Refusal,
-    Right, Role,
+    Account, AccountInfo, Actor, Alias, Change, Customer, CustomerRefusal, Destination, Directory,
+    HostedDomain, Origin, Permission, Plan, Refusal, Right, Role,
 };
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, Address, Domain, DomainId, Username};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, Username};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -163,10 +163,37 @@ impl Caller {
         if self.is_operator(directory) { unknown } else { Refusal::NotAllowed }
     }
 
+    /// Parses a destination. A token for one domain knows only the usernames in that domain.
+    pub(crate) fn destination(self, directory: &Directory, text: &str) -> Result<Destination, Refusal> {
+        let is_reached = |id| {
+            let domain = directory.account(id).and_then(|account| account.domain);
+            domain.is_none_or(|domain| self.credential.reaches(directory, domain))
+        };
+        match directory.destination(self.actor, text)? {
+            Destination::Account(id) if !is_reached(id) => {
+                Err(Refusal::UnknownDestination { text: text.trim().to_owned() })
+            }
+            known => Ok(known),
+        }
+    }
+
     /// Finds a plan by name.
     pub(crate) fn plan(self, directory: &Directory, name: &str) -> Result<Plan, Refusal> {
         self.require_administrator(directory)?;
         directory.plan_named(name).cloned().ok_or(Refusal::UnknownPlan)
+    }
+
+    /// Whether the caller is an operator, or administers a domain of a customer other than a subdomain.
+    pub(crate) fn sees_customer(self, directory: &Directory, customer: CustomerId) -> bool {
+        let mut domains = directory.domains_of_customer(customer).filter_map(|id| directory.domain(id));
+        self.is_operator(directory)
+            || domains.any(|one| one.parent.is_none() && self.administers(directory, one.id))
+    }
+
+    /// Finds a customer that the caller [sees](Caller::sees_customer), by its name.
+    pub(crate) fn customer(self, directory: &Directory, name: &str) -> Result<Customer, Refusal> {
+        let visible = directory.customer_named(name).filter(|one| self.sees_customer(directory, one.id));
+        visible.cloned().ok_or_else(|| self.absent(directory, Refusal::Customer(CustomerRefusal::Unknown)))
     }
 
     fn find_domain(

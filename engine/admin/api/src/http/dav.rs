@@ -4,6 +4,7 @@ use crate::http::authentication::VerifiedLogin;
 use crate::http::caller::Caller;
 use crate::{Api, ApiError};
 use axum::Router;
+use axum::body::HttpBody;
 use axum::extract::Request;
 use axum::middleware;
 use axum::response::{Redirect, Response};
@@ -34,5 +35,8 @@ async fn serve(dav: Arc<Dav>, caller: Caller, request: Request) -> Result<Respon
     let verified = request.extensions().get::<VerifiedLogin>().cloned();
     let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
     let user = User { account, client: caller.client(), is_read_only: verified.is_read_only() };
-    Ok(dav.serve(user, Box::new(move || verified.confirm().is_ok()), request).await)
+    let login = verified.clone();
+    let response = dav.serve(user, Box::new(move || verified.confirm().is_ok()), request).await;
+    let is_streamed = response.body().size_hint().exact().is_none();
+    Ok(if is_streamed { response.map(|body| login.until_revoked(body)) } else { response })
 }

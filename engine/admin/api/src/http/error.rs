@@ -18,6 +18,7 @@ use estafette_directory::{Denial, OwnerRefusal, Refusal};
 use estafette_mailbox::{NameError, Refusal as MailRefusal};
 use estafette_mailstore::Error as StoreError;
 use estafette_node::Error as PeersError;
+use estafette_node::admission::Busy;
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
@@ -102,6 +103,9 @@ pub(crate) enum ApiError {
     /// The credentials cannot be verified without a quorum.
     #[error("authentication is temporarily unavailable; try again later")]
     AuthenticationUnavailable,
+    /// A share is used up. The request has had no effect, and the response has `Retry-After`.
+    #[error(transparent)]
+    Busy(#[from] Busy),
     /// The request is a cross-site request from a browser.
     #[error("cross-site requests are not allowed")]
     CrossSiteRequest,
@@ -229,7 +233,9 @@ impl ApiError {
             ApiError::AuthenticationFailed => (StatusCode::UNAUTHORIZED, "authentication-failed"),
             ApiError::AccountDisabled => (StatusCode::FORBIDDEN, "account-disabled"),
             ApiError::TooManyFailures => (StatusCode::TOO_MANY_REQUESTS, "too-many-failures"),
-            ApiError::AuthenticationUnavailable => (StatusCode::SERVICE_UNAVAILABLE, "unavailable"),
+            ApiError::AuthenticationUnavailable | ApiError::Busy(_) => {
+                (StatusCode::SERVICE_UNAVAILABLE, "unavailable")
+            }
             ApiError::CrossSiteRequest => (StatusCode::FORBIDDEN, "cross-site-request"),
             ApiError::NoSuchPath => (StatusCode::NOT_FOUND, "no-such-path"),
             ApiError::UnknownMessage => (StatusCode::NOT_FOUND, "unknown-message"),
@@ -272,6 +278,7 @@ fn peers_status(error: &PeersError) -> (StatusCode, &'static str) {
     match error {
         PeersError::Refused(refusal) => (refusal_status(refusal), refusal.code()),
         PeersError::Raft(error) => raft_status(error),
+        PeersError::TooManyChanges => (StatusCode::TOO_MANY_REQUESTS, "too-many-changes"),
         _ => INTERNAL,
     }
 }
@@ -280,6 +287,7 @@ fn cluster_status(error: &ClusterError) -> (StatusCode, &'static str) {
     match error {
         ClusterError::Peers(error) => peers_status(error),
         ClusterError::Raft(error) => raft_status(error),
+        ClusterError::FailedCommand(_) => (StatusCode::CONFLICT, "command-unresolved"),
         ClusterError::Joined => (StatusCode::CONFLICT, "already-clustered"),
         ClusterError::NotAdmitted(_) => (StatusCode::CONFLICT, "not-clustered"),
         ClusterError::Advertised(_) => (StatusCode::CONFLICT, "invalid-advertise-address"),
@@ -299,7 +307,7 @@ fn store_status(error: &StoreError) -> (StatusCode, &'static str) {
 
 fn refusal_status(refusal: &Refusal) -> StatusCode {
     match refusal {
-        Refusal::NotAllowed | Refusal::Denied(Denial::Closed | Denial::NotPermitted(_)) => {
+        Refusal::NotAllowed | Refusal::Denied(Denial::Closed | Denial::Imposed | Denial::NotPermitted(_)) => {
             StatusCode::FORBIDDEN
         }
         Refusal::UnknownAddress { .. } => StatusCode::NOT_FOUND,
@@ -310,6 +318,7 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::HasSubdomains
         | Refusal::AdministratorNeeded { .. }
         | Refusal::LastOperator
+        | Refusal::Customer(_)
         | Refusal::DkimKeyActive { .. }
         | Refusal::DkimKeyPending { .. }
         | Refusal::DefaultAddress { .. }
@@ -350,11 +359,15 @@ fn mail_status(refusal: MailRefusal) -> (StatusCode, &'static str) {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
+        let is_busy = matches!(self, ApiError::Busy(_));
         let Coded { status, code, message, field, values } = self.into_coded();
         let body = wire::ErrorBody { code: code.to_owned(), message, field, values };
         let mut response = (status, Json(&body)).into_response();
         if body.field.is_none() {
             response.extensions_mut().insert(body);
+        }
+        if is_busy {
+            response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
         }
         if status == StatusCode::UNAUTHORIZED {
             let challenge = HeaderValue::from_static("Basic realm=\"Estafette\", charset=\"UTF-8\"");

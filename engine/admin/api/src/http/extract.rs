@@ -2,6 +2,7 @@
 //! values.
 
 use super::authentication::VerifiedLogin;
+use super::caller::Caller;
 use super::error::ReceivedBody;
 use crate::ApiError;
 use axum::Json;
@@ -20,6 +21,8 @@ use std::time::Duration;
 
 /// The timeout for receiving a JSON body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout for receiving a file.
+const FILE_TIMEOUT: Duration = Duration::from_secs(570);
 
 /// A JSON request body.
 pub(crate) struct JsonBody<T>(pub(crate) T);
@@ -65,7 +68,8 @@ impl<S: Send + Sync, const MAX: usize> FromRequest<S> for RawBody<MAX> {
             _ => ApiError::IncompleteBody,
         };
         let login = request.extensions().get::<VerifiedLogin>().cloned();
-        let body = Bytes::from_request(request, state).await.map_err(too_large)?;
+        let reading = tokio::time::timeout(FILE_TIMEOUT, Bytes::from_request(request, state));
+        let body = reading.await.map_err(|_| ApiError::IncompleteBody)?.map_err(too_large)?;
         login.iter().try_for_each(VerifiedLogin::confirm)?;
         Ok(RawBody(body))
     }
@@ -124,6 +128,10 @@ pub(crate) fn local_part(field: &'static str, text: &str) -> Result<LocalPart, A
     })
 }
 
-pub(crate) fn destinations(directory: &Directory, texts: &[String]) -> Result<Vec<Destination>, Refusal> {
-    texts.iter().map(|text| directory.destination(text)).collect()
+pub(crate) fn destinations(
+    directory: &Directory,
+    caller: Caller,
+    texts: &[String],
+) -> Result<Vec<Destination>, Refusal> {
+    texts.iter().map(|text| caller.destination(directory, text)).collect()
 }

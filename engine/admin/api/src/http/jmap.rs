@@ -14,9 +14,9 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use estafette_jmap_server::{EVENTS_PATH, Jmap, Login, PATH_PREFIX, SESSION_PATH, User};
+use estafette_node::admission::{Pool, Shares};
 use http_body_util::BodyExt;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
 
 /// The most event streams on an `http` listener. The rest of its connections stay free for requests.
 const PLAIN_STREAMS_MAX: usize = crate::http::listen::CONNECTIONS_MAX / 2;
@@ -50,9 +50,10 @@ pub(crate) fn needs_preflight(headers: &HeaderMap) -> bool {
 }
 
 pub(crate) fn routes(api: &Api, jmap: &Arc<Jmap>) -> Router<Api> {
-    let (jmap, streams) = (Arc::clone(jmap), Arc::new(Semaphore::new(PLAIN_STREAMS_MAX)));
+    let shares = Shares::new(PLAIN_STREAMS_MAX, PLAIN_STREAMS_MAX / 2);
+    let (jmap, streams) = (Arc::clone(jmap), Pool::new("jmap-plain-events", shares));
     let handler = any(move |State(api): State<Api>, caller: Caller, request: Request| {
-        serve((Arc::clone(&jmap), Arc::clone(&streams)), api, caller, request)
+        serve((Arc::clone(&jmap), streams.clone()), api, caller, request)
     });
     Router::new()
         .route(SESSION_PATH, handler.clone())
@@ -69,7 +70,7 @@ async fn allow_other_sites(request: Request, next: Next) -> Response {
 }
 
 async fn serve(
-    (jmap, streams): (Arc<Jmap>, Arc<Semaphore>),
+    (jmap, streams): (Arc<Jmap>, Pool),
     api: Api,
     caller: Caller,
     request: Request,
@@ -86,7 +87,7 @@ async fn serve(
     if api.listener == ListenerKind::Internet || !request.uri().path().starts_with(EVENTS_PATH) {
         return Ok(jmap.serve(login, request).await);
     }
-    let Ok(permit) = streams.try_acquire_owned() else {
+    let Ok(permit) = streams.try_acquire(api.peers.claimant(account), 1) else {
         let reason = "this listener has too many event streams; use the https listener";
         return Ok((StatusCode::SERVICE_UNAVAILABLE, reason).into_response());
     };

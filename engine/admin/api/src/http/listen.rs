@@ -1,15 +1,17 @@
 //! Serves the API over HTTP/1.1 on the control socket and on a TCP listener.
 //!
-//! Each listener bounds its connections and closes those that are slow to send a header. Aborting a
-//! listener's task also closes its connections.
+//! Each listener bounds its connections and closes those that are slow to send a header or to
+//! read a response. Aborting a listener's task also closes its connections.
 
+use super::anonymous::AnonymousLimits;
 use super::drain::Drain;
 use super::socket;
+use super::write_timeout::{WRITE_TIMEOUT, WriteTimeout};
 use crate::{ListenerKind, router};
 use crate::{Server, WebProtocols};
 use axum::Router;
 use axum::extract::ConnectInfo;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use estafette_node::job::{Done, Job, Jobs};
 use hyper::Request;
 use hyper::body::Incoming;
@@ -34,6 +36,8 @@ use tower_service::Service;
 pub(crate) const CONNECTIONS_MAX: usize = 256;
 /// The timeout for receiving the header of the next request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout for a blocked write on the control socket, whose client may be writing to a slow pipe.
+const LOCAL_WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum size of a request header.
 const HEADER_MAX_BYTES: usize = 64 * 1024;
 /// The backoff after `accept` fails, for example for lack of file descriptors.
@@ -114,6 +118,8 @@ pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
 async fn connection(stream: Box<dyn Stream>, peer: Peer, router: Router) {
+    let timeout = if matches!(peer, Peer::Local) { LOCAL_WRITE_TIMEOUT } else { WRITE_TIMEOUT };
+    let stream = WriteTimeout::new(stream, timeout);
     let service = service_fn(move |request| handle(request, peer, router.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
@@ -128,12 +134,15 @@ pub(crate) async fn handle(
     mut router: Router,
 ) -> Result<Response, Infallible> {
     let expects_continue = request.headers().contains_key(EXPECT);
-    let drain = Drain::default();
-    let mut request = request.map(|body| drain.wrap(body));
+    let (drain, limits) = (Drain::default(), AnonymousLimits::default());
+    let mut request = request.map(|body| limits.wrap(drain.wrap(body)));
     if let Peer::Client(address) = peer {
         request.extensions_mut().insert(ConnectInfo(address));
+        request.extensions_mut().insert(limits.clone());
+    } else {
+        limits.lift();
     }
     let response = router.call(request).await?;
     drain.discard(expects_continue).await;
-    Ok(response)
+    Ok(limits.violation().map_or(response, IntoResponse::into_response))
 }

@@ -1,5 +1,6 @@
 //! The HTTP layer that all handlers share: listeners, authentication, extractors and errors.
 
+pub(crate) mod anonymous;
 pub(crate) mod authentication;
 pub(crate) mod caller;
 pub(crate) mod dav;
@@ -16,3 +17,5 @@ pub(crate) mod proxy;
 pub(crate) mod public;
 pub(crate) mod socket;
 pub(crate) mod startup;
+pub(crate) mod subresource;
+pub(crate) mod write_timeout;

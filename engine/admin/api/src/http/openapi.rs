@@ -17,7 +17,8 @@ use utoipa_axum::router::OpenApiRouter;
 const SCHEMA_PREFIX: &str = "#/components/schemas/";
 
 /// The names and descriptions of the path parameters that annotations need not declare.
-const COMMON_PARAMETERS: [(&str, &str); 2] = [
+const COMMON_PARAMETERS: [(&str, &str); 3] = [
+    ("customer", "The name of the customer."),
     ("account", "The username or an address of the account."),
     ("domain", "The name of the domain, or a domain alias."),
 ];

@@ -5,11 +5,12 @@
 //! mail. Without TLS, no path accepts credentials.
 
 use crate::http::listen::{ACCEPT_BACKOFF, Peer, Stream, handle};
+use crate::http::subresource::is_service;
+use crate::http::write_timeout::{WRITE_TIMEOUT, WriteTimeout};
 use crate::{ListenerKind, Server, WebProtocols, router};
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use estafette_api_types::BASE_PATH;
 use estafette_node::job::{Job, Jobs};
 use estafette_proxy::{Parsed, parse};
 use estafette_reactor::tls::{ACME_PROTOCOL, Certificates};
@@ -43,7 +44,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(20);
 const HEADER_MAX_BYTES: usize = 16 * 1024;
 /// The timeout for the body and the handling of a request that needs no login.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The same timeout for the API, JMAP and DAV, whose handlers read a body only after the login.
+/// The same timeout for the API, JMAP and DAV, which accept a large body only after the login.
 const API_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Serves connections from the internet.
@@ -52,6 +53,8 @@ pub struct PublicServer {
     secure: Router,
     plain: Router,
     acceptor: TlsAcceptor,
+    /// The value of `Strict-Transport-Security`, which is sent only with TLS (RFC 6797 §7.2).
+    hsts: Option<HeaderValue>,
     sessions: ConnectionLimiter,
     connections: ConnectionLimiter,
     handshake_timeout: Duration,
@@ -60,13 +63,15 @@ pub struct PublicServer {
 
 impl PublicServer {
     /// Prepares the routers and limits that all these listeners share. Connections from
-    /// `proxy_from` must begin with a PROXY protocol header.
+    /// `proxy_from` must begin with a PROXY protocol header. Browsers are told to use only HTTPS
+    /// for `hsts_max_age`.
     pub fn new(
         server: &Arc<Server>,
         protocols: &WebProtocols,
         certificates: &Certificates,
         sessions: &Sessions,
         proxy_from: Arc<Networks>,
+        hsts_max_age: Duration,
     ) -> PublicServer {
         let share = getrlimit(Resource::Nofile).current.map(|files| files / DESCRIPTOR_SHARE);
         let total = share.and_then(|share| usize::try_from(share).ok()).unwrap_or(usize::MAX);
@@ -78,6 +83,7 @@ impl PublicServer {
             plain: estafette_domain_setup::autoconfig::plain_router(&server.public)
                 .merge(server.challenge_router()),
             acceptor: certificates.https_acceptor(),
+            hsts: HeaderValue::try_from(format!("max-age={}", hsts_max_age.as_secs())).ok(),
             sessions: sessions.limiter.clone(),
             connections: ConnectionLimiter::new(limits),
             handshake_timeout: sessions.limits.handshake_timeout,
@@ -143,14 +149,16 @@ impl PublicServer {
             permits
         };
         if !tls {
-            return exchange(Box::new(stream), client, self.plain.clone()).await;
+            return exchange(Box::new(stream), client, self.plain.clone(), None).await;
         }
         match timeout(self.handshake_timeout, Box::pin(self.acceptor.accept(stream))).await {
             // The handshake itself has answered the challenge (RFC 8737 §4).
             Ok(Ok(mut stream)) if stream.get_ref().1.alpn_protocol() == Some(ACME_PROTOCOL) => {
                 let _ = timeout(self.handshake_timeout, stream.shutdown()).await;
             }
-            Ok(Ok(stream)) => exchange(Box::new(stream), client, self.secure.clone()).await,
+            Ok(Ok(stream)) => {
+                exchange(Box::new(stream), client, self.secure.clone(), self.hsts.clone()).await
+            }
             Ok(Err(error)) => tracing::debug!(%client, %error, "HTTPS handshake failed"),
             Err(_) => tracing::debug!(%client, "HTTPS handshake timed out"),
         }
@@ -172,8 +180,9 @@ async fn read_proxy_header(stream: &mut TcpStream) -> io::Result<Option<SocketAd
     }
 }
 
-async fn exchange(stream: Box<dyn Stream>, client: SocketAddr, router: Router) {
-    let service = service_fn(move |request| respond(request, client, router.clone()));
+async fn exchange(stream: Box<dyn Stream>, client: SocketAddr, router: Router, hsts: Option<HeaderValue>) {
+    let stream = WriteTimeout::new(stream, WRITE_TIMEOUT);
+    let service = service_fn(move |request| respond(request, client, router.clone(), hsts.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
     if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
@@ -185,15 +194,16 @@ async fn respond(
     request: Request<Incoming>,
     client: SocketAddr,
     router: Router,
+    hsts: Option<HeaderValue>,
 ) -> Result<Response, Infallible> {
-    let path = request.uri().path();
-    let needs_login =
-        path.starts_with(BASE_PATH) || crate::http::jmap::owns(path) || crate::http::dav::owns(path);
-    let limit = if needs_login { API_TIMEOUT } else { PAGE_TIMEOUT };
+    let limit = if is_service(request.uri().path()) { API_TIMEOUT } else { PAGE_TIMEOUT };
     let mut response = match timeout(limit, handle(request, Peer::Client(client), router)).await {
         Ok(response) => response?,
         Err(_) => (StatusCode::REQUEST_TIMEOUT, [(header::CONNECTION, "close")]).into_response(),
     };
     response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    if let Some(hsts) = hsts {
+        response.headers_mut().insert(header::STRICT_TRANSPORT_SECURITY, hsts);
+    }
     Ok(response)
 }

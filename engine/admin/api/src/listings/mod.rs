@@ -222,7 +222,7 @@ pub(super) async fn usage(
     Ok(Json(domain_usage(&api.directory(), &index, domain)))
 }
 
-/// Searches the domains, accounts and aliases that the caller may list.
+/// Searches the customers, domains, accounts and aliases that the caller may list.
 #[utoipa::path(
     get, path = "/search", operation_id = "search", tag = "domains",
     params(wire::SearchQuery),
@@ -236,6 +236,7 @@ pub(super) async fn search(
     caller.require_staff(&api.directory())?;
     let limit = params.limit.or(Some(SEARCH_LIMIT));
     let list = wire::ListQuery { search: params.search, limit, ..wire::ListQuery::default() };
+    let customers = crate::domains::customers::page(&api, caller, &list)?;
     let index = api.lists.read().await;
     let directory = api.directory();
     let [with_any, with_accounts, with_aliases] = [None, Some(Right::Accounts), Some(Right::Aliases)]
@@ -245,6 +246,7 @@ pub(super) async fn search(
     let accounts = index.accounts(&by_address, with_accounts.as_ref(), caller.own(), None);
     let aliases = index.aliases(&query(&[("", AliasSort::Address)], list)?, with_aliases.as_ref());
     Ok(Json(wire::SearchResults {
+        customers,
         domains: page(domains, |id| Some(directory.domain_info(directory.domain(DomainId(id))?))),
         accounts: account_page(&directory, caller, accounts),
         aliases: alias_page(&directory, aliases),

@@ -3,6 +3,7 @@
 use crate::{Api, ApiError};
 use estafette_directory::ScramSecret;
 use estafette_directory::password::{PasswordHash, PasswordProblem, check_rules, random};
+use estafette_node::admission::Claimant;
 use estafette_types::{AccountId, Username};
 
 /// The password field of a request: omitted, `null` or a string.
@@ -45,7 +46,9 @@ impl Api {
         };
         let generated = is_generated.then(|| password.clone());
         let (hasher, text) = (self.auth.hasher(), password.clone());
-        let hash = self.hashes.run(move || hasher.hash(&password)).await??;
+        let claimant =
+            Claimant::login(&self.directory(), names.addresses.first().map_or("", String::as_str), None);
+        let hash = self.auth.hashes().run(claimant, move || hasher.hash(&password)).await??;
         Ok(NewPassword { hash: Some(hash), generated, text })
     }
 

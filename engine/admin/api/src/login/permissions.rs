@@ -123,11 +123,12 @@ fn settings(api: &Api, caller: Caller, scope: PermissionScope) -> Json<wire::Per
             forward_outside: switch(Permission::ForwardOutside),
             switch_services: switch(Permission::SwitchServices),
             change_filter: switch(Permission::ChangeFilter),
+            choose_alias_names: switch(Permission::ChooseAliasNames),
             aliases: own.aliases,
         },
         inherited: directory.inherited_permissions(scope),
         effective,
-        unrestricted,
+        unrestricted: unrestricted && effective.forward_outside,
         editable: caller.require_permission(&directory, &change).is_ok(),
     })
 }
@@ -149,6 +150,7 @@ async fn change_permissions(
         (Permission::ForwardOutside, input.forward_outside),
         (Permission::SwitchServices, input.switch_services),
         (Permission::ChangeFilter, input.change_filter),
+        (Permission::ChooseAliasNames, input.choose_alias_names),
     ];
     let switches =
         switches.into_iter().filter_map(|(permission, value)| Some((permission, value?))).collect();

@@ -330,6 +330,14 @@ async fn end_matching(
     Ok(wire::EndedSessions { ended, unreachable_nodes })
 }
 
+/// Ends the mail sessions of an account, and returns the nodes that did not respond.
+pub(super) async fn end_mail_sessions(api: &Api, caller: Caller, account: AccountId) -> Vec<u64> {
+    let conditions = Conditions { account: Some(account), ..Conditions::default() };
+    let request = NodeRequest { caller, conditions, action: Action::End { others: false } };
+    let (_, silent) = api.peers.call_all(SESSIONS, api.peers.members(), &request).await;
+    silent.iter().map(|node| node.0).collect()
+}
+
 /// Ends the matching sessions on all nodes. Their clients can log in again.
 #[utoipa::path(
     delete, path = "/sessions", operation_id = "end_sessions", tag = "sessions",

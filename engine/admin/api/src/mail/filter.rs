@@ -272,6 +272,7 @@ pub(crate) async fn explain(
         accounts: Vec::new(),
         pieces: vec![body],
         is_whole: true,
+        submitter: None,
     };
     let mut scanned = api.group.spam_filter.scan_message(arrival).await;
     scanned.forget_session();

@@ -94,6 +94,7 @@ impl<'a> Walk<'a> {
             destination: query.destination.as_deref().map(|text| pattern("destination", text)).transpose()?,
             held: query.held,
             search: query.search.clone(),
+            forwarder: None,
         };
         let after = query.after.as_deref().map(|after| parse::<EntryKey>("after", after)).transpose()?;
         let mut shards: VecDeque<ShardId> = api.directory().shards().iter().copied().collect();
@@ -312,9 +313,8 @@ impl Action {
         use wire::QueueActionKind::{Bounce, Delete, Hold, Release, Reroute, Retry};
         let id = entry.id.parse::<EntryKey>().ok()?.id;
         let (domain, reason) = (self.domain.clone(), self.reason.clone());
-        let is_account_held = || {
-            entry.submitter.is_some_and(|account| api.directory().sending_hold(AccountId(account)).is_some())
-        };
+        let is_account_held =
+            || entry.submitter.is_some_and(|account| api.directory().is_sending_stopped(AccountId(account)));
         match self.kind {
             Hold => entry.hold.is_none().then_some(Command::Hold { id, reason }),
             Release => (entry.hold.is_some() && !is_account_held()).then_some(Command::Unhold { id }),

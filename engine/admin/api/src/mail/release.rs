@@ -22,6 +22,7 @@ use captcha::filters::{Dots, Noise, Wave};
 use estafette_api_types as wire;
 use estafette_directory::{Actor, Change, FilterChange, FilterScope, Origin};
 use estafette_mailbox::AccountRef;
+use estafette_node::admission::Claimant;
 use estafette_spam_checks::state::{Challenge, Event};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -192,7 +193,7 @@ async fn render_media(
 ) -> Response {
     let gone = || Texts::ENGLISH.outcome(Outcome::Gone);
     let Some((_, challenge)) = find(api, name) else { return gone() };
-    let permit = api.captcha_rendering.acquire().await;
+    let permit = api.captcha_rendering.acquire(Claimant::SERVER).await;
     let solution = solution(&challenge, now_ms() / PERIOD_MS);
     match permit.run(move || make(solution)).await {
         Ok(Some(bytes)) => {

@@ -1,19 +1,20 @@
-//! Handlers for the sending settings of domains, and for `/senders`: the limits, the usage and the
-//! hold of each account.
+//! Handlers for the sending settings of customers and domains, and for `/senders`: the limits, the
+//! usage and the hold of each account.
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{FromRef, State};
 use estafette_api_types as wire;
 use estafette_directory::{
-    Change, DomainSendingChange, Language, LimitChanges, MtaStsMode, PAGE_MAX, Refusal, SendingLimit,
+    Change, DomainSendingChange, Language, LimitChanges, MtaStsMode, PAGE_MAX, Refusal, Right, SendingLimit,
     SendingLimits, UNLIMITED,
 };
+use estafette_jmap_server::{cancel_scheduled, list_scheduled};
 use estafette_sending_limits::{Activity, QueueUpdate, Subject};
-use estafette_types::{AccountId, DomainId, Size};
+use estafette_types::{AccountId, CustomerId, DomainId, Size};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa_axum::router::OpenApiRouter;
@@ -21,6 +22,7 @@ use utoipa_axum::router::OpenApiRouter;
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .routes(routes!(show_domain, change_domain))
+        .routes(routes!(show_customer, change_customer))
         .routes(routes!(list))
         .routes(routes!(show, change))
         .routes(routes!(hold, release))
@@ -30,26 +32,24 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// The limits that a subject has, each with the value that applies if none is set.
 fn defaults(api: &MailApi, subject: Subject) -> Vec<(SendingLimit, u64)> {
     let settings = api.group.limiter.settings();
-    match subject {
-        Subject::Account(_) => {
-            SendingLimit::RATES.map(|limit| (limit, settings.account_default(limit))).into()
-        }
-        Subject::Domain(_) => {
-            let rates = SendingLimit::RATES.map(|limit| (limit, settings.domain_default(limit)));
-            rates.into_iter().chain([(SendingLimit::MessageSize, api.message_max_bytes)]).collect()
-        }
-    }
+    let rates = settings.defaults(&api.directory(), subject);
+    let size = (SendingLimit::MessageSize, api.message_max_bytes);
+    rates.into_iter().chain(matches!(subject, Subject::Domain(_)).then_some(size)).collect()
 }
 
 fn own_limits(api: &Api, subject: Subject) -> SendingLimits {
-    match subject {
-        Subject::Account(account) => api.directory().account_sending(account).limits.clone(),
-        Subject::Domain(domain) => api.directory().domain_sending(domain).limits.clone(),
-    }
+    subject.limits(&api.directory()).clone()
+}
+
+/// The limits of a domain's parent and customer.
+fn shared_limits(api: &MailApi, subject: Subject) -> Vec<(SendingLimit, u64)> {
+    let Subject::Domain(_) = subject else { return Vec::new() };
+    let (settings, directory) = (api.group.limiter.settings(), api.directory());
+    subject.enclosing(&directory).into_iter().flat_map(|wider| settings.allowed(&directory, wider)).collect()
 }
 
 fn limits(api: &MailApi, subject: Subject, activity: &Activity) -> Vec<wire::SendingLimit> {
-    let own = own_limits(api, subject);
+    let (own, shared) = (own_limits(api, subject), shared_limits(api, subject));
     let describe = |(limit, default): (SendingLimit, u64)| {
         // No domain can exceed the server's size limit.
         let most = if limit == SendingLimit::MessageSize { default } else { UNLIMITED };
@@ -60,11 +60,13 @@ fn limits(api: &MailApi, subject: Subject, activity: &Activity) -> Vec<wire::Sen
             (false, true) => "operator",
             (false, false) => "default",
         };
+        let lower = shared.iter().filter(|(of, allowed)| *of == limit && *allowed < effective);
         wire::SendingLimit {
             name: limit.as_str().to_owned(),
             limit: Some(effective).filter(|limit| *limit != UNLIMITED),
             ceiling: Some(ceiling).filter(|limit| *limit != UNLIMITED),
             source: source.to_owned(),
+            shared_limit: lower.map(|(_, allowed)| *allowed).min(),
             used: activity.used(limit).map(u64::from),
         }
     };
@@ -196,6 +198,46 @@ pub(crate) async fn change_domain(
     Ok(Json(domain_details(&api, domain.id, domain.name.to_string())))
 }
 
+fn customer_details(api: &MailApi, id: CustomerId, customer: String) -> wire::CustomerSending {
+    let subject = Subject::Customer(id);
+    let limits = limits(api, subject, &api.group.limiter.activity(subject));
+    wire::CustomerSending { customer, limits, enforced: api.group.limiter.settings().enabled }
+}
+
+/// Returns the limits on all domains of a customer together, and their use.
+#[utoipa::path(
+    get, path = "/customers/{customer}/sending", operation_id = "show_customer_sending", tag = "sending",
+    responses((status = 200, description = "Success.", body = wire::CustomerSending)),
+)]
+pub(crate) async fn show_customer(
+    State(api): State<MailApi>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::CustomerSending>, ApiError> {
+    let customer = caller.customer(&api.directory(), &name)?;
+    Ok(Json(customer_details(&api, customer.id, customer.name)))
+}
+
+/// Changes the limits of a customer. Only operators may.
+#[utoipa::path(
+    patch, path = "/customers/{customer}/sending", operation_id = "change_customer_sending", tag = "sending",
+    request_body = wire::SenderUpdate,
+    responses((status = 200, description = "Success.", body = wire::CustomerSending)),
+)]
+pub(crate) async fn change_customer(
+    State(api): State<MailApi>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::SenderUpdate>,
+) -> Result<Json<wire::CustomerSending>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let customer = caller.customer(&api.directory(), &name)?;
+    let limits = limit_changes(&api, caller, Subject::Customer(customer.id), &input.limits)?;
+    let change = Change::ChangeCustomerLimits { customer: customer.id, limits };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(customer_details(&api, customer.id, customer.name)))
+}
+
 fn sender(api: &MailApi, id: AccountId) -> Result<wire::Sender, Refusal> {
     let activity = api.group.limiter.activity(Subject::Account(id));
     let limits = limits(api, Subject::Account(id), &activity);
@@ -210,6 +252,8 @@ fn sender(api: &MailApi, id: AccountId) -> Result<wire::Sender, Refusal> {
         hour: activity.hour,
         day: activity.day,
         busiest_day: activity.busiest_day,
+        scheduled: None,
+        scheduled_count: None,
         limits,
         enforced: api.group.limiter.settings().enabled,
     })
@@ -232,14 +276,17 @@ pub(crate) async fn list(
     let held: BTreeSet<AccountId> = api.directory().sending_holds().map(|(account, _)| account).collect();
     let active = api.group.limiter.subjects().into_iter().filter_map(|subject| match subject {
         Subject::Account(account) if !query.held && !held.contains(&account) => Some(account),
-        Subject::Account(_) | Subject::Domain(_) => None,
+        Subject::Account(_) | Subject::Domain(_) | Subject::Customer(_) => None,
     });
     let is_listed = |id: &AccountId| {
         let directory = api.directory();
         let is_in_domain = |own| domain.as_ref().is_none_or(|domain| own == Some(domain.id));
         caller.manages(&directory, *id) && directory.account(*id).is_some_and(|one| is_in_domain(one.domain))
     };
-    let rank = |id| (held.contains(&id), api.group.limiter.activity(Subject::Account(id)).day.recipients, id);
+    let rank = |id| {
+        let day = api.group.limiter.activity(Subject::Account(id)).day;
+        (held.contains(&id), day.recipients.saturating_add(day.forwarded_recipients), id)
+    };
     let mut ranked: Vec<_> = held.iter().copied().chain(active).filter(is_listed).map(rank).collect();
     ranked.retain(|(is_held, recipients, _)| *is_held || *recipients > 0);
     ranked.sort_unstable_by_key(|(is_held, recipients, id)| (Reverse((*is_held, *recipients)), *id));
@@ -261,12 +308,25 @@ pub(crate) async fn show(
 ) -> Result<Json<wire::Sender>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
     let mut sender = sender(&api, account)?;
+    if sees_recipients(&api, caller, account)
+        && let Ok(scheduled) = list_scheduled(&api.mail, account).await
+    {
+        (sender.scheduled, sender.scheduled_count) = (Some(scheduled.first), Some(scheduled.count));
+    }
     // A hijacker has the owner's password, and could tune the spam until it passes.
     if caller.own() == Some(account) && caller.require_administrator(&api.directory()).is_err() {
         (sender.hour.spam_recipients, sender.day.spam_recipients, sender.busiest_day) = (0, 0, 0);
         sender.hold.iter_mut().for_each(|hold| hold.reason.clear());
     }
     Ok(Json(sender))
+}
+
+/// Whether the caller will see an account's recipients in the message log anyway.
+fn sees_recipients(api: &Api, caller: Caller, account: AccountId) -> bool {
+    let directory = api.directory();
+    let domain = directory.account(account).and_then(|account| account.domain);
+    let reads_log = |own| domain.is_some_and(|domain| directory.has_right(own, domain, Right::Log));
+    caller.is_operator(&directory) || caller.own().is_some_and(|own| own == account || reads_log(own))
 }
 
 /// Changes the limits of an account. A domain administrator may only lower them.
@@ -290,7 +350,27 @@ pub(crate) async fn change(
 
 fn queue_change(swept: QueueUpdate) -> Json<wire::SenderQueueChange> {
     let missing_shards = swept.missing_shards.iter().map(|shard| shard.0).collect();
-    Json(wire::SenderQueueChange { entries: swept.entries, missing_shards })
+    Json(wire::SenderQueueChange { entries: swept.entries, scheduled: 0, missing_shards })
+}
+
+/// Cancels the scheduled mail of an account, deletes its queued mail, and bounces its waiting forwards.
+/// The caller checks the permission.
+pub(crate) async fn purge_outgoing(
+    api: &Api,
+    account: AccountId,
+) -> Result<wire::SenderQueueChange, ApiError> {
+    if api.directory().account(account).is_none() {
+        return Err(Refusal::UnknownAccount.into());
+    }
+    // The schedule comes first, because a message moves from there to the queue.
+    let cancelled = cancel_scheduled(&api.mail, account).await;
+    let Json(mut change) = queue_change(MailApi::from_ref(api).group.limiter.purge(account).await);
+    match cancelled {
+        Ok(scheduled) => change.scheduled = scheduled.count,
+        Err(shard) if change.missing_shards.contains(&shard.0) => {}
+        Err(shard) => change.missing_shards.push(shard.0),
+    }
+    Ok(change)
 }
 
 /// Holds the outgoing mail of an account, including the mail that is queued already.
@@ -327,7 +407,8 @@ pub(crate) async fn release(
     Ok(queue_change(api.group.limiter.release_queued(account).await))
 }
 
-/// Deletes the queued mail of a held account without DSNs, and resets its counts. The hold stays.
+/// Deletes the scheduled and queued mail of a held account without DSNs, bounces its waiting forwards,
+/// and resets its counts. The hold stays.
 #[utoipa::path(
     post, path = "/senders/{account}/purge", operation_id = "purge_sender", tag = "sending",
     params(wire::ConfirmQuery),
@@ -356,8 +437,9 @@ pub(crate) async fn purge(
             "repeat the username to delete the account's queued mail",
         )
     })?;
-    let swept = api.group.limiter.purge(account.id).await?;
+    api.group.limiter.forget(account.id).await?;
+    let change = purge_outgoing(&api, account.id).await?;
     let by = caller.name(&api.directory());
-    tracing::info!(account = username, entries = swept.entries, by, "queued mail of a held account purged");
-    Ok(queue_change(swept))
+    tracing::info!(account = username, entries = change.entries, by, "queued mail of a held account purged");
+    Ok(Json(change))
 }

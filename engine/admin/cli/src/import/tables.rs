@@ -161,19 +161,43 @@ impl TableArguments {
     pub(super) fn import_virtual(self, context: &Context) -> Result<(), CliError> {
         let (text, mut session) = (read_text(&self.file)?, Session::open(context, self.dry_run)?);
         let (mut entries, mut seen) = (postfix::table(&text), HashSet::new());
+        for entry in entries.extract_if(.., |entry| !seen.insert(entry.key.to_lowercase())) {
+            session.record(entry.key, Ok("nothing: an earlier line has this key".to_owned()))?;
+        }
         // A catch-all may name an alias of the same file.
-        entries.sort_by_key(|entry| entry.key.starts_with('@'));
-        for entry in entries {
-            let result = match entry.key.strip_prefix('@') {
-                _ if !seen.insert(entry.key.to_lowercase()) => {
-                    Ok("nothing: an earlier line has this key".to_owned())
-                }
-                Some(domain) => self.domain_entry(&mut session, domain, &entry.values),
-                None => self.address_entry(&mut session, &entry),
-            };
-            session.record(entry.key, result)?;
+        self.address_entries(
+            &mut session,
+            entries.iter().filter(|entry| !entry.key.starts_with('@')).collect(),
+        )?;
+        for entry in &entries {
+            if let Some(domain) = entry.key.strip_prefix('@') {
+                let result = self.domain_entry(&mut session, domain, &entry.values);
+                session.record(entry.key, result)?;
+            }
         }
         session.finish(context)
+    }
+
+    /// An entry may name an alias of a later line, so it is repeated for as long as others are settled.
+    fn address_entries(
+        &self,
+        session: &mut Session,
+        mut entries: Vec<&TableEntry<'_>>,
+    ) -> Result<(), CliError> {
+        let mut may_wait = true;
+        while !entries.is_empty() {
+            let count = entries.len();
+            for entry in std::mem::take(&mut entries) {
+                match self.address_entry(session, entry) {
+                    Err(CliError::Refused { code, .. }) if may_wait && code == "unknown-recipient" => {
+                        entries.push(entry)
+                    }
+                    result => session.record(entry.key, result)?,
+                }
+            }
+            may_wait = entries.len() < count;
+        }
+        Ok(())
     }
 
     fn address_entry(&self, session: &mut Session, entry: &TableEntry<'_>) -> Result<String, CliError> {

@@ -107,6 +107,11 @@ impl Shards {
             let Err(error) = self.log(chosen, &command, self.deadline().without_leader_wait()).await else {
                 return true;
             };
+            if error.is_set_aside() {
+                // These records would make every later batch fail.
+                count_dropped("failed_command");
+                return true;
+            }
             tracing::debug!(shard = %chosen, %error, "cannot store records of the message log, will retry");
             // Only the same shard recognizes a repetition.
             again = error.is_uncertain().then_some(chosen).or(shard);

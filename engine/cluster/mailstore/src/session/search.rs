@@ -9,14 +9,14 @@ use super::{AccountSession, Candidate, Snapshot};
 use crate::{Error, MailStore};
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{AccountView, KeywordTable, MailboxRef};
-use estafette_node::BlockingPool;
+use estafette_node::admission::{Shares, Workers, yield_turn};
 use estafette_search_index::{Candidates, Filter};
 use estafette_storage::View;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 use std::sync::{Arc, LazyLock};
 
 /// Concurrent searches on blocking threads. Further ones wait.
-const SEARCHES_MAX: usize = 8;
+const SEARCH_PLACES: Shares = Shares::new(16, 6).per_account(4);
 /// The most messages in a slice.
 const SLICE_MESSAGES: u32 = 4096;
 /// A slice ends after reading this many bytes.
@@ -37,7 +37,7 @@ const INDEX_WASTE: u64 = 128;
 /// Reading the row of one email costs as much as scanning this many message rows.
 const EMAIL_LOOKUP_COST: u32 = 8;
 
-pub(super) static SEARCHES: LazyLock<BlockingPool> = LazyLock::new(|| BlockingPool::new(SEARCHES_MAX));
+pub(super) static SEARCHES: LazyLock<Workers> = LazyLock::new(|| Workers::new("search", SEARCH_PLACES));
 
 /// How much of each message a query reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,15 +115,15 @@ impl AccountSession {
             if search.rest.is_empty() {
                 return Ok(search.matches);
             }
-            // Start again, so that no snapshot is held while waiting for a permit.
+            // Start again, so that no snapshot is held while waiting for a worker.
         }
-        let permit = SEARCHES.acquire().await;
+        let worker = SEARCHES.admit(self.mail.peers().claimant(at.account)).await;
         let mut search =
-            permit.run(move || begin()?.consult_index()).await.map_err(|_| Error::Unexpected)??;
+            worker.run(move || begin()?.consult_index()).await.map_err(|_| Error::Unexpected)??;
         while !search.rest.is_empty() {
             super::progress::report(search.rest.len());
             search =
-                permit.run(move || search.slice(Thread::Blocking)).await.map_err(|_| Error::Unexpected)??;
+                worker.run(move || search.slice(Thread::Blocking)).await.map_err(|_| Error::Unexpected)??;
         }
         Ok(search.matches)
     }
@@ -218,6 +218,7 @@ impl<Q: Query> Search<Q> {
             if !self.is_proposed(&message) {
                 continue;
             }
+            yield_turn();
             let mut candidate = Candidate::new(&snapshot, &self.keywords, message);
             if needs_cache && !candidate.content.is_header_cached() {
                 // The caller starts again on a blocking thread.

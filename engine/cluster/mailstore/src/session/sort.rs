@@ -8,6 +8,7 @@ use super::{AccountSession, Snapshot};
 use crate::Error;
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{AccountView, Delta, Derived, MailboxCache, MailboxRef};
+use estafette_node::admission::yield_turn;
 use estafette_search_index::{SortFields, SortKeys};
 use estafette_storage::{BlobHash, Read};
 use estafette_types::{EmailId, MailboxId, Uid, UidSet};
@@ -92,18 +93,19 @@ impl Derived for Listing {
 }
 
 impl AccountSession {
-    /// Maps each message and its sort keys, on a blocking thread. The results are in UID order and
-    /// omit expunged messages, but `map` is called in no particular order.
+    /// Maps each message and its sort keys, on a blocking thread. `arrange` gets the results there, in
+    /// UID order and without expunged messages, but `map` is called in no particular order.
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`]; [`Error::Storage`] if a message cannot be read.
-    pub async fn sort_keys<T: Send + 'static>(
+    pub async fn sort_keys<T, R: Send + 'static>(
         &self,
         mailbox: MailboxId,
         mut uids: UidSet,
         wanted: SortFields,
         mut map: impl FnMut(&Listed, &SortKeys<'_>) -> T + Send + 'static,
-    ) -> Result<Vec<T>, Error> {
+        arrange: impl FnOnce(Vec<T>) -> R + Send + 'static,
+    ) -> Result<R, Error> {
         let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
         let read = move || {
             let snapshot = &Snapshot::now(&mail);
@@ -115,6 +117,7 @@ impl AccountSession {
             mail.read_index(&account, |index| {
                 let mut results = Vec::new();
                 while !uids.is_empty() {
+                    yield_turn();
                     let slice = uids.split_off_first(SLICE_MESSAGES);
                     let messages: Vec<Listed> = match &listing {
                         Some(all) => all.0.iter().filter(|one| slice.contains(one.uid)).copied().collect(),
@@ -129,9 +132,9 @@ impl AccountSession {
                     let keys = index.sort_keys(mail.source(), &messages, email, wanted, fetch, &mut map);
                     results.extend(keys.or_else(|error| fetched.and(Err(error.into())))?);
                 }
-                Ok(results)
+                Ok(arrange(results))
             })
         };
-        SEARCHES.run(read).await.map_err(|_| Error::Unexpected)?
+        SEARCHES.run(self.mail.peers().claimant(at.account), read).await.map_err(|_| Error::Unexpected)?
     }
 }

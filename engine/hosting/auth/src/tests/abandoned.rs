@@ -15,7 +15,7 @@ fn abandon(attempt: impl Future) {
 impl Fixture {
     /// Waits for all abandoned checks, and returns the results in the sign-in history.
     async fn settle(&self) -> Vec<SignInResult> {
-        drop(self.auth.abandoned.acquire_many(ABANDONED_MAX_BYTES.try_into().unwrap()).await);
+        drop(self.auth.abandoned.acquire_many(Claimant::UNRESTRICTED, usize::MAX).await);
         let entries = self.auth.attempts.take_now(None).into_values().flatten();
         entries.map(|entry| entry.attempt.result).collect()
     }
@@ -25,7 +25,7 @@ impl Fixture {
 async fn abandoned_guesses_lead_to_a_block() {
     let fixture = Fixture::new(one_hash()).await;
     assert_eq!(fixture.login(RIGHT).await, "success");
-    let busy = fixture.auth.hashes.acquire().await;
+    let busy = fixture.auth.hashes.acquire(Claimant::SERVER).await;
     (0..2).for_each(|_| abandon(fixture.login("guess")));
     assert_eq!(fixture.login_at_once(RIGHT), Some("success"));
     abandon(fixture.login("guess"));
@@ -60,7 +60,7 @@ async fn abandoned_codes_and_confirmations_are_counted_and_recorded() {
     let auth = &fixture.auth;
     let account = auth.peers.directory().read().account(fixture.account).cloned().unwrap();
     let shared = account.password_hash.clone().map(|hash| (account.id, hash));
-    let busy = auth.hashes.acquire().await;
+    let busy = auth.hashes.acquire(Claimant::SERVER).await;
     abandon(auth.guard_code(&account, "000000", from()));
     abandon(auth.guard_password(&account, "guess", from()));
     abandon(auth.check_shared_password("shared", shared, "guess", from()));

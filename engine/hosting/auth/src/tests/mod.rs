@@ -75,7 +75,8 @@ impl Fixture {
     /// Returns the outcome if the login completes without waiting, while all hash permits are
     /// taken.
     fn login_at_once(&self, password: &str) -> Option<&'static str> {
-        let _taken: Vec<_> = std::iter::from_fn(|| self.auth.hashes.try_acquire()).collect();
+        let _taken: Vec<_> =
+            std::iter::from_fn(|| self.auth.hashes.try_acquire(Claimant::UNRESTRICTED, 1).ok()).collect();
         let login = pin!(self.auth.login("imap", NAME, password, from()));
         match login.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(outcome) => Some(label(&outcome)),
@@ -192,7 +193,7 @@ async fn without_the_cache_every_login_is_checked() {
 async fn the_cache_is_consulted_again_after_waiting_for_a_permit() {
     let fixture = Fixture::new(Settings { max_concurrent_hashes: 1, ..quick() }).await;
     let auth = Arc::clone(&fixture.auth);
-    let permit = auth.hashes.acquire().await;
+    let permit = auth.hashes.acquire(Claimant::SERVER).await;
     let mut waiting = pin!(auth.login("imap", NAME, RIGHT, from()));
     let mut context = Context::from_waker(Waker::noop());
     assert!(waiting.as_mut().poll(&mut context).is_pending());
@@ -281,6 +282,7 @@ async fn a_partitioned_node_accepts_valid_logins_and_defers_the_others() {
     assert_eq!(fixture.login("another").await, "unavailable");
     assert_eq!(label(&fixture.auth.login("imap", "nobody@example.org", RIGHT, from()).await), "unavailable");
     assert!(since.elapsed().as_secs() < 5);
-    assert!(fixture.auth.unreplicated().is_empty());
+    // A deferral tells the client that its guess was wrong, so it counts.
+    assert_eq!(fixture.auth.unreplicated().iter().map(|(_, count)| *count).collect::<Vec<_>>(), [1, 1]);
     fixture.end().await;
 }

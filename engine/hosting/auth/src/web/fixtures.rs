@@ -23,6 +23,7 @@ fn open(number: u8, stage: Stage, replaces: Option<u8>) -> Command {
         used_ms: 6,
         idle_ms: 70_000,
         expires_ms: 80_000,
+        confirmed_ms: Some(7),
     };
     Command::Open { hash: [number; 32], session, replaces: replaces.map(|old| [old; 32]), alone: false }
 }
@@ -70,4 +71,20 @@ fn commands_and_rows_keep_their_format() {
     let view = machine.view();
     let loaded = view.0.read();
     assert_eq!((&loaded.sessions, &loaded.histories), (&tables.sessions, &tables.histories));
+}
+
+#[test]
+fn no_command_fails_at_the_boundaries() {
+    let folder = tempfile::tempdir().unwrap();
+    let settings = Settings { min_free_bytes: 0, ..Default::default() };
+    let store = Store::open(folder.path(), settings).unwrap();
+    for mut case in estafette_fixture::boundaries::cases(100) {
+        let (mut tables, mut tx) = (Tables::default(), store.transaction());
+        for sample in commands().into_iter().chain(commands()) {
+            tables.apply(case.time_ms(), case.vary(&sample), &mut tx);
+        }
+        let mut machine = WebSessionMachine::default();
+        machine.load(&tx).unwrap();
+        assert_eq!(machine.view().0.read().sessions, tables.sessions);
+    }
 }

@@ -77,6 +77,8 @@ pub struct WebSession {
     #[n(12)] pub idle_ms: u64,
     /// The session ends at this time at the latest.
     #[n(13)] pub expires_ms: u64,
+    /// The time at which the password or a code was last given again, if it was.
+    #[n(14)] pub confirmed_ms: Option<u64>,
 }
 
 impl WebSession {
@@ -304,6 +306,7 @@ mod tests {
             used_ms: number.into(),
             idle_ms: 100,
             expires_ms: 250,
+            confirmed_ms: None,
         };
         Command::Open { hash: [number; 32], session, replaces: replaces.map(|old| [old; 32]), alone: false }
     }

@@ -141,6 +141,12 @@ impl SignIns {
         }
     }
 
+    /// Whether a session was opened or confirmed within `login.recent_sign_in`.
+    pub fn is_recent(&self, session: &WebSession) -> bool {
+        let age_ms = now_ms().saturating_sub(session.confirmed_ms.unwrap_or(session.created_ms));
+        age_ms < self.auth.settings().recent_sign_in.millis()
+    }
+
     /// Notes the use of a session. It is written in the background, and only if the last write is
     /// some minutes old.
     pub fn touch(&self, hash: TokenHash, session: &WebSession, client: IpAddr) {

@@ -14,7 +14,7 @@ use estafette_mailstore::Error as MailError;
 use estafette_storage::{Batch, NewBlob, Read, count};
 use estafette_types::{AccountId, MailboxId, Uid, UidSet};
 
-/// The limits of one command.
+/// The limits of one command of an operator or a sole customer.
 const APPEND_MESSAGES: usize = 256;
 const APPEND_BYTES: u64 = 4 << 20;
 /// Folder and blob → the number of its copies in the destination that no message has claimed yet.
@@ -211,6 +211,8 @@ impl Restorer<'_> {
             }
             Ok(())
         };
+        let limits = self.by.only.and_then(|account| self.live.mail.entry_limits(account));
+        let (messages_max, bytes_max) = limits.unwrap_or((APPEND_MESSAGES, APPEND_BYTES));
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for message in read::messages(store, folder.from, Uid::MIN..=Uid::MAX)? {
             let read::Message { uid, row } = message?;
@@ -229,7 +231,7 @@ impl Restorer<'_> {
             let flags = Flags { system, keywords: keywords.names(row.keywords).cloned().collect() };
             batch.push((NewMessage::of(&blob, flags, Some(row.internal_date_ms))?, blob));
             bytes += row.size;
-            if batch.len() >= APPEND_MESSAGES || bytes >= APPEND_BYTES {
+            if batch.len() >= messages_max || bytes >= bytes_max {
                 bytes = 0;
                 send(std::mem::take(&mut batch))?;
             }

@@ -117,13 +117,13 @@ async fn stream_data_may_arrive_with_the_opening_message() {
 async fn an_invalid_hello_is_refused_with_a_reason() {
     let (authority, nodes) = cluster(3, patient()).await;
     let (c1, d2) = ("c1".repeat(16), "d2".repeat(16));
-    let later = Versions { lowest: 4, highest: 5 };
+    let later = Versions { lowest: 5, highest: 6 };
     let joining = Purpose::Requests(Channel::Bulk);
     let cases = [
         (
             Some(3),
             Hello { versions: later, ..hello(3) },
-            "no common protocol version: the peer supports 4 to 5, this node 3 to 3".to_owned(),
+            "no common protocol version: the peer supports 5 to 6, this node 4 to 4".to_owned(),
         ),
         (
             Some(3),

@@ -7,7 +7,8 @@ use super::{AUTO_REPLY_PARTS, Acceptor, Job, fault, low};
 use crate::edits::{self, VERSIONS_MAX, Version};
 use crate::plan::{Owners, Plan};
 use crate::user_rules::PendingReply;
-use estafette_mailstore::{NewQueueEntry, NewRecipient};
+use estafette_mailstore::{Clearance, NewQueueEntry, NewRecipient};
+use estafette_message_log::{Body, Record};
 use estafette_types::{AccountId, DsnNotify, ShardId};
 use std::collections::BTreeMap;
 
@@ -46,7 +47,15 @@ impl Acceptor {
         failing: &[ShardId],
         plan: &mut Plan,
     ) -> bool {
-        let record = job.log.of_rest(&queued, is_last, plan);
+        let mut record = job.receipt(version, job.log.of_rest(&queued, is_last, plan));
+        // The submitter's own script may have put another of its addresses into From.
+        if version.is_some()
+            && job.submitter.is_some()
+            && job.edits.is_by_submitter(version)
+            && let Some(Record { body: Body::Arrival(message, _), .. }) = &mut record
+        {
+            message.signer = self.signer(job.body(version), message.submitter.as_ref());
+        }
         let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
         let mut entry = job.entry(version, recipients);
         if entry.recipients.iter().all(|recipient| job.is_redelivery(recipient)) {
@@ -97,8 +106,10 @@ impl Job<'_> {
     }
 
     /// Builds the queue entry for a version of the message.
-    fn entry(&self, version: Version, recipients: Vec<NewRecipient>) -> NewQueueEntry {
+    pub(super) fn entry(&self, version: Version, recipients: Vec<NewRecipient>) -> NewQueueEntry {
         let (job, envelope) = (self, self.envelope);
+        let is_remote = recipients.iter().any(|recipient| recipient.local.is_none());
+        let clearance = if is_remote { job.clearance.clone() } else { Clearance::default() };
         NewQueueEntry {
             message: job.options.message.0,
             part: version.map_or(job.part, |number| EDITED_PARTS | (job.part * VERSIONS_MAX + number)),
@@ -115,6 +126,7 @@ impl Job<'_> {
             // These two entitle the message to a signature, which must not cover the edits of others.
             submitter: job.submitter.filter(|_| job.edits.is_by_submitter(version)),
             generated: job.options.generated && version.is_none(),
+            clearance,
         }
     }
 }

@@ -13,6 +13,18 @@ quota-warning-body =
     This page shows what takes up the space:
     { $url }
 
+undelivered-subject = Mail could not be delivered to your mailbox
+undelivered-body =
+    Your mailbox was full or suspended, and this message could not wait any
+    longer:
+
+    Sender: <{ $sender }>
+    Subject: { $subject }
+
+    You get at most one such notice a day. The message log of your account
+    lists all messages that were not delivered. To free space, empty Trash and
+    Junk, or ask your administrator for a larger quota.
+
 ticket-opened-subject = [Ticket { $number }] { $subject }
 ticket-opened-body =
     { $author } has opened a support ticket:
@@ -87,6 +99,36 @@ account-settings =
 
             { $servers }
     }
+
+security-subject = Security notice for { $login }
+security-body =
+    The account { $login } was changed:
+
+    { $changes }
+
+    If you expected this, no action is needed. Otherwise change your password
+    at once, check your forwards and rules, and tell your administrator.
+
+    { $url }
+security-by-owner = { $date }, from { $client }
+security-by-other = { $date }, by an administrator
+security-omitted = Earlier changes of the same kinds: { $count }
+security-password = The password was changed.
+security-password-removed = The password was removed.
+security-second-factor = The second factor was switched on.
+security-second-factor-removed = The second factor was switched off.
+security-recovery-codes = The recovery codes were replaced.
+security-recovery-address = The recovery address was set or removed.
+security-app-password = An app password was created.
+security-app-password-revoked = One or more app passwords were revoked.
+security-token = An API token was created.
+security-token-revoked = One or more API tokens were revoked.
+security-shared-sign-in = The password of the shared sign-in was set or removed.
+security-link = Another account can now switch to this one.
+security-forward = A forward or a copy of incoming mail was set up.
+security-forward-removed = A forward or a copy of incoming mail was stopped.
+security-no-copy = The mailbox no longer keeps the mail that is forwarded.
+security-rules = Rules that may forward mail were changed.
 
 reset-subject = A new password for { $login }
 reset-body =

@@ -14,6 +14,19 @@ quota-warning-body =
     Cette page montre ce qui occupe la place :
     { $url }
 
+undelivered-subject = Du courrier n’a pas pu être remis dans votre boîte aux lettres
+undelivered-body =
+    Votre boîte aux lettres était pleine ou suspendue, et ce message ne
+    pouvait plus attendre :
+
+    Expéditeur : <{ $sender }>
+    Objet : { $subject }
+
+    Vous recevez au plus un tel avis par jour. Le journal des messages de
+    votre compte indique tous les messages non remis. Pour libérer de la
+    place, videz la corbeille et les indésirables, ou demandez un quota plus
+    élevé à votre administrateur.
+
 ticket-opened-subject = [Ticket { $number }] { $subject }
 ticket-opened-body =
     { $author } a ouvert un ticket d’assistance :
@@ -91,6 +104,37 @@ account-settings =
 
             { $servers }
     }
+
+security-subject = Avis de sécurité pour { $login }
+security-body =
+    Le compte { $login } a été modifié :
+
+    { $changes }
+
+    Si vous vous y attendiez, vous n’avez rien à faire. Sinon, changez votre
+    mot de passe sans attendre, vérifiez vos transferts et vos règles, et
+    prévenez votre administrateur.
+
+    { $url }
+security-by-owner = { $date }, depuis { $client }
+security-by-other = { $date }, par un administrateur
+security-omitted = Modifications antérieures de même nature : { $count }
+security-password = Le mot de passe a été changé.
+security-password-removed = Le mot de passe a été supprimé.
+security-second-factor = Le second facteur a été activé.
+security-second-factor-removed = Le second facteur a été désactivé.
+security-recovery-codes = Les codes de secours ont été remplacés.
+security-recovery-address = L’adresse de secours a été définie ou supprimée.
+security-app-password = Un mot de passe d’application a été créé.
+security-app-password-revoked = Un ou plusieurs mots de passe d’application ont été révoqués.
+security-token = Un jeton d’API a été créé.
+security-token-revoked = Un ou plusieurs jetons d’API ont été révoqués.
+security-shared-sign-in = Le mot de passe de la connexion commune a été défini ou supprimé.
+security-link = Un autre compte peut désormais basculer vers celui-ci.
+security-forward = Un transfert ou une copie du courrier reçu a été mis en place.
+security-forward-removed = Un transfert ou une copie du courrier reçu a été arrêté.
+security-no-copy = La boîte ne conserve plus le courrier transféré.
+security-rules = Des règles susceptibles de transférer du courrier ont été modifiées.
 
 reset-subject = Un nouveau mot de passe pour { $login }
 reset-body =

@@ -7,13 +7,15 @@
 //! Invariants:
 //! - A notice has the null sender and `Auto-Submitted`, so it causes no DSN and no auto-reply.
 //! - Links are built from the settings and the directory, never from a request.
-//! - A notice is delivered even to a full mailbox.
+//! - A notice without an author is never held, and may exceed the quota by 1 MiB.
 
 mod quota;
+mod security;
 mod text;
+mod undelivered;
 
 use crate::generated::language;
-use crate::{Acceptor, Incoming};
+use crate::{Acceptor, Author, Incoming};
 use estafette_mailstore::MailStore;
 use estafette_message_log::QueueId;
 use estafette_queue::EntryId;
@@ -71,6 +73,11 @@ impl Notifier {
         })
     }
 
+    /// The acceptor for all mail that this node writes for accounts; see [`Acceptor::set_filter`].
+    pub fn acceptor(&self) -> &Acceptor {
+        &self.acceptor
+    }
+
     /// Returns the URL of an absolute path of the manager, under the domain's own host name if it
     /// has one. It must not be called under the directory's lock.
     pub fn url(&self, domain: Option<DomainId>, path: &str) -> String {
@@ -83,12 +90,21 @@ impl Notifier {
         }
     }
 
-    /// Delivers a notice, or queues it durably.
+    /// Delivers a notice that has only the server's own text, or queues it durably.
     ///
     /// # Errors
     /// [`Error::Deferred`] without a quorum or free space; [`Error::Rejected`].
     #[crate::boxed]
     pub async fn send(&self, notice: Notice) -> Result<(), Error> {
+        self.send_for(Author::Nobody, notice).await
+    }
+
+    /// Sends a notice under the holds and the limits of the account that wrote or requested it.
+    ///
+    /// # Errors
+    /// As [`Notifier::send`]; [`Error::Deferred`] also at a sending limit.
+    #[crate::boxed]
+    pub async fn send_for(&self, author: Author, notice: Notice) -> Result<(), Error> {
         let (language, domain, shard) = {
             let directory = self.mail.directory().read();
             let domain =
@@ -99,7 +115,7 @@ impl Notifier {
         };
         let id = EntryId(queue_id()?);
         let mail = text::compose(&notice, language, domain.as_deref().unwrap_or(&self.hostname), id);
-        match self.acceptor.accept(Incoming::generated(id, shard, mail)).await.problem() {
+        match self.acceptor.accept(Incoming::generated(id, shard, author, mail)).await.problem() {
             Some(problem) if problem.is_transient() => Err(Error::Deferred),
             Some(_) => Err(Error::Rejected(notice.to)),
             None => {

@@ -9,12 +9,13 @@ use super::responders::{self, Addressed};
 use super::sieve::{Actions, Environment};
 use super::{MessagePrefix, notification, rejection};
 use crate::Acceptor;
+use crate::accept::filtering::{MailboxFilter, Reception};
 use crate::accept::{Incoming, Place, Problem};
 use crate::edits::{self, Version};
 use crate::log::party_of;
 use crate::loops::Forwarded;
 use crate::plan::Plan;
-use estafette_directory::{Destination, Resolution, Services, Targets, UserRules};
+use estafette_directory::{Destination, Resolution, Services, Targets, UserRules, Via};
 use estafette_mailbox::Target;
 use estafette_queue::{AutoReply, FileTarget, LocalAction};
 use estafette_sieve::{Notification, Rejection};
@@ -40,7 +41,13 @@ pub(crate) struct PendingReply {
 
 impl Acceptor {
     /// Applies the recipients' rules to `plan`.
-    pub(crate) async fn apply_user_rules(&self, incoming: &Incoming, forwarded: &Forwarded, plan: &mut Plan) {
+    pub(crate) async fn apply_user_rules(
+        &self,
+        incoming: &Incoming,
+        forwarded: &Forwarded,
+        reception: &Reception<'_>,
+        plan: &mut Plan,
+    ) {
         let reading = match MessagePrefix::of(&incoming.body) {
             Ok(reading) => reading,
             Err(error) => {
@@ -51,6 +58,7 @@ impl Acceptor {
         let message = reading.message();
         let mut evaluation = Evaluation {
             acceptor: self,
+            filter: reception.filter,
             incoming,
             forwarded,
             message: &message,
@@ -62,11 +70,13 @@ impl Acceptor {
             runner: Runner::new(self, incoming.sieve),
             now_ms: estafette_storage::now_ms(),
             work: WORK_MAX,
+            is_copy_clean: None,
         };
         for (owner, account) in evaluation.addressees.clone() {
-            evaluation.evaluate_auto_replies(owner, account, plan);
+            evaluation.evaluate_auto_replies(owner, account, plan).await;
         }
         loop {
+            reception.filter_mailboxes(&incoming.body, plan).await;
             if let Some(account) = plan.sieve_pending.pop() {
                 evaluation.run_sieve(account, plan).await;
             } else if let Some((account, owner)) = plan.late.pop() {
@@ -82,9 +92,11 @@ impl Acceptor {
         plan.edits.make_blobs(self.locator().store(), &incoming.body, message.header().len() as u64).await;
     }
 
-    /// Returns whether any rules apply. Messages for Junk or the quarantine are left alone.
+    /// Returns whether any rules apply. Copies for Junk or the quarantine are left alone.
     pub(crate) fn has_user_rules(&self, incoming: &Incoming, plan: &Plan) -> bool {
-        if incoming.place.target() != Target::Inbox {
+        let is_aside = |place: &Place| place.target() != Target::Inbox;
+        let mut mailboxes = plan.mailboxes.values().flatten();
+        if is_aside(&incoming.place) && mailboxes.all(|mailbox| is_aside(mailbox.place(&incoming.place))) {
             return false;
         }
         let directory = self.directory().read();
@@ -95,6 +107,7 @@ impl Acceptor {
 
 struct Evaluation<'a> {
     acceptor: &'a Acceptor,
+    filter: Option<&'a dyn MailboxFilter>,
     incoming: &'a Incoming,
     forwarded: &'a Forwarded,
     message: &'a Message<'a>,
@@ -112,12 +125,14 @@ struct Evaluation<'a> {
     now_ms: u64,
     /// The remaining work budget.
     work: usize,
+    /// Whether the message is ham for the account whose script is running, if it has its own verdict.
+    is_copy_clean: Option<bool>,
 }
 
 impl Evaluation<'_> {
     /// Returns whether the message is ham. Spam is neither redirected nor auto-replied to.
     fn is_clean(&self) -> bool {
-        self.incoming.place == Place::Inbox && self.incoming.may_forward
+        self.is_copy_clean.unwrap_or(self.incoming.place == Place::Inbox && self.incoming.may_forward)
     }
 
     fn recipient(&self, owner: usize) -> Option<&Recipient> {
@@ -142,11 +157,12 @@ impl Evaluation<'_> {
     }
 
     /// Evaluates the auto-replies of an addressee.
-    fn evaluate_auto_replies(&mut self, owner: usize, account: AccountId, plan: &mut Plan) {
+    async fn evaluate_auto_replies(&mut self, owner: usize, account: AccountId, plan: &mut Plan) {
         let Some((user_rules, services)) = self.user_rules(account).filter(|_| self.is_clean()) else {
             return;
         };
-        if !services.auto_reply {
+        let copy = plan.mailbox_of(account).and_then(|mailbox| mailbox.filtered.as_ref());
+        if !services.auto_reply || copy.is_some_and(|copy| copy.place != Place::Inbox) {
             return;
         }
         for (name, responder) in &user_rules.responders {
@@ -154,7 +170,7 @@ impl Evaluation<'_> {
                 continue;
             }
             if let Some(to) = responder.forward_to.as_ref().filter(|_| services.forward) {
-                let targets = self.resolved(account, to);
+                let targets = self.redirect_targets(owner, account, to).await;
                 self.redirect(account, &[owner], targets, plan);
             }
             if self.may_auto_reply(account, &[]) {
@@ -225,19 +241,31 @@ impl Evaluation<'_> {
     fn resolved(&self, by: AccountId, to: &Destination) -> Option<(Address, Targets)> {
         let directory = self.acceptor.directory().read();
         directory.account(by).filter(|account| directory.may_forward_to(account, to))?;
-        let address = match to {
-            Destination::Address(address) => address.clone(),
-            Destination::Account(id) => directory.primary_address(directory.account(*id)?)?,
-        };
-        match directory.resolve(&address) {
+        let address = directory.destination_address(to)?;
+        match directory.resolve_redirect(&address) {
             Resolution::Deliver(targets) => Some((address, targets)),
             Resolution::NotLocal => Some((address, Targets::default())),
             _ => None,
         }
     }
 
+    /// Resolves the destination of a redirect, without the forwards of accounts for which the message is
+    /// spam.
+    async fn redirect_targets(
+        &mut self,
+        owner: usize,
+        by: AccountId,
+        to: &Destination,
+    ) -> Option<(Address, Targets)> {
+        let (address, mut targets) = self.resolved(by, to)?;
+        if let Some(filter) = self.filter {
+            self.acceptor.filter_forwards(filter, owner, &mut targets).await.ok()?;
+        }
+        Some((address, targets))
+    }
+
     /// Adds a redirect. Returns false if the address is undeliverable, the message is in a
-    /// forwarding loop, the budget is spent, or no target keeps the message.
+    /// forwarding loop, the budget is spent, a sending limit is reached, or no target keeps the message.
     fn redirect(
         &mut self,
         by: AccountId,
@@ -259,6 +287,10 @@ impl Evaluation<'_> {
         let left = self.work.checked_sub(count.saturating_mul(TARGET_WORK));
         self.work = left.unwrap_or(0);
         if left.is_none() {
+            return false;
+        }
+        if !self.acceptor.admit_redirect(by, (&address, &targets), &mut plan.hops) {
+            plan.limited.extend(owners.iter().map(|owner| (*owner, Via::Forwarding(by))));
             return false;
         }
         let is_elsewhere = targets.mailboxes.is_empty() && targets.outside.is_empty();
@@ -303,7 +335,15 @@ impl Evaluation<'_> {
     async fn run_sieve(&mut self, account: AccountId, plan: &mut Plan) {
         let Some((user_rules, services)) = self.user_rules(account) else { return };
         let Some(script) = user_rules.rules.as_ref().and_then(|rules| rules.script()) else { return };
-        let owners = plan.owners_of(account);
+        let Some(mailbox) = plan.mailbox_of(account) else { return };
+        let is_unfiltered = plan.unfiltered.iter().any(|(other, _)| *other == account);
+        if is_unfiltered || mailbox.place(&self.incoming.place).target() != Target::Inbox {
+            return;
+        }
+        let (owners, copy) = (mailbox.owners.clone(), mailbox.filtered.as_deref());
+        self.is_copy_clean = copy.map(|copy| copy.place == Place::Inbox && copy.may_forward);
+        self.runner.facts.spam_percent =
+            copy.map_or(self.incoming.sieve.spam_percent, |copy| copy.spam_percent);
         let first = owners.first().copied().unwrap_or_default();
         let recipient =
             self.written_to(first, account).map(|address| address.to_string()).unwrap_or_default();
@@ -325,7 +365,8 @@ impl Evaluation<'_> {
         if !seen.is_empty() && wanted.rejection.is_none() {
             plan.seen.push((account, owners.clone(), seen));
         }
-        self.carry_out(account, services, &owners, wanted, plan);
+        self.carry_out(account, services, &owners, wanted, plan).await;
+        self.is_copy_clean = None;
     }
 
     /// Returns the version that an account makes by giving the message this header.
@@ -339,7 +380,7 @@ impl Evaluation<'_> {
 
     /// Follows a redirect of a script, and returns whether a target keeps the message. The targets
     /// that it adds get the edited `header`, unless that is a forgery.
-    fn follow(
+    async fn follow(
         &mut self,
         by: AccountId,
         owners: &[usize],
@@ -348,7 +389,9 @@ impl Evaluation<'_> {
         plan: &mut Plan,
     ) -> bool {
         let (known_accounts, known_addresses) = (plan.sieve_pending.len(), plan.outside.len());
-        let targets = self.resolved(by, &Destination::Address(to.clone()));
+        let bound = self.acceptor.directory().read().redirect_destination(by, to.clone());
+        let Some((bound, owner)) = bound.zip(owners.first()) else { return false };
+        let targets = self.redirect_targets(*owner, by, &bound).await;
         if !self.redirect(by, owners, targets.clone(), plan) {
             return false;
         }
@@ -366,7 +409,7 @@ impl Evaluation<'_> {
     }
 
     /// Adds the actions of an account's script to the plan.
-    fn carry_out(
+    async fn carry_out(
         &mut self,
         account: AccountId,
         services: Services,
@@ -383,7 +426,7 @@ impl Evaluation<'_> {
         // everything to each other do not lose the message.
         plan.sieve_copies.insert(account, wanted.filings.clone());
         for address in std::mem::take(&mut wanted.redirects) {
-            if self.follow(account, owners, &address, wanted.redirect_headers.get(&address), plan) {
+            if self.follow(account, owners, &address, wanted.redirect_headers.get(&address), plan).await {
                 wanted.redirects.push(address);
             } else {
                 wanted.is_lost = true;
@@ -420,7 +463,9 @@ impl Evaluation<'_> {
         if !self.is_clean() || !notification::is_allowed(&self.incoming.envelope.reverse_path, self.message) {
             return None;
         }
-        let (to, _) = self.resolved(account, &Destination::Address(Address::parse(&asked.to).ok()?))?;
+        let spelled = Address::parse(&asked.to).ok()?;
+        let bound = self.acceptor.directory().read().redirect_destination(account, spelled)?;
+        let (to, _) = self.resolved(account, &bound)?;
         let address = self.written_to(owner, account)?;
         let directory = self.acceptor.directory().read();
         let from = asked.from.as_deref().and_then(|from| Address::parse(from).ok());

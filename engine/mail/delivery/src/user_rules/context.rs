@@ -57,7 +57,7 @@ type Answers = HashMap<Lookup, Result<Option<String>, Problem>>;
 /// Runs the scripts of one message, and makes their queries.
 pub(super) struct Runner<'a> {
     acceptor: &'a Acceptor,
-    facts: SieveFacts,
+    pub(super) facts: SieveFacts,
     deadline: Instant,
     /// The shards that have failed to respond, and are not asked again.
     unavailable: HashSet<ShardId>,

@@ -178,7 +178,7 @@ impl Reporters {
         if self.list.get(own).is_some_and(|(_, bytes)| *bytes > share) {
             return Some(own);
         }
-        let total: u64 = self.list.iter().map(|(_, bytes)| bytes).sum();
+        let total = self.list.iter().map(|(_, bytes)| *bytes).fold(0, u64::saturating_add);
         // The new report is charged already, so this is `own` or a junior of it.
         self.list.iter().rposition(|(_, bytes)| *bytes > 0).filter(|_| total > budget)
     }

@@ -59,7 +59,10 @@ pub(super) struct Usage {
 
 impl Usage {
     fn plus(self, more: Usage, max: Usage) -> Option<Usage> {
-        let sum = Usage { reports: self.reports + more.reports, bytes: self.bytes + more.bytes };
+        let sum = Usage {
+            reports: self.reports.saturating_add(more.reports),
+            bytes: self.bytes.saturating_add(more.bytes),
+        };
         (sum.reports <= max.reports && sum.bytes <= max.bytes).then_some(sum)
     }
 }
@@ -152,11 +155,11 @@ fn add(tx: &mut Transaction, period: &mut Period, counts: Counts) -> Result<(), 
 pub(super) fn close(tx: &mut Transaction, context: &Context, until: u64) -> Result<(), MachineError> {
     let closed = closed_until(tx)?;
     // Two closings within one second must still separate two periods.
-    let until = until.min((context.time_ms / 1000).max(closed) + 1);
+    let until = until.min((context.time_ms / 1000).max(closed).saturating_add(1));
     let mut open = periods(tx)?;
     open.retain(|period| period.end.is_none() && period.begin < until);
     for period in &mut open {
-        let midnight = (period.begin / DAY_SECONDS + 1) * DAY_SECONDS;
+        let midnight = (period.begin / DAY_SECONDS + 1).saturating_mul(DAY_SECONDS);
         period.end = Some(midnight.min(until) - 1);
         put(tx, &Table::Period.key(&[&period.begin.to_be_bytes()]), period);
     }

@@ -165,3 +165,38 @@ fn commands_keep_their_encoding() {
     assert_eq!(Command::Expire { domain: 2, before_ms: 3 }.encode(), b"r\x83\x05\x02\x03"[..]);
     assert_eq!(Table::Index.range(&[&[1, 255]]), b"r\x08\x01\xff".to_vec()..b"r\x08\x02".to_vec());
 }
+
+#[test]
+fn no_command_fails_at_the_boundaries() {
+    let bench = Bench::new();
+    for mut case in estafette_fixture::boundaries::cases(100) {
+        let (mut tx, mut closed) = (bench.store.transaction(), 0);
+        case.raise(&mut closed);
+        put(&mut tx, &Table::Closed.key(&[]), &closed);
+        for round in 0..4_u8 {
+            let subject = Subject { kind: ReportKind::Dmarc, domain: "a".to_owned(), policy: String::new() };
+            let reports =
+                vec![Counts { subject, site: "a".to_owned(), rows: vec![("row".to_owned(), u64::MAX); 2] }];
+            let (id, entry) = ([round; 16], Entry { cost: u64::MAX / 2, info: String::new() });
+            let (reporter, content) = (round.to_string(), Vec::new());
+            for sample in [
+                Command::Count(Batch { id, day: DAY, reports }),
+                Command::Close { until: u64::MAX },
+                Command::Sent { begin: closed, subjects: vec![id] },
+                Command::Drop { begin: closed },
+                Command::Store(NewReport {
+                    domain: u64::MAX,
+                    id,
+                    reporter,
+                    budget: u64::MAX,
+                    entry,
+                    content,
+                }),
+                Command::Expire { domain: u64::MAX, before_ms: 0 },
+            ] {
+                let context = Context { time_ms: case.time_ms(), index: 1, ordinal: 0, seed: [7; 16] };
+                StateMachine.apply(&context, &case.vary(&sample).encode(), &[], &mut tx).unwrap();
+            }
+        }
+    }
+}

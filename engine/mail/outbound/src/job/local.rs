@@ -3,9 +3,11 @@
 use super::{End, Job, Results};
 use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
-use estafette_delivery::{Incoming, Problem};
+use estafette_delivery::{Author, Incoming, Problem};
 use estafette_mailbox::{AccountRef, Target, ThreadLinks};
-use estafette_queue::{Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State};
+use estafette_queue::{
+    Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State, WaitingCopy,
+};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, ReversePath};
 
@@ -22,14 +24,15 @@ impl Job<'_> {
 
     /// A delivery keeps its original ID, so a mailbox that already has the message ignores it.
     async fn deliver_local(&self, entry: &Entry) -> Result<Results, Error> {
-        let mut results = Results::new();
+        let (mut results, has_grace) = (Results::new(), entry.control.generated);
         for (index, recipient) in self.order.recipients() {
             let Some(account) = recipient.local else { continue };
             let (state, reply) = match entry.local_actions.get(&index) {
                 None | Some(LocalAction::Forward(_)) => {
-                    self.deliver(entry, account, &FileTarget::default()).await?
+                    self.deliver(entry, account, &FileTarget::default(), has_grace).await?
                 }
-                Some(LocalAction::File(filing)) => self.deliver(entry, account, filing).await?,
+                Some(LocalAction::File(filing)) => self.deliver(entry, account, filing, has_grace).await?,
+                Some(LocalAction::Wait(copy)) => Box::pin(self.deliver_waiting(entry, account, copy)).await?,
                 Some(LocalAction::AutoReply(auto_reply)) => {
                     self.send_auto_reply(entry, (index, recipient), account, (None, auto_reply)).await?
                 }
@@ -46,24 +49,68 @@ impl Job<'_> {
         Ok(results)
     }
 
+    /// Delivers a copy that waits for a full or suspended mailbox, and tells the owner if it expires.
+    async fn deliver_waiting(
+        &self,
+        entry: &Entry,
+        account: AccountId,
+        copy: &WaitingCopy,
+    ) -> Result<(State, LastReply), Error> {
+        let acceptor = &self.context.acceptor;
+        let is_over = estafette_storage::now_ms() >= self.context.settings.schedule.end_ms(entry);
+        let is_last = is_over || copy.is_excess;
+        // A proposal carries the whole message, so only the last attempt makes one that seems futile.
+        if !is_last && !acceptor.full_mailboxes(&[account], entry.size).await.is_empty() {
+            return Ok((State::Pending, self.refusal(account)));
+        }
+        let (state, reply) = self.deliver(entry, account, &copy.filing, false).await?;
+        if state != State::Pending || !is_last {
+            return Ok((state, reply));
+        }
+        if let Some(at) = acceptor.locator().of(account).filter(|_| copy.tells_owner) {
+            let body = NewBlob::stored(&self.body(entry)?);
+            if let Err(error) = acceptor.report_undelivered(at, entry, &body).await {
+                tracing::warn!(queue_entry = %self.key, account = account.0, %error, "cannot report an expired copy");
+                return Ok((if self.is_stale(entry) { State::Expired } else { State::Pending }, reply));
+            }
+        }
+        Ok((State::Expired, reply))
+    }
+
+    /// Returns the reply for a mailbox that does not take a message.
+    fn refusal(&self, account: AccountId) -> LastReply {
+        let directory = self.context.acceptor.directory().read();
+        let domain = directory.account(account).and_then(|account| account.domain);
+        match domain.is_some_and(|domain| directory.is_suspended(domain)) {
+            true => LastReply::own(450, (4, 2, 1), "Domain suspended"),
+            false => LastReply::own(452, (4, 2, 2), "Mailbox full"),
+        }
+    }
+
+    /// Mail that `has_grace` may exceed the quota a little.
     async fn deliver(
         &self,
         entry: &Entry,
         account: AccountId,
         filing: &FileTarget,
+        has_grace: bool,
     ) -> Result<(State, LastReply), Error> {
-        let shard =
-            self.context.acceptor.directory().read().account(account).and_then(|account| account.shard);
-        let gone =
-            || (State::Failed, LastReply::own(550, (5, 1, 1), "User unknown: the account was deleted"));
+        let directory = self.context.acceptor.directory();
+        let shard = directory.read().account(account).and_then(|account| account.shard);
+        // The copy waits while the deletion can be undone.
+        let gone = || match directory.read().is_kept(account) {
+            true => (State::Pending, LastReply::own(450, (4, 2, 1), "Mailbox disabled")),
+            false => (State::Failed, LastReply::own(550, (5, 1, 1), "User unknown: the account was deleted")),
+        };
         let Some(shard) = shard else { return Ok(gone()) };
         // The entry's reference protects the blob from garbage collection.
         let body = NewBlob::stored(&self.body(entry)?);
+        let quota = estafette_delivery::delivery_quota(&directory.read(), account, has_grace);
         let action = estafette_delivery::delivery(
             entry.message,
             account,
             (entry.body, entry.size, ThreadLinks::of_blob(&body).unwrap_or_default()),
-            None,
+            quota,
             filing,
             &Target::Inbox,
         );
@@ -72,7 +119,7 @@ impl Job<'_> {
         Ok(match response.map(|(_, response)| estafette_delivery::problem(&response)) {
             Ok(None) => (State::Delivered, LastReply::own(250, (2, 1, 5), "delivered")),
             Ok(Some(Problem::Unknown)) => gone(),
-            Ok(Some(_)) => (State::Pending, LastReply::own(452, (4, 2, 2), "Mailbox full")),
+            Ok(Some(_)) => (State::Pending, self.refusal(account)),
             Err(error) => {
                 tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), account = account.0, %error, "local delivery deferred");
                 (State::Pending, LastReply::own(451, (4, 3, 0), "Mailbox temporarily unavailable"))
@@ -114,8 +161,8 @@ impl Job<'_> {
         };
         let returned = Returned::of(kind, entry, &self.body(entry)?)?;
         if let Some(mail) = dsn::compose(&inputs, &returned) {
-            let incoming =
-                Incoming::generated(inputs.name(), self.key.shard, mail).caused_by(entry.message, None);
+            let incoming = Incoming::generated(inputs.name(), self.key.shard, Author::Nobody, mail)
+                .caused_by(entry.message);
             match self.context.acceptor.accept(incoming).await.problem() {
                 Some(problem) if problem.is_transient() && !self.is_stale(entry) => {
                     return Err(Error::Dsn(problem));

@@ -14,32 +14,33 @@ use crate::scheduler::{LaneRef, Place};
 use crate::settings::Settings;
 use crate::{Error, Route};
 use estafette_delivery::Acceptor;
-use estafette_node::BlockingPool;
+use estafette_node::admission::{Pool, Shares};
 use estafette_queue::{
     Command, Destination, Entry, EntryId, EntryKey, LastReply, LocalAction, Recipient, State,
 };
 use estafette_storage::{Blob, Store};
 use estafette_types::Address;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
 
 /// The memory budget for outgoing messages across all connections, in KiB.
-const SENDING_KIB_MAX: u32 = 128 * 1024;
+const SENDING_KIB_MAX: usize = 128 * 1024;
+/// The reply for a recipient whose forwarder is held or suspended. Strangers read it in DSNs.
+pub(crate) const FORWARDING_STOPPED: &str = "Forwarding is suspended for this address";
 
 /// The state that all jobs share.
 pub(crate) struct Context {
     pub(crate) store: Store,
     pub(crate) acceptor: Acceptor,
     pub(crate) settings: Settings,
-    memory: Semaphore,
-    converting: BlockingPool,
+    memory: Pool,
+    converting: Pool,
 }
 
 /// What a job is to do.
 pub(crate) struct Order {
     pub(crate) key: EntryKey,
     pub(crate) entry: Entry,
-    /// The recipients, in ascending order. Remote ones share their `Delivered-To` header.
+    /// The recipients, in ascending order. Remote ones share their `Delivered-To` header and forwarders.
     pub(crate) indexes: Vec<u32>,
     pub(crate) hold: Arc<Hold>,
     pub(crate) lane: LaneRef,
@@ -103,8 +104,8 @@ impl Order {
 
 impl Context {
     pub(crate) fn new(store: Store, acceptor: Acceptor, settings: Settings) -> Context {
-        let memory = Semaphore::new(usize::try_from(SENDING_KIB_MAX).unwrap_or(usize::MAX));
-        let converting = BlockingPool::new(usize::try_from(CONVERTING_KIB_MAX).unwrap_or(usize::MAX));
+        let memory = Pool::new("sending-buffers", Shares::new(SENDING_KIB_MAX, SENDING_KIB_MAX / 4 * 3));
+        let converting = Pool::new("conversions", Shares::new(2 * CONVERTING_KIB_MAX, CONVERTING_KIB_MAX));
         Context { store, acceptor, settings, memory, converting }
     }
 
@@ -128,8 +129,10 @@ impl Context {
     ) -> Vec<Command> {
         let (Order { key, entry, .. }, schedule) = (order, &self.settings.schedule);
         let now_ms = estafette_storage::now_ms();
-        for ((_, state, reply), (_, recipient)) in results.iter_mut().zip(order.recipients()) {
-            if *state == State::Pending && now_ms >= schedule.end_ms(entry) {
+        for ((index, state, reply), (_, recipient)) in results.iter_mut().zip(order.recipients()) {
+            // A waiting copy expires in its attempt, which first tells the owner of the mailbox.
+            let is_waiting = matches!(entry.local_actions.get(&*index), Some(LocalAction::Wait(_)));
+            if *state == State::Pending && !is_waiting && now_ms >= schedule.end_ms(entry) {
                 *state = State::Expired;
             }
             if matches!(state, State::Failed | State::Expired) && entry.owed(recipient, *state).is_none() {

@@ -1,6 +1,6 @@
 //! Sends a message to remote recipients in one SMTP transaction.
 
-use super::{End, Job, Order, Reach, Results, SENDING_KIB_MAX, forwarder};
+use super::{End, Job, Order, Reach, Results, forwarder};
 use crate::connection::{Connection, Sent};
 use crate::message_reader::{HELD_BYTES, MessageReader};
 use crate::origin::Origin;
@@ -9,6 +9,7 @@ use crate::scheduler::Place;
 use crate::shaping::{Claim, SiteKey};
 use crate::{Error, Route, TlsRequirement, Transcript, Undeliverable};
 use estafette_delivery::forwarding_headers;
+use estafette_node::admission::Claimant;
 use estafette_queue::{EntryId, LastReply, Recipient, State};
 use estafette_smtp::client::Outcome;
 use estafette_smtp::{BounceClass, Reply};
@@ -167,15 +168,19 @@ impl Job<'_> {
         transcript: &mut Transcript,
     ) -> Result<Sent, Error> {
         let (context, Order { entry, indexes, hold, .. }) = (self.context, self.order);
-        let kib = u32::try_from(entry.size.min(HELD_BYTES) / 1024 + 1).unwrap_or(u32::MAX);
-        let _buffers = context.memory.acquire_many(kib.min(SENDING_KIB_MAX)).await;
+        let kib = usize::try_from(entry.size.min(HELD_BYTES) / 1024 + 1).unwrap_or(usize::MAX);
+        let claimant = entry
+            .submitter
+            .map_or(Claimant::SERVER, |id| Claimant::account(&context.acceptor.directory().read(), id));
+        let _buffers = context.memory.acquire_many(claimant, kib).await;
         if !hold.is_good() {
             return Err(Error::LeaseLost(self.key));
         }
         let (message, reader) = MessageReader::open(body, envelope(self.order))?;
         let recipient_index = indexes.first().copied().unwrap_or(0);
         let origin = Origin { entry, recipient_index, keyring: context.settings.keyring.as_deref() };
-        let prepared = prepare(message, &reader, connection.extensions(), &context.converting, origin).await;
+        let prepared =
+            prepare(message, &reader, connection.extensions(), (&context.converting, claimant), origin).await;
         let Prepared { mut message, memory: _memory } = match prepared {
             Ok(prepared) => prepared,
             Err(reply) => {

@@ -32,7 +32,7 @@ use lanes::Lanes;
 use recorder::Recorder;
 use resolved::Resolved;
 use sites::Sites;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -118,6 +118,9 @@ pub(crate) struct Scheduler {
     /// The lanes that wait for a lease or a commit in their shard.
     blocked: HashMap<ShardId, Vec<LaneRef>>,
     parked: HashMap<(LaneRef, EntryId), Parked>,
+    /// The entries whose results their shard cannot apply. This process never starts a job for them again,
+    /// because it would repeat a delivery. The set cannot outgrow the queue, which keeps those entries.
+    unrecorded: HashSet<EntryKey>,
     last_tick: Instant,
     /// The interval until the next tick, unless there is work.
     idle_tick: Duration,
@@ -142,6 +145,7 @@ impl Scheduler {
             active: HashMap::new(),
             blocked: HashMap::new(),
             parked: HashMap::new(),
+            unrecorded: HashSet::new(),
             last_tick: Instant::now(),
             idle_tick: Duration::ZERO,
             next_reload: Instant::now() + RELOAD_LANES,

@@ -1,5 +1,6 @@
 //! The end of jobs: what they teach about their destination, and the commit of their results.
 
+use super::recorder::Recorded;
 use super::{LaneRef, Parked, Running, Scheduler, Ticket};
 use crate::Error;
 use crate::job::{Done, End, Reach};
@@ -76,7 +77,8 @@ impl Scheduler {
         self.recorder.add(ticket, commands.collect(), now);
     }
 
-    pub(super) fn committed(&mut self, shard: ShardId, tickets: Vec<Ticket>, result: &Result<(), Error>) {
+    pub(super) fn committed(&mut self, shard: ShardId, tickets: Vec<Ticket>, result: &Recorded) {
+        self.unrecorded.extend(result.iter().flatten().map(|&id| EntryKey { shard, id }));
         for mut ticket in tickets {
             if let Err(error) = result {
                 self.failed(&ticket.lane, ticket.id, error, Instant::now());

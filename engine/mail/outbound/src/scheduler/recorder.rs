@@ -7,7 +7,7 @@
 use super::Ticket;
 use crate::Error;
 use estafette_mailstore::Shards;
-use estafette_queue::Command;
+use estafette_queue::{Command, EntryId};
 use estafette_types::ShardId;
 use std::collections::HashMap;
 use std::time::Duration;
@@ -20,6 +20,11 @@ const UNRECORDED_MAX: usize = 128;
 const LAG_MAX: Duration = Duration::from_millis(100);
 /// The delay before a failed proposal is retried.
 const RECORD_BACKOFF: Duration = Duration::from_secs(1);
+/// The reason of the hold on an entry whose result the shard cannot apply.
+const UNRECORDED: &str = "The result of a delivery attempt could not be recorded; see the failed commands";
+
+/// The outcome of a proposal: the entries whose results the shard cannot apply, and which no hold stops.
+pub(super) type Recorded = Result<Vec<EntryId>, Error>;
 
 #[derive(Default)]
 struct Batch {
@@ -38,7 +43,7 @@ struct Pipeline {
 pub(super) struct Recorder {
     shards: Shards,
     pipelines: HashMap<ShardId, Pipeline>,
-    proposals: JoinSet<(ShardId, Result<(), Error>)>,
+    proposals: JoinSet<(ShardId, Recorded)>,
 }
 
 impl Recorder {
@@ -73,7 +78,7 @@ impl Recorder {
     }
 
     /// Resolves when a proposal has committed or failed for good. Stays pending if there is none.
-    pub(super) async fn committed(&mut self) -> (ShardId, Vec<Ticket>, Result<(), Error>) {
+    pub(super) async fn committed(&mut self) -> (ShardId, Vec<Ticket>, Recorded) {
         // A proposal's task fails only when the runtime shuts down.
         let Some(Ok((shard, result))) = self.proposals.join_next().await else {
             return std::future::pending().await;
@@ -83,18 +88,41 @@ impl Recorder {
     }
 }
 
-/// Retries until the commands commit or fail fatally. An unrecorded delivery would be repeated,
-/// possibly by a new leader of the shard.
-async fn propose(shards: &Shards, shard: ShardId, commands: Vec<Command>) -> Result<(), Error> {
+/// Commits the commands. If the shard fails on a batch, its commands are committed one by one. The
+/// entry of a command that still fails is held, because it would be sent again and again.
+async fn propose(shards: &Shards, shard: ShardId, commands: Vec<Command>) -> Recorded {
+    let mut unrecorded = Vec::new();
     for batch in Command::batches(commands) {
-        let bytes = batch.encode();
-        while let Err(error) = shards.queue(shard, &bytes, Vec::new(), shards.deadline()).await {
-            if error.is_fatal() {
-                return Err(error.into());
+        let outcome = commit(shards, shard, &batch.encode()).await;
+        let parts = match (outcome, batch) {
+            (Ok(()), _) => continue,
+            (Err(error), Command::Batch(parts)) if error.is_set_aside() => parts,
+            (Err(error), _) => return Err(error.into()),
+        };
+        for part in parts {
+            let Err(error) = commit(shards, shard, &part).await else { continue };
+            let command = Command::decode(&part)?;
+            let id = command.entry_id().filter(|_| error.is_set_aside()).ok_or(error)?;
+            tracing::error!(%shard, %id, "cannot record a delivery result; the queue entry is stopped");
+            let hold = Command::Hold { id, reason: UNRECORDED.to_owned() }.encode();
+            // A hold does not stop DSNs.
+            if matches!(command, Command::DsnSent { .. }) || commit(shards, shard, &hold).await.is_err() {
+                unrecorded.push(id);
             }
-            tracing::warn!(%shard, %error, "cannot record delivery results; retrying");
-            tokio::time::sleep(RECORD_BACKOFF).await;
         }
+    }
+    Ok(unrecorded)
+}
+
+/// Retries while the shard is unavailable. An unrecorded delivery would be repeated, possibly by a new
+/// leader of the shard.
+async fn commit(shards: &Shards, shard: ShardId, command: &[u8]) -> Result<(), estafette_mailstore::Error> {
+    while let Err(error) = shards.queue(shard, command, Vec::new(), shards.deadline()).await {
+        if error.is_fatal() || error.is_set_aside() {
+            return Err(error);
+        }
+        tracing::warn!(%shard, %error, "cannot record delivery results; retrying");
+        tokio::time::sleep(RECORD_BACKOFF).await;
     }
     Ok(())
 }

@@ -2,10 +2,11 @@
 
 use super::backoff::{Target, Verdict};
 use super::{LaneRef, Place, Running, Scheduler, Ticket};
-use crate::job::{Order, forwarder};
+use crate::job::{FORWARDING_STOPPED, Order, forwarder};
 use crate::leases::{AHEAD, Hold, Step};
 use crate::shaping::SiteKey;
 use crate::{Error, Route};
+use estafette_mailstore::Stop;
 use estafette_queue::{
     ACCOUNT_HOLD, Command, Destination, Entry, EntryId, EntryKey, Lane, LastReply, State, read,
 };
@@ -63,9 +64,9 @@ fn choose(
     if is_local && claimed.contains(&DSNS) {
         return Choice { has_more: true, ..choice };
     }
+    let origin = |index: u32| (forwarder(entry, index), entry.control.forwarders.get(&index));
     let fits = |indexes: &[u32], index| {
-        let is_alike =
-            indexes.first().is_none_or(|first| forwarder(entry, *first) == forwarder(entry, index));
+        let is_alike = indexes.first().is_none_or(|first| origin(*first) == origin(index));
         !claimed.contains(&index) && (is_local || (is_alike && indexes.len() < TRANSACTION_RECIPIENTS))
     };
     for (index, recipient) in entry.pending().filter(|_| entry.control.hold.is_none()) {
@@ -184,6 +185,9 @@ impl Scheduler {
         now_ms: u64,
     ) -> Result<Found, Error> {
         let key = EntryKey { shard: lane.shard, id };
+        if self.unrecorded.contains(&key) {
+            return Ok(Found::Nothing);
+        }
         let entry = read::entry(&self.context.store, key.shard, id)?;
         let is_wanted =
             |entry: &Entry| !lane.is_late || self.context.settings.schedule.is_late(entry, now_ms);
@@ -255,10 +259,8 @@ impl Scheduler {
 
     /// Starts a job, or records its result at once if it needs no attempt.
     fn start(&mut self, order: Order, ticket: Ticket, target: Target, verdict: Verdict, now: Instant) {
-        let is_held = |account| self.context.acceptor.directory().read().sending_hold(account).is_some();
-        if order.place != Place::Local && order.entry.submitter.is_some_and(is_held) {
-            let hold = Command::Hold { id: ticket.id, reason: ACCOUNT_HOLD.to_owned() };
-            return self.record(Ticket { revisit: true, ..ticket }, vec![hold], now);
+        if let Some(commands) = self.stopped(&order) {
+            return self.record(Ticket { revisit: true, ..ticket }, commands, now);
         }
         self.backoffs.apply(&target, verdict);
         if ticket.lane.is_late || matches!(verdict, Verdict::Defer) {
@@ -270,6 +272,21 @@ impl Scheduler {
         let job = self.jobs.spawn(Arc::clone(&context).work(order, link));
         let is_probe = matches!(verdict, Verdict::Probe);
         self.running.insert(job.id(), Running { ticket, target, is_probe, context });
+    }
+
+    /// Returns the commands that record a hold or a suspension, if one stops a remote order. All
+    /// recipients of an order have the same forwarders.
+    fn stopped(&self, order: &Order) -> Option<Vec<Command>> {
+        let index = order.indexes.first().filter(|_| order.place != Place::Local)?;
+        let stop = Stop::of(&self.context.acceptor.directory().read(), &order.entry, *index)?;
+        Some(match stop {
+            Stop::Author => vec![Command::Hold { id: order.key.id, reason: ACCOUNT_HOLD.to_owned() }],
+            Stop::Forwarder => {
+                let reply = LastReply::own(450, (4, 7, 1), FORWARDING_STOPPED);
+                let results = order.recipients().map(|(index, _)| (index, State::Pending, reply.clone()));
+                self.context.commands(order, results.collect(), None)
+            }
+        })
     }
 
     /// Defers recipients without an attempt, with the last `failure` of their destination.

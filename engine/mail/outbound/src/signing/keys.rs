@@ -6,7 +6,7 @@ use estafette_directory::{
     SigningSecret,
 };
 use estafette_dkim::{Algorithm, Digest, PrivateKey};
-use estafette_node::BlockingPool;
+use estafette_node::admission::{Claimant, Pool};
 use estafette_storage::now_ms;
 use estafette_types::Domain;
 use std::sync::Arc;
@@ -28,7 +28,8 @@ impl Keyring {
         if let Some(keys) = self.existing(name)? {
             return Ok(keys);
         }
-        let key = self.generate(self.free_selector(name, DkimAlgorithm::Rsa), DkimAlgorithm::Rsa).await?;
+        let key =
+            self.generate(name, self.free_selector(name, DkimAlgorithm::Rsa), DkimAlgorithm::Rsa).await?;
         self.initialize(Change::Dkim { name: name.clone(), change: DkimChange::Initialize(key) }).await?;
         self.existing(name)?.ok_or_else(|| Refusal::UnknownDomain.into())
     }
@@ -59,7 +60,7 @@ impl Keyring {
         let (private_key, public_key) = (SigningSecret::new(Vec::new()), Vec::new());
         let empty = NewDkimKey { selector: selector.clone(), algorithm, private_key, public_key };
         self.directory().read().validate(&Command { actor, origin, change: add(empty) })?;
-        let key = self.generate(selector, algorithm).await?;
+        let key = self.generate(name, selector, algorithm).await?;
         self.peers.change(actor, origin, add(key)).await?;
         Ok(())
     }
@@ -77,7 +78,10 @@ impl Keyring {
         (selector, pem): (String, String),
         activate: bool,
     ) -> Result<(), Error> {
-        let key = stored(selector, &blocking(&self.generating, move || PrivateKey::from_pem(&pem)).await?);
+        let key = stored(
+            selector,
+            &blocking(&self.generating, self.claimant(name), move || PrivateKey::from_pem(&pem)).await?,
+        );
         let change = Change::Dkim { name: name.clone(), change: DkimChange::Add { key, activate } };
         self.peers.change(actor, origin, change).await?;
         Ok(())
@@ -106,11 +110,23 @@ impl Keyring {
             }
             Ok(fields)
         };
-        blocking(&self.signing, sign).await
+        blocking(&self.signing, self.claimant(name), sign).await
     }
 
-    async fn generate(&self, selector: String, algorithm: DkimAlgorithm) -> Result<NewDkimKey, Error> {
-        let key = blocking(&self.generating, move || PrivateKey::generate(algorithm_of(algorithm))).await?;
+    fn claimant(&self, name: &Domain) -> Claimant {
+        Claimant::domain_named(&self.directory().read(), name)
+    }
+
+    async fn generate(
+        &self,
+        name: &Domain,
+        selector: String,
+        algorithm: DkimAlgorithm,
+    ) -> Result<NewDkimKey, Error> {
+        let key = blocking(&self.generating, self.claimant(name), move || {
+            PrivateKey::generate(algorithm_of(algorithm))
+        })
+        .await?;
         Ok(stored(selector, &key))
     }
 
@@ -144,8 +160,9 @@ fn stored(selector: String, key: &PrivateKey) -> NewDkimKey {
 
 /// Runs `work` on a blocking thread of `pool`.
 async fn blocking<T: Send + 'static>(
-    pool: &BlockingPool,
+    pool: &Pool,
+    claimant: Claimant,
     work: impl FnOnce() -> Result<T, estafette_dkim::Error> + Send + 'static,
 ) -> Result<T, Error> {
-    Ok(pool.run(work).await.map_err(|_| Error::Interrupted)??)
+    Ok(pool.run(claimant, work).await.map_err(|_| Error::Interrupted)??)
 }

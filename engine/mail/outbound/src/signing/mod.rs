@@ -20,7 +20,8 @@ pub use rotation::{Checked, check_record, is_removable, record_name, record_valu
 
 use estafette_dkim::PrivateKey;
 use estafette_egress::Resolver;
-use estafette_node::{BlockingPool, Peers};
+use estafette_node::Peers;
+use estafette_node::admission::{Pool, Shares};
 use estafette_types::{OutOfRange, TimeSpan, check_range};
 use quick_cache::sync::Cache;
 use serde::{Deserialize, Serialize};
@@ -88,8 +89,8 @@ pub struct Keyring {
     parsed: Cache<Vec<u8>, Arc<PrivateKey>>,
     /// Held while a first key is made, so that a burst of messages makes only one.
     initializing: Mutex<()>,
-    generating: BlockingPool,
-    signing: BlockingPool,
+    generating: Pool,
+    signing: Pool,
 }
 
 impl Keyring {
@@ -103,8 +104,8 @@ impl Keyring {
             resolver: resolver.uncached(),
             parsed: Cache::new(PARSED_KEYS_MAX),
             initializing: Mutex::new(()),
-            generating: BlockingPool::new(1),
-            signing: BlockingPool::new(processors),
+            generating: Pool::new("dkim-keys", Shares::new(1, 1)),
+            signing: Pool::new("dkim-signing", Shares::new(processors, processors)),
         })
     }
 

@@ -88,8 +88,9 @@ async fn quota_is_enforced_for_a_single_recipient() {
     assert!(all_done(&node.submit(&["b@example.org"], BODY).await));
     let full = node.submit(&["b@example.org"], BODY).await;
     assert!(matches!(&full[..], [Outcome::Failed(Problem::OverQuota)]), "{full:?}");
-    // With several recipients, SMTP enforces the quota only at RCPT. LMTP also does so here.
+    // With several recipients, the copy waits, unless each has its own reply as in LMTP.
     assert!(all_done(&node.submit(&["b@example.org", "c@example.org"], BODY).await));
+    assert_eq!((node.inbox("b").len(), node.inbox("c").len(), node.entries().len()), (1, 1, 1));
     let mut incoming = node.incoming(envelope("", &["b@example.org", "c@example.org"]), BODY, false);
     incoming.strict_quota = true;
     let outcomes = node.acceptor.accept(incoming).await.outcomes;

@@ -160,6 +160,11 @@ impl Network {
         Lookups { authentication, names, dnsbl, uribl, accepts_mail, ..Lookups::default() }
     }
 
+    /// Performs only the URIBL lookups, for a message whose connection does not count.
+    pub async fn look_at_links(&self, links: &[String]) -> Answer<(usize, Vec<Listing>)> {
+        self.within(Instant::now() + self.settings.within, "uribl", self.uribl(links)).await
+    }
+
     /// Runs the lookup of one stage under the deadline, and reports its duration.
     async fn within<T: PartialEq>(
         &self,

@@ -56,7 +56,7 @@ impl RecentCampaigns {
         }
         let is_alike = |known: &&Recent| {
             let shared = shared.get(known.bit as usize).copied().map_or(0, usize::from);
-            known.begun.0 + WITHIN_MS >= time_ms
+            known.begun.0.saturating_add(WITHIN_MS) >= time_ms
                 && sketch.may_be_like(&known.sketch, shared)
                 && known.sketch.similarity_by(sketch, |_| 1.0) >= SIMILARITY_MIN
         };
@@ -79,7 +79,8 @@ impl RecentCampaigns {
 
     /// Returns whether a campaign is still a candidate for comparison.
     pub(super) fn needs(&self, time_ms: u64, begun: Begun) -> bool {
-        begun.0 + WITHIN_MS >= time_ms && self.recent.front().is_some_and(|first| first.begun <= begun)
+        begun.0.saturating_add(WITHIN_MS) >= time_ms
+            && self.recent.front().is_some_and(|first| first.begun <= begun)
     }
 
     /// Removes a campaign, if it is present.

@@ -115,7 +115,7 @@ impl Greylist {
     pub(super) fn sweep(&mut self, time_ms: u64, limits: &Limits, rows: &mut dyn Rows) {
         // Rows are deleted by whole days, so an extra day ensures that none expires early.
         let tried = time_ms.saturating_sub(TRIED_MS + DAY_MS);
-        let trusted = time_ms.saturating_sub(limits.grey_trusted_ms + DAY_MS);
+        let trusted = time_ms.saturating_sub(limits.grey_trusted_ms.saturating_add(DAY_MS));
         self.0.retain(|_, known| match known {
             Known::Tried { first_ms } => period(*first_ms, DAY_MS) >= period(tried, DAY_MS),
             Known::Trusted { last_ms } => period(*last_ms, DAY_MS) >= period(trusted, DAY_MS),

@@ -264,7 +264,7 @@ impl ReputationTable {
         self.written.retain(|_, last| *last >= oldest);
         self.spamtrap_hits.retain(|client, hit_ms| {
             // Compare whole days, so that the result does not depend on the time of the sweep.
-            let stays = period(*hit_ms, DAY_MS) + SPAMTRAP_DAYS >= period(time_ms, DAY_MS);
+            let stays = period(*hit_ms, DAY_MS).saturating_add(SPAMTRAP_DAYS) >= period(time_ms, DAY_MS);
             if !stays {
                 rows.delete(Kind::SpamtrapHit.key(&[client.to_string().as_bytes()]));
             }

@@ -463,3 +463,40 @@ fn a_recipient_outside_the_window_counts_again() {
         assert_eq!(found.map(|(_, bulk)| bulk.recipients), Some(1));
     }
 }
+
+#[test]
+fn no_command_fails_at_the_boundaries() {
+    let (client, domain) = (IpAddr::from([192, 0, 2, 7]), || "x.example".to_owned());
+    let triplet = Triplet::new(client, None, "a@x.example", "b@y.example");
+    let mut bench = Bench::default();
+    bench.apply(vec![pitch(1, true, true)]);
+    let campaign = campaign_of(&bench.state, PITCH).unwrap().0;
+    let script = [
+        Event::Segment { node: 1, name: 1 },
+        Event::Tried(triplet),
+        Event::Passed(triplet),
+        Event::SpamtrapHit(client),
+        Event::MailSent(ContactHash([7; 16])),
+        Event::Domain(DomainUpdate { domain: domain(), ham: u32::MAX, complained: Some(1) }),
+        pitch(1, true, true),
+        pitch(2, false, true),
+        mark_of(1, true, Some(campaign), Some(Checksum::of(b"file"))),
+        Event::Complained(Complaint { account: 1, domain: domain(), campaigns: vec![campaign] }),
+        Event::ComplaintWithdrawn(1, domain()),
+        Event::ClawbackDone(Clawback { campaign, copies: vec![(1, [1; 16])] }),
+        challenge(1, "a@x.example"),
+        Event::ChallengeSent([1; 16]),
+        Event::Released([1; 16]),
+        Event::Reset(Scope::Account(1)),
+    ];
+    for mut case in estafette_fixture::boundaries::cases(20) {
+        let (mut state, mut rows) = (FilterState::default(), Table::default());
+        for sample in script.iter().chain(&script) {
+            let batch = Batch { limits: case.vary(&Limits::default()), events: vec![case.vary(sample)] };
+            state.apply(case.time_ms(), batch, &mut rows);
+        }
+        // A restart is followed by a sweep.
+        let batch = Batch { limits: case.vary(&Limits::default()), events: Vec::new() };
+        rows.load().apply(u64::MAX, batch, &mut rows);
+    }
+}

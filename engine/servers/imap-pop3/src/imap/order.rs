@@ -8,8 +8,6 @@ use estafette_mailstore::{AccountSession, Error, Listed, SortAddress, SortFields
 use estafette_types::{MailboxId, UidSet};
 use std::sync::Arc;
 
-/// The most messages that are ordered on the calling thread.
-const INLINE_MESSAGES_MAX: usize = 128;
 /// The sort keys that read an address.
 const ADDRESS_KEYS: [SortKey; 5] =
     [SortKey::From, SortKey::To, SortKey::Cc, SortKey::DisplayFrom, SortKey::DisplayTo];
@@ -32,12 +30,8 @@ pub(super) async fn arrange(
     let summarizer = order.clone();
     let summarize =
         move |message: &Listed, keys: &SortKeys<'_>| summarizer.summarize(&order_keys(message, keys));
-    let summaries = session.sort_keys(mailbox, matches.uids, wanted, summarize).await?;
-    let messages = if summaries.len() <= INLINE_MESSAGES_MAX {
-        order.arrange(summaries)
-    } else {
-        tokio::task::spawn_blocking(move || order.arrange(summaries)).await.map_err(|_| Error::Unexpected)?
-    };
+    let arrange = move |summaries| order.arrange(summaries);
+    let messages = session.sort_keys(mailbox, matches.uids, wanted, summarize, arrange).await?;
     let found_modseq = matches.highest_modseq.filter(|_| with_modseq);
     Ok(Response::Arranged { messages, found_modseq, modseq: matches.mailbox_modseq })
 }

@@ -4,7 +4,9 @@ mod push;
 mod session;
 mod transfer;
 
+use crate::context::Context;
 use crate::error::{OrFail, problem, unavailable};
+use crate::methods::{Calls, Suspended};
 use crate::{Jmap, Login, User};
 use axum::body::Body;
 use axum::extract::Request;
@@ -16,16 +18,13 @@ use estafette_jmap::limits::{CONCURRENT_REQUESTS_MAX, CONCURRENT_UPLOADS_MAX, RE
 use estafette_jmap::{Budget, Error, Id, Problem};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::Location;
+use estafette_node::admission::{Busy, Claimant, Permit, Pool, Shares};
 use estafette_storage::CHUNK_BYTES;
-use estafette_types::AccountId;
 use futures_util::future::BoxFuture;
 use futures_util::{Stream, StreamExt};
 use http_body_util::BodyExt;
-use parking_lot::Mutex;
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// The path of the session resource (RFC 8620 §2.2).
@@ -43,14 +42,18 @@ const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 const BODY_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time in which a client must read the next chunk of a large response.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
-/// The most event streams, and the most downloads, of one account on a node.
-const STREAMS_MAX: usize = 32;
+/// The requests in progress on a node, for each resource. Together, the shares of one customer stay
+/// below the connections of a listener.
+const REQUESTS: Shares = Shares::new(4096, 512).per_account(CONCURRENT_REQUESTS_MAX);
+const UPLOADS: Shares = Shares::new(512, 64).per_account(CONCURRENT_UPLOADS_MAX);
+const DOWNLOADS: Shares = Shares::new(4096, 512).per_account(32);
+const EVENT_STREAMS: Shares = Shares::new(16384, 2048).per_account(32);
 /// The interval at which the login of an event stream is checked.
 const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// From this size on, a response counts as a request in progress until the client has read it.
 const HELD_RESPONSE_BYTES: usize = 1 << 20;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Resource {
     Api,
     Upload,
@@ -79,46 +82,43 @@ impl Resource {
     }
 }
 
-/// The numbers of requests in progress on this node, by account and resource.
-#[derive(Default)]
-pub(crate) struct Slots(Mutex<HashMap<(AccountId, Resource), usize>>);
-
-/// Counts a request until it is dropped.
-struct Slot {
-    slots: Arc<Slots>,
-    key: (AccountId, Resource),
+/// The requests in progress on this node.
+pub(crate) struct Slots {
+    requests: Pool,
+    uploads: Pool,
+    downloads: Pool,
+    events: Pool,
 }
 
 impl Slots {
-    fn acquire(self: &Arc<Self>, account: AccountId, resource: Resource) -> Result<Slot, Problem> {
-        let (max, limit) = match resource {
-            Resource::Api => (CONCURRENT_REQUESTS_MAX, Some("maxConcurrentRequests")),
-            Resource::Upload => (CONCURRENT_UPLOADS_MAX, Some("maxConcurrentUpload")),
-            Resource::Download | Resource::Events => (STREAMS_MAX, None),
-        };
-        let mut counts = self.0.lock();
-        let count = counts.entry((account, resource)).or_default();
-        if *count >= max {
-            let detail = format!("the account already has {max} such requests in progress");
-            return Err(limit
-                .map_or_else(|| Problem::http(429, &detail), |limit| Problem::limit(429, limit, &detail)));
+    pub(crate) fn new() -> Slots {
+        Slots {
+            requests: Pool::new("jmap-requests", REQUESTS),
+            uploads: Pool::new("jmap-uploads", UPLOADS),
+            downloads: Pool::new("jmap-downloads", DOWNLOADS),
+            events: Pool::new("jmap-events", EVENT_STREAMS),
         }
-        *count += 1;
-        Ok(Slot { slots: Arc::clone(self), key: (account, resource) })
     }
-}
 
-impl Drop for Slot {
-    fn drop(&mut self) {
-        let mut counts = self.slots.0.lock();
-        if let Some(count) = counts.remove(&self.key).filter(|count| *count > 1) {
-            counts.insert(self.key, count - 1);
-        }
+    fn acquire(&self, claimant: Claimant, resource: Resource) -> Result<Permit, Problem> {
+        let (pool, limit) = match resource {
+            Resource::Api => (&self.requests, Some("maxConcurrentRequests")),
+            Resource::Upload => (&self.uploads, Some("maxConcurrentUpload")),
+            Resource::Download => (&self.downloads, None),
+            Resource::Events => (&self.events, None),
+        };
+        // The name of a limit tells a client that nothing ran, which a 503 alone does not.
+        pool.try_acquire(claimant, 1).map_err(|busy| match (busy, limit) {
+            (Busy::Account, Some(limit)) => Problem::limit(429, limit, busy),
+            (Busy::Account, None) => Problem::http(429, busy),
+            (Busy::Customer | Busy::Pool, Some(limit)) => Problem::limit(503, limit, busy),
+            (Busy::Customer | Busy::Pool, None) => Problem::http(503, busy),
+        })
     }
 }
 
 /// Keeps a request counted until its response body is sent or dropped.
-fn holding(response: Response, slot: Arc<Slot>) -> Response {
+fn holding(response: Response, slot: Permit) -> Response {
     response.map(|body| {
         Body::new(body.map_frame(move |frame| {
             let _ = &slot;
@@ -215,11 +215,12 @@ impl Jmap {
         request: Request,
     ) -> Result<Response, Problem> {
         let resource = Resource::of(&request, user)?;
-        let slot = Arc::new(self.slots.acquire(user.account, resource)?);
+        let claimant = self.mail.peers().claimant(user.account);
+        let slot = self.slots.acquire(claimant, resource)?;
         let (head, mut body) = request.into_parts();
         let mut received = None;
         if resource == Resource::Api {
-            received = Some(self.receive(&head.headers, &mut body).await?);
+            received = Some(self.receive(claimant, &head.headers, &mut body).await?);
         } else if resource == Resource::Upload {
             self.check_upload(user, &head.headers)?;
         }
@@ -229,13 +230,13 @@ impl Jmap {
         let response =
             match (self.mail.open_account(self.account(user)?).await.or_fail().map_err(problem)?, received) {
                 (Location::Local(at), Some((bytes, memory))) => {
-                    return self.api(user, at, bytes, (slot, memory)).await;
+                    return self.api(self.context(claimant, user, at), bytes, slot, memory).await;
                 }
                 (Location::Local(at), None) if resource == Resource::Upload => {
                     self.upload(user, at, &head, body).await?
                 }
                 (Location::Local(at), None) if resource == Resource::Download => {
-                    self.download(user, at, &head, Arc::clone(&slot)).await?
+                    self.download(user, at, &head, slot.clone()).await?
                 }
                 (Location::Local(at), None) => self.events(user, at, &head)?,
                 (Location::Remote(at), received) if login.is_some() => {
@@ -276,9 +277,10 @@ impl Jmap {
     /// Receives the body of an API request, and returns it with its share of the node's memory.
     async fn receive(
         &self,
+        claimant: Claimant,
         headers: &HeaderMap,
         body: &mut Body,
-    ) -> Result<(Bytes, OwnedSemaphorePermit), Problem> {
+    ) -> Result<(Bytes, Permit), Problem> {
         let media_type =
             headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()?.split(';').next());
         if !media_type.is_some_and(|name| name.trim().eq_ignore_ascii_case("application/json")) {
@@ -290,41 +292,43 @@ impl Jmap {
         if declared_size(headers).is_some_and(|size| size > REQUEST_MAX_BYTES as u64) {
             return Err(too_large());
         }
-        let reserve = |bytes: usize| {
-            let permit =
-                Arc::clone(&self.bodies).try_acquire_many_owned(u32::try_from(bytes).unwrap_or(u32::MAX));
-            permit.map_err(|_| Problem::http(503, "the server is busy; try again later"))
-        };
-        let (mut bytes, mut memory, deadline) = (Vec::new(), reserve(0)?, Instant::now() + BODY_TIMEOUT);
+        let memory = self.bodies.empty_permit(claimant);
+        let (mut bytes, deadline) = (Vec::new(), Instant::now() + BODY_TIMEOUT);
         while let Some(piece) = next_piece(body, deadline).await? {
             if bytes.len() + piece.len() > REQUEST_MAX_BYTES {
                 return Err(too_large());
             }
-            memory.merge(reserve(piece.len())?);
+            memory
+                .try_grow(piece.len())
+                .map_err(|busy| Problem::limit(503, "maxConcurrentRequests", busy))?;
             bytes.extend_from_slice(&piece);
         }
         Ok((bytes.into(), memory))
     }
 
-    /// Runs an API request. `held` is released when the work ends, even if the client has left.
+    /// Runs an API request. The permits are released when the work ends, even if the client has left.
     async fn api(
-        self: &Arc<Self>,
-        user: User,
-        at: AccountRef,
+        &self,
+        context: Context,
         body: Bytes,
-        held: (Arc<Slot>, OwnedSemaphorePermit),
+        slot: Permit,
+        memory: Permit,
     ) -> Result<Response, Problem> {
-        let session_state = self.session_state(user);
-        let work = move |context: &mut crate::context::Context| {
-            let (slot, memory) = held;
-            let request = estafette_jmap::Request::parse(&body)?;
-            drop((body, memory));
-            let mut response = crate::methods::process(context, request);
-            response.insert("sessionState".to_owned(), session_state.into());
-            let text = serde_json::Value::from(response).to_string();
-            Ok::<_, Problem>(Counted { text, _held: (slot, std::mem::take(&mut context.budget)) })
+        let session_state = self.session_state(context.user);
+        let begin = move |mut context: Context| {
+            let calls = Calls::begin(&mut context, estafette_jmap::Request::parse(&body)?);
+            drop(body);
+            Ok::<_, Problem>(Running { calls, session_state, slot, _memory: memory }.advance(context))
         };
-        let counted = self.work(user, at, work).await.map_err(problem)??;
+        let mut step = context.run(begin).await.map_err(problem)??;
+        let counted = loop {
+            let (mut running, context, call) = match step {
+                Step::Done(counted) => break counted,
+                Step::Waiting(waiting) => *waiting,
+            };
+            running.calls.complete(call).await;
+            step = context.run(move |context| running.advance(context)).await.map_err(problem)?;
+        };
         if counted.text.len() < HELD_RESPONSE_BYTES {
             return Ok(json(StatusCode::OK, "application/json", counted.text));
         }
@@ -340,10 +344,36 @@ impl Jmap {
     }
 }
 
+/// An API request whose calls have begun.
+struct Running {
+    calls: Calls,
+    session_state: String,
+    slot: Permit,
+    _memory: Permit,
+}
+
+/// The state in which an API request leaves its worker.
+enum Step {
+    Waiting(Box<(Running, Context, Suspended)>),
+    Done(Counted),
+}
+
+impl Running {
+    fn advance(mut self, mut context: Context) -> Step {
+        if let Some(call) = self.calls.run(&mut context) {
+            return Step::Waiting(Box::new((self, context, call)));
+        }
+        let mut response = self.calls.finish(&context);
+        response.insert("sessionState".to_owned(), self.session_state.into());
+        let text = serde_json::Value::from(response).to_string();
+        Step::Done(Counted { text, _held: (self.slot, context.budget) })
+    }
+}
+
 /// A response that counts as a request in progress, and against its budget, while it is in memory.
 struct Counted {
     text: String,
-    _held: (Arc<Slot>, Budget),
+    _held: (Permit, Budget),
 }
 
 impl AsRef<[u8]> for Counted {

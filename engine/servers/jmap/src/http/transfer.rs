@@ -1,6 +1,6 @@
 //! Upload and download of blobs (RFC 8620 §6.1 and §6.2). Only one chunk of a blob is in memory.
 
-use super::{Slot, declared_size, json, next_piece, paced, parameter};
+use super::{declared_size, json, next_piece, paced, parameter};
 use crate::blob::Content;
 use crate::context::Context;
 use crate::error::{OrFail, failure, problem, refused};
@@ -12,12 +12,12 @@ use axum::response::{IntoResponse, Response};
 use estafette_jmap::{BlobId, BlobRoot, Budget, Error, Id, Problem, byte_range};
 use estafette_mailbox::{AccountRef, Edit, HeldBlob, Object, ObjectKind, Outcome};
 use estafette_mailstore::{Error as StoreError, Spool};
+use estafette_node::admission::Permit;
 use estafette_storage::{CHUNK_BYTES, now_ms};
 use estafette_types::Size;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
 /// How long an upload is kept, in ms.
@@ -50,12 +50,6 @@ const PDF_PREVIEW_HEADERS: [(HeaderName, &str); 3] = [
     ),
 ];
 
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
-) -> Result<T, Problem> {
-    spawn_blocking(work).await.unwrap_or(Err(StoreError::Unexpected)).or_fail().map_err(problem)
-}
-
 /// The type that the client asks for, unless the pages' own policy would let a browser apply it.
 fn download_type(wanted: Option<String>) -> HeaderValue {
     let is_passive = |name: &String| {
@@ -70,9 +64,27 @@ fn download_type(wanted: Option<String>) -> HeaderValue {
 }
 
 impl Jmap {
-    fn upload_too_large(&self) -> Problem {
-        let limit = Size::from_bytes(self.message_max_bytes());
-        Problem::limit(413, "maxSizeUpload", format!("an upload has at most {limit}"))
+    /// Stores one chunk of an upload. No worker is held while the client sends the next.
+    async fn store_chunk<T: Send + 'static>(
+        &self,
+        user: User,
+        work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let stored = self.workers.run(self.mail.peers().claimant(user.account), work).await;
+        stored.unwrap_or(Err(StoreError::Unexpected)).or_fail().map_err(problem)
+    }
+
+    fn check_upload_size(&self, user: User, size: u64) -> Result<(), Problem> {
+        if size > self.message_max_bytes() {
+            let limit = Size::from_bytes(self.message_max_bytes());
+            return Err(Problem::limit(413, "maxSizeUpload", format!("an upload has at most {limit}")));
+        }
+        match self.mail.quota(user.account).filter(|quota| size > *quota).map(Size::from_bytes) {
+            Some(quota) => {
+                Err(Problem::http(413, format!("the upload exceeds the account's quota of {quota}")))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Rejects an upload before its body is read or proxied.
@@ -80,8 +92,7 @@ impl Jmap {
         if user.is_read_only {
             return Err(Problem::http(403, "the token allows no changes"));
         }
-        let is_too_large = declared_size(headers).is_some_and(|size| size > self.message_max_bytes());
-        if is_too_large { Err(self.upload_too_large()) } else { Ok(()) }
+        self.check_upload_size(user, declared_size(headers).unwrap_or(0))
     }
 
     pub(super) async fn upload(
@@ -98,16 +109,16 @@ impl Jmap {
         let (mut pending, mut size, deadline) = (Vec::new(), 0, Instant::now() + UPLOAD_TIMEOUT);
         while let Some(piece) = next_piece(&mut body, deadline).await? {
             size += piece.len() as u64;
-            if size > self.message_max_bytes() {
-                return Err(self.upload_too_large());
-            }
+            self.check_upload_size(user, size)?;
             pending.extend_from_slice(&piece);
             if pending.len() >= CHUNK_BYTES {
                 let chunk = std::mem::take(&mut pending);
-                spool = blocking(move || spool.push(&[chunk.into()]).map(|()| spool)).await?;
+                spool = self.store_chunk(user, move || spool.push(&[chunk.into()]).map(|()| spool)).await?;
             }
         }
-        let blob = blocking(move || spool.push(&[pending.into()]).and_then(|()| spool.finish())).await?;
+        let blob = self
+            .store_chunk(user, move || spool.push(&[pending.into()]).and_then(|()| spool.finish()))
+            .await?;
         let blob = Some(blob).filter(|blob| !blob.is_empty());
         let object = Object {
             value: Vec::new(),
@@ -134,7 +145,7 @@ impl Jmap {
         user: User,
         at: AccountRef,
         head: &Parts,
-        slot: Arc<Slot>,
+        slot: Permit,
     ) -> Result<Response, Problem> {
         // Clients do not encode the name, so it may have slashes or be cut short.
         let mut segments = head.uri.path().splitn(6, '/').skip(4);
@@ -146,8 +157,11 @@ impl Jmap {
         let range = head.headers.get(header::RANGE).filter(|_| is_current && head.method == Method::GET);
         let range = range.and_then(|value| value.to_str().ok());
         let needs_size = range.is_some();
+        let (workers, claimant) = (self.workers.clone(), self.mail.peers().claimant(user.account));
         // The slot travels with the blocking work, which goes on if the client leaves.
-        let found = self.work(user, at, move |context| (find(context, &id, needs_size), slot));
+        let found = self
+            .context(claimant, user, at)
+            .run(move |mut context| (find(&mut context, &id, needs_size), slot));
         let (found, slot) = found.await.map_err(problem)?;
         let (content, size, budget) = found.map_err(problem)?;
         let mut headers = download_headers(name, parameter(&head.uri, "type"));
@@ -176,11 +190,12 @@ impl Jmap {
             set(header::CONTENT_LENGTH, (range.end - range.start).to_string());
         }
         let unread = Box::new((content.decoded_range(range), budget, slot));
-        let chunks = futures_util::stream::try_unfold(unread, |mut unread| async move {
-            let read = spawn_blocking(move || {
-                unread.0.next().transpose().map(|chunk| chunk.map(|chunk| (chunk, unread)))
-            });
-            read.await.unwrap_or_else(|_| Err(failure(StoreError::Unexpected)))
+        let chunks = futures_util::stream::try_unfold(unread, move |mut unread| {
+            let workers = workers.clone();
+            let read = move || unread.0.next().transpose().map(|chunk| chunk.map(|chunk| (chunk, unread)));
+            async move {
+                workers.run(claimant, read).await.unwrap_or_else(|_| Err(failure(StoreError::Unexpected)))
+            }
         });
         Ok((status, DOWNLOAD_HEADERS, headers, paced(chunks)).into_response())
     }

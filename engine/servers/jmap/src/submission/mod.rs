@@ -9,10 +9,13 @@
 //! the first one on any node, and sends nothing.
 
 mod schedule;
+mod scheduled;
 mod send;
 mod status;
 
 pub(crate) use schedule::start_schedule;
+pub(crate) use scheduled::serve_scheduled;
+pub use scheduled::{Scheduled, cancel_scheduled, list_scheduled};
 
 use crate::context::{Context, decode_record, encode_record};
 use crate::error::{OrFail, unavailable};

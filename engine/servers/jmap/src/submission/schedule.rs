@@ -11,6 +11,7 @@ use crate::{Jmap, User};
 use estafette_jmap::Error;
 use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Refusal, Topic, read};
 use estafette_mailstore::{Error as StoreError, MailStore};
+use estafette_node::admission::Claimant;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
 use estafette_types::ShardId;
@@ -111,8 +112,10 @@ async fn send_for(jmap: &Arc<Jmap>, at: AccountRef) -> Result<(), Error> {
         return Ok(());
     }
     let at = jmap.mail.read_barrier(at).await.or_fail()?;
-    let woken = jmap.work(user, at, snooze::wake_due).await?;
-    jmap.work(user, at, send::send_due).await?.and(woken)
+    // The schedule serves all customers, so it must not wait for the share of one.
+    let woken =
+        jmap.context(Claimant::SERVER, user, at).run(|mut context| snooze::wake_due(&mut context)).await?;
+    jmap.context(Claimant::SERVER, user, at).run(|mut context| send::send_due(&mut context)).await?.and(woken)
 }
 
 pub(crate) fn start_schedule(jmap: &Arc<Jmap>, jobs: &mut Jobs) {

@@ -110,12 +110,17 @@ pub enum ImapImportChange {
         /// The progress.
         #[n(2)] progress: ImapProgress,
     },
+    /// Marks a run as waiting for its turn, until its next report. The server proposes this change.
+    #[n(4)] Wait {
+        /// The run.
+        #[n(0)] run: u64,
+    },
 }
 
 impl ImapImportChange {
     /// Whether the change is left out of the audit log.
     pub(crate) fn is_bookkeeping(&self) -> bool {
-        matches!(self, ImapImportChange::Report { .. })
+        matches!(self, ImapImportChange::Report { .. } | ImapImportChange::Wait { .. })
     }
 
     pub(crate) fn code(&self) -> &'static str {
@@ -124,7 +129,7 @@ impl ImapImportChange {
             ImapImportChange::SetPaused(true) => "account.imap-import.pause",
             ImapImportChange::SetPaused(false) => "account.imap-import.resume",
             ImapImportChange::Cancel => "account.imap-import.cancel",
-            ImapImportChange::Report { .. } => "account.imap-import.report",
+            ImapImportChange::Report { .. } | ImapImportChange::Wait { .. } => "account.imap-import.report",
         }
     }
 }

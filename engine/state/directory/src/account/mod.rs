@@ -2,6 +2,7 @@
 
 pub(crate) mod acl;
 pub(crate) mod decide;
+pub(crate) mod forwards;
 pub(crate) mod imap_import;
 pub(crate) mod owner;
 pub(crate) mod scripts;

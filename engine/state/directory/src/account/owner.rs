@@ -8,7 +8,7 @@
 
 use crate::account::acl::AclChange;
 use crate::account::scripts::ScriptChange;
-use crate::model::{Alias, AliasId, Destination, Forwarding};
+use crate::model::{Alias, AliasId, Forwarding};
 use crate::store::tables::Directory;
 pub use estafette_model::{Preferences, Theme};
 use estafette_record::{Decode, Encode};
@@ -204,6 +204,12 @@ pub enum OwnerRefusal {
         /// The limit in KiB.
         #[n(0)] max_kib: u32,
     },
+    /// The owner lacks the permission to choose a name that does not contain its own.
+    #[error("the name must begin or end with your own, such as {example}; or leave it out for a random one")]
+    #[n(11)] ImpersonalName {
+        /// A name that would be allowed.
+        #[n(0)] example: String,
+    },
 }
 
 impl OwnerRefusal {
@@ -213,6 +219,7 @@ impl OwnerRefusal {
             OwnerRefusal::RulesChanged => "rules-changed",
             OwnerRefusal::ReservedName { .. } => "reserved-name",
             OwnerRefusal::InvalidName => "invalid-disposable-name",
+            OwnerRefusal::ImpersonalName { .. } => "impersonal-name",
             OwnerRefusal::DisposableLimit { .. } => "disposable-limit",
             OwnerRefusal::UnknownScript { .. } => "unknown-script",
             OwnerRefusal::ScriptExists { .. } => "script-exists",
@@ -235,10 +242,12 @@ impl Directory {
         self.owner_settings.get(&account)?.webmail.as_ref()
     }
 
-    /// The forward that an account has switched off, without accounts that were deleted since.
+    /// The forward that an account has switched off, without the accounts and aliases that were
+    /// deleted since, or that now belong to another customer.
     pub fn paused_forwarding(&self, account: AccountId) -> Option<Forwarding> {
         let mut paused = self.owner_settings.get(&account)?.paused_forwarding.clone()?;
-        paused.to.retain(|to| !matches!(to, Destination::Account(id) if self.account(*id).is_none()));
+        let customer = self.customer_of_account(account);
+        paused.to.retain(|to| to.target().is_none_or(|node| self.customer_of_node(node) == customer));
         Some(paused)
     }
 

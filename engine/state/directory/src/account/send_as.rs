@@ -1,15 +1,19 @@
 //! "Send as" grants: the addresses that an account may use as its sender besides its own.
 //!
-//! Invariant: a grant is bound to the owner that its domain had when it was made, which is a hosted
-//! domain's ID or nobody here. If the name is later given to another customer, the grant lapses.
+//! Invariants:
+//! - A grant is bound to the owner that its domain had when it was made, which is a hosted domain's
+//!   ID or nobody here. If the name is later given to another customer, the grant lapses.
+//! - A grant for the address of an account or alias lapses with it, and never passes to a later
+//!   holder. Within one customer it follows a rename or a move.
 
-use crate::model::Destination;
+use crate::destinations::Binding;
+use crate::resolve::Node;
 use crate::store::indexes::Referrer;
 use crate::store::references::{IdMap, required};
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, AddressError, Domain, DomainId, LocalPart};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// The most grants of one account.
@@ -77,12 +81,21 @@ impl fmt::Display for SenderPattern {
     }
 }
 
-/// Canonical patterns, each with the hosted domain that it named when it was granted.
-pub(crate) type Grants = BTreeMap<SenderPattern, Option<DomainId>>;
+/// The objects that a pattern named when it was granted.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Grant {
+    #[n(0)] pub(crate) domain: Option<DomainId>,
+    /// The holder of a single address.
+    #[n(1)] pub(crate) binding: Option<Binding>,
+}
 
-/// A grant that is bound to a hosted domain ends with that domain.
+/// The grants of an account, by their canonical patterns.
+pub(crate) type Grants = BTreeMap<SenderPattern, Grant>;
+
+/// A grant that is bound to a hosted domain or an account ends with it.
 pub(crate) fn translate_grants(grants: &mut Grants, ids: &dyn IdMap) -> bool {
-    grants.retain(|_, bound| required(bound, ids));
+    grants.retain(|_, grant| required(&mut grant.domain, ids) && required(&mut grant.binding, ids));
     !grants.is_empty()
 }
 
@@ -96,38 +109,53 @@ impl Directory {
     /// The aliases that name an account as a destination and that it owns, oldest first. An alias
     /// that reaches the account only through another one is not listed.
     pub fn own_aliases(&self, account: AccountId) -> impl Iterator<Item = Address> {
-        let owner = self.account(account);
-        let home = owner.and_then(|owner| self.domain(owner.domain?));
-        let by_address = home.and_then(|domain| self.domain_referrers.get(&domain.name));
-        // This only spares most aliases of the domain the expansion in `owns`.
-        let may_be_owner = |destination: &Destination| match destination {
-            Destination::Account(id) => *id == account,
-            Destination::Address(to) => {
-                let mut addresses = owner.into_iter().flat_map(|owner| owner.addresses.iter());
-                addresses.any(|own| own.local.as_str().eq_ignore_ascii_case(to.local.as_str()))
-            }
-        };
-        let mut candidates = BTreeSet::new();
-        for referrer in self.referrers.get(&account).into_iter().chain(by_address).flatten() {
-            if let Referrer::Alias(id) = referrer
-                && self.alias(*id).is_some_and(|alias| alias.destinations.iter().any(may_be_owner))
-            {
-                candidates.insert(*id);
-            }
-        }
-        candidates.into_iter().filter_map(move |id| {
-            let alias = self.alias(id)?;
+        self.referrers.get(&account).into_iter().flatten().filter_map(move |referrer| {
+            let Referrer::Alias(id) = referrer else { return None };
+            let alias = self.alias(*id)?;
             let domain = self.domain(alias.domain)?.name.clone();
             let address = Address { local: alias.local.clone(), domain };
             self.owns(account, &address).then_some(address)
         })
     }
 
-    /// The grants of an account, sorted, each with whether it is in force. A grant has lapsed if
-    /// its domain has since been created, deleted or replaced.
-    pub fn send_as_grants(&self, account: AccountId) -> impl Iterator<Item = (&SenderPattern, bool)> {
+    /// The grants of an account, each with whether it is in force. A grant has lapsed if its domain,
+    /// or the holder of its address, has since been created, deleted or replaced.
+    pub fn send_as_grants(&self, account: AccountId) -> impl Iterator<Item = (SenderPattern, bool)> {
         let grants = self.send_as.get(&account).into_iter().flatten();
-        grants.map(|(pattern, bound)| (pattern, *bound == self.hosted_domain_of(pattern)))
+        grants.map(move |(pattern, grant)| {
+            self.in_force(account, pattern, grant).map_or_else(|| (pattern.clone(), false), |now| (now, true))
+        })
+    }
+
+    /// Binds a pattern to the objects that it names now.
+    pub(crate) fn grant_for(&self, pattern: &SenderPattern) -> Grant {
+        let binding =
+            if let SenderPattern::Address(address) = pattern { self.binding(address) } else { None };
+        Grant { domain: self.hosted_domain_of(pattern), binding }
+    }
+
+    /// The canonical pattern that a grant of `account` covers now; `None` if it has lapsed.
+    pub(crate) fn in_force(
+        &self,
+        account: AccountId,
+        pattern: &SenderPattern,
+        grant: &Grant,
+    ) -> Option<SenderPattern> {
+        let Some(binding) = &grant.binding else {
+            // A free address may later become a shared alias, but not the address of a person.
+            let now = self.grant_for(pattern);
+            let is_shared =
+                |held: Binding| matches!(held.target, Node::Alias(id) if self.disposable(id).is_none());
+            return (now.domain == grant.domain && now.binding.is_none_or(is_shared))
+                .then(|| pattern.clone());
+        };
+        let address = self.bound_address(binding)?;
+        let is_held = self.binding(&address).is_some_and(|held| held.target == binding.target);
+        let present = SenderPattern::Address(address).folded(None);
+        let customer = self.customer_of_node(binding.target);
+        let follows = customer == self.customer_of_account(account)
+            && customer == self.customer_of_domain(grant.domain?);
+        (is_held && (follows || present == *pattern)).then_some(present)
     }
 
     /// The hosted domain that a pattern names, directly or by a domain alias.
@@ -144,20 +172,23 @@ impl Directory {
     fn is_granted(&self, account: AccountId, address: &Address) -> bool {
         let Some(grants) = self.send_as.get(&account) else { return false };
         let hosted = self.domain_named(&address.domain);
-        if hosted.is_some_and(|domain| domain.suspended) {
+        if hosted.is_some_and(|domain| self.is_suspended(domain.id)) {
             return false;
         }
-        let owner = hosted.map(|domain| domain.id);
         let patterns = [
             Some(SenderPattern::Domain(address.domain.clone())),
             Some(SenderPattern::Address(address.clone())),
             hosted.and_then(|_| self.without_detail(address)).map(SenderPattern::Address),
         ];
-        grants.contains_key(&SenderPattern::Any)
-            || patterns
-                .iter()
-                .flatten()
-                .any(|pattern| grants.get(&self.canonical_pattern(pattern)) == Some(&owner))
+        let patterns: Vec<_> =
+            patterns.iter().flatten().map(|pattern| self.canonical_pattern(pattern)).collect();
+        let holder = self.binding(address).map(|held| held.target);
+        let covers = |(pattern, grant): (&SenderPattern, &Grant)| {
+            let is_bound = grant.binding.as_ref().is_some_and(|bound| Some(bound.target) == holder);
+            (is_bound || patterns.contains(pattern))
+                && self.in_force(account, pattern, grant).is_some_and(|now| patterns.contains(&now))
+        };
+        grants.contains_key(&SenderPattern::Any) || grants.iter().any(covers)
     }
 
     /// The base of a subaddress. `None` if an account or alias has exactly this address.

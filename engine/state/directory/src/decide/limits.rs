@@ -1,8 +1,9 @@
-//! Enforces the limits of plans. A limit applies to a domain and its subdomains together.
+//! Enforces the limits of plans. A limit applies to all domains of a customer together.
 
 use crate::command::QuotaChoice;
+use crate::customer::Customer;
 use crate::decide::Draft;
-use crate::model::{HostedDomain, Plan, PlanFields};
+use crate::model::{Account, PlanFields};
 use crate::refusal::{LimitKind, Refusal};
 use crate::store::indexes::Usage;
 use estafette_types::DomainId;
@@ -18,7 +19,7 @@ fn check(limit: LimitKind, allowed: Option<u64>, total: u64, before: u64, after:
     }
 }
 
-/// Checks that domains that together use `total` may replace `before` with `after`.
+/// Checks that a customer that uses `total` may replace `before` with `after`.
 pub(crate) fn check_usage(
     plan: &PlanFields,
     total: Usage,
@@ -26,10 +27,15 @@ pub(crate) fn check_usage(
     after: Usage,
 ) -> Result<(), Refusal> {
     let (boxes, aliases) = (plan.mailboxes.map(u64::from), plan.aliases.map(u64::from));
+    let (domains, subdomains) = (plan.max_domains.map(u64::from), plan.subdomains.map(u64::from));
+    // The storage of an overcommitted plan limits real use instead.
+    let storage = plan.storage_bytes.filter(|_| !plan.overcommit);
+    check(LimitKind::Domains, domains, total.domains, before.domains, after.domains)?;
+    check(LimitKind::Subdomains, subdomains, total.subdomains, before.subdomains, after.subdomains)?;
     check(LimitKind::Mailboxes, boxes, total.mailboxes, before.mailboxes, after.mailboxes)?;
-    check(LimitKind::Storage, plan.storage_bytes, total.quota_bytes, before.quota_bytes, after.quota_bytes)?;
+    check(LimitKind::Storage, storage, total.quota_bytes, before.quota_bytes, after.quota_bytes)?;
     check(LimitKind::Aliases, aliases, total.aliases, before.aliases, after.aliases)?;
-    match plan.storage_bytes {
+    match storage {
         Some(allowed) if after.unlimited > before.unlimited => Err(Refusal::PlanLimit {
             limit: LimitKind::Storage,
             allowed,
@@ -40,21 +46,40 @@ pub(crate) fn check_usage(
     }
 }
 
-/// Checks that `more` subdomains may be added to `total`.
-pub(crate) fn check_subdomains(plan: &PlanFields, total: u64, more: u64) -> Result<(), Refusal> {
-    check(LimitKind::Subdomains, plan.subdomains.map(u64::from), total, 0, more)
-}
-
 impl Draft<'_> {
-    pub(crate) fn plan_of(&self, domain: &HostedDomain) -> Result<&Plan, Refusal> {
-        self.directory.plan_of(domain).ok_or(Refusal::UnknownPlan)
+    /// Checks that the plan of a domain's customer allows it to replace `before` with `after`.
+    pub(crate) fn check_growth(&self, domain: DomainId, before: Usage, after: Usage) -> Result<(), Refusal> {
+        let directory = self.directory;
+        let customer = directory.need_customer(directory.need_domain(domain)?.record.customer)?;
+        let limits = customer.limits(directory.need_plan(customer)?);
+        check_usage(&limits, directory.customer_usage(customer), before, after)
     }
 
-    /// Checks that a domain's plan allows it to replace `before` with `after`.
-    pub(crate) fn check_growth(&self, domain: DomainId, before: Usage, after: Usage) -> Result<(), Refusal> {
-        let record = &self.directory.need_domain(domain)?.record;
-        let total = self.directory.family_usage(self.directory.root_of(record));
-        check_usage(&self.directory.limits_of(self.plan_of(record)?), total, before, after)
+    /// Checks that the plan allows the new quota of an account.
+    pub(crate) fn check_quota(&self, new: &Account) -> Result<(), Refusal> {
+        let directory = self.directory;
+        let (old, home) = directory.need_mailbox(new.id)?;
+        let plan = directory.plan_of(&home.record).ok_or(Refusal::UnknownPlan)?;
+        let is_free = directory.customer_administrator(home.record.customer) == Some(new.id);
+        let counted = |account: &Account| match is_free {
+            true => plan.counted(Usage::of_account(account), account),
+            false => Usage::of_account(account),
+        };
+        self.check_growth(home.record.id, counted(old), counted(new))
+    }
+
+    /// Checks that a customer has room for a domain that uses `asked`. `administrator` is the domain's
+    /// administrator, if `asked` includes that account.
+    pub(crate) fn check_room_for_domain(
+        &self,
+        customer: &Customer,
+        asked: Usage,
+        administrator: Option<&Account>,
+    ) -> Result<(), Refusal> {
+        let (plan, total) = (self.directory.need_plan(customer)?, self.directory.customer_usage(customer));
+        let free = administrator.filter(|_| total.domains == 0);
+        let asked = free.map_or(asked, |account| plan.counted(asked, account));
+        check_usage(&customer.limits(plan), total, Usage::default(), asked)
     }
 }
 

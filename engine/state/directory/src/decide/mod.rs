@@ -8,6 +8,7 @@ pub(crate) mod limits;
 
 use crate::audit::{AuditDraft, AuditEntry, AuditScope, audit_row, expired_index, index_key};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
+use crate::destinations::follow::NameChanges;
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId, Role};
 use crate::policy::rights::account_of;
@@ -38,6 +39,7 @@ pub(crate) struct Conclusion {
     actor: String,
     audit: AuditDraft,
     reply: Reply,
+    names: NameChanges,
 }
 
 impl Conclusion {
@@ -143,7 +145,8 @@ impl Directory {
 
     pub(crate) fn decide_all(&self, at: &At, command: &Command) -> Result<(Vec<Write>, Conclusion), Refusal> {
         let (Draft { counters, writes, audit, actor, .. }, reply) = self.decide(at.time_ms, command)?;
-        Ok((writes, Conclusion { counters, actor, audit, reply }))
+        let names = self.name_changes(&writes);
+        Ok((writes, Conclusion { counters, names, actor, audit, reply }))
     }
 
     pub(crate) fn write_all(
@@ -164,10 +167,11 @@ impl Directory {
         conclusion: Conclusion,
         rows: &mut impl Rows,
     ) -> Result<Applied, Error> {
-        let Conclusion { mut counters, actor, audit, reply } = conclusion;
+        let Conclusion { mut counters, names, actor, audit, reply } = conclusion;
         if matches!(command.change, Change::Hosting(_)) {
             self.reattach(rows)?;
         }
+        self.follow_names(names, at.time_ms, rows)?;
         if let Reply::Removed(purged) = &reply {
             for one in purged {
                 self.drop_references(one.account, rows)?;
@@ -249,6 +253,9 @@ impl Directory {
         let mut draft = Draft { directory: self, time_ms, actor, by_operator, counters, writes, audit };
         draft.check_forward_outside(&command.change)?;
         let reply = draft.change(&command.change)?;
+        draft.track_restrictions(command)?;
+        draft.track_redirects(&command.change);
+        draft.check_last_administrator(command.actor)?;
         draft.end_powers();
         if let Reply::Account { id, .. } = reply {
             draft.audit.account = Some(id);
@@ -258,6 +265,7 @@ impl Directory {
         draft.revoke_delegated();
         draft.delete_obsolete_verifiers();
         draft.end_sign_ins(command);
+        draft.announce(command);
         Ok((draft, reply))
     }
 
@@ -321,6 +329,7 @@ impl Draft<'_> {
             Change::Credential(change) => self.change_credential(change),
             Change::Hosting(change) => self.change_hosting(change),
             Change::Permissions(change) => self.change_access(change),
+            Change::Customer(change) => self.change_customer(change),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
             Change::DeletePlan { plan } => self.delete_plan(*plan),
@@ -334,7 +343,7 @@ impl Draft<'_> {
                 self.create_operator(username, real_name, password_hash.as_ref())
             }
             Change::ChangeAccount { account, change } => self.change_account(*account, change),
-            Change::DeleteAccount { account } => self.delete_account(*account),
+            Change::DeleteAccount { account } => self.delete_account(*account, None),
             Change::AddAddress { account, local } => self.add_address(*account, local),
             Change::EnableAddress { account, local, enabled } => {
                 self.enable_address(*account, local, *enabled)
@@ -394,6 +403,9 @@ impl Draft<'_> {
             Change::SetSendAs { account, sender, granted } => self.set_send_as(*account, sender, *granted),
             Change::ChangeDomainSending { domain, change } => self.change_domain_sending(*domain, change),
             Change::ChangeAccountLimits { account, limits } => self.change_account_limits(*account, limits),
+            Change::ChangeCustomerLimits { customer, limits } => {
+                self.change_customer_limits(*customer, limits)
+            }
             Change::HoldSending { account, reason } => self.hold_sending(*account, reason),
             Change::ReleaseSending { account } => self.release_sending(*account),
             Change::ImapImport { account, change } => self.change_imap_import(*account, change),

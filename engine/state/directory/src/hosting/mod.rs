@@ -11,16 +11,17 @@ mod deleted;
 mod references;
 
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionNote};
-pub(crate) use references::{Reference, in_account, in_alias, in_user_rules};
+pub(crate) use references::{Place, Reference, in_account, in_alias, in_user_rules};
 
 use crate::command::{Change, NewAccount, QuotaChoice};
-use crate::model::{HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role};
+use crate::model::{PlanId, Role};
+use crate::policy::permissions::Right;
 use crate::refusal::Refusal;
 use crate::store::image::Image;
 use crate::store::table::Owner;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, Domain, DomainId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId};
 
 /// The argument of [`Change::Hosting`].
 #[rustfmt::skip]
@@ -37,7 +38,7 @@ pub enum HostingChange {
     #[n(3)] RestoreDomain {
         /// The deleted domain.
         #[n(0)] domain: DomainId,
-        /// A plan to use in place of the one that it had.
+        /// A plan to use in place of its customer's.
         #[n(1)] plan: Option<PlanId>,
     },
     /// Forgets a deleted account. The reply names its mailboxes.
@@ -51,8 +52,8 @@ pub enum HostingChange {
     },
     /// Records whether real use has reached the storage of an overcommitted plan.
     #[n(7)] StorageFull {
-        /// The domain that holds the plan.
-        #[n(0)] domain: DomainId,
+        /// The customer.
+        #[n(0)] customer: CustomerId,
         /// Whether incoming mail is to be deferred.
         #[n(1)] full: bool,
     },
@@ -78,15 +79,35 @@ pub enum HostingChange {
         /// The result of [`Directory::restorable_records`].
         #[n(1)] records: Image,
     },
+    /// Chooses which of the things that are switched off only an operator can switch on again.
+    #[n(11)] SetRestrictions {
+        /// The account or domain.
+        #[n(0)] owner: Owner,
+        /// All its restrictions. Those that are not in effect are ignored.
+        #[n(1)] restrictions: std::collections::BTreeSet<crate::Restriction>,
+    },
+    /// Deletes an account, and gives its places in aliases, groups, forwards, Bcc lists and catch-alls
+    /// to another one.
+    #[n(12)] HandOver {
+        /// The account to delete.
+        #[n(0)] account: AccountId,
+        /// An account of the same customer.
+        #[n(1)] successor: AccountId,
+        /// Whether the deletion is final.
+        #[n(2)] purge: bool,
+    },
 }
 
 impl HostingChange {
     pub(crate) fn code(&self) -> &'static str {
         match self {
-            HostingChange::DeleteAccount(_) => "account.delete",
+            HostingChange::DeleteAccount(_) | HostingChange::HandOver { .. } => "account.delete",
             HostingChange::DeleteDomain(_) => "domain.delete",
             HostingChange::RestoreAccount(_)
             | HostingChange::RestoreRecords { owner: Owner::Account(_), .. } => "account.restore",
+            HostingChange::RestoreRecords { owner: Owner::Customer(_), .. } => "customer.change",
+            HostingChange::SetRestrictions { owner: Owner::Account(_), .. } => "account.change",
+            HostingChange::SetRestrictions { .. } => "domain.change",
             HostingChange::RestoreDomain { .. } | HostingChange::RestoreRecords { .. } => "domain.restore",
             HostingChange::PurgeAccount(_) => "account.purge",
             HostingChange::PurgeDomain(_) => "domain.purge",
@@ -100,7 +121,9 @@ impl HostingChange {
     /// The final deletion that needs the same permission, and looks the same to observers.
     pub(crate) fn as_deletion(&self) -> Option<Change> {
         match *self {
-            HostingChange::DeleteAccount(account) => Some(Change::DeleteAccount { account }),
+            HostingChange::DeleteAccount(account) | HostingChange::HandOver { account, .. } => {
+                Some(Change::DeleteAccount { account })
+            }
             HostingChange::DeleteDomain(domain) => Some(Change::DeleteDomain { domain }),
             _ => None,
         }
@@ -117,40 +140,19 @@ impl Directory {
         self.options.keep_deleted_ms
     }
 
-    /// The limits that changes to the directory are checked against.
-    pub(crate) fn limits_of(&self, plan: &Plan) -> PlanFields {
-        let storage_bytes = plan.fields.storage_bytes.filter(|_| !plan.fields.overcommit);
-        PlanFields { storage_bytes, ..plan.fields.clone() }
-    }
-
-    /// The limit on the real use of a domain, its parent and their subdomains, in bytes; `None`
-    /// unless the plan is overcommitted.
-    pub fn use_limit_bytes(&self, domain: &HostedDomain) -> Option<u64> {
-        self.plan_of(domain).filter(|plan| plan.fields.overcommit)?.fields.storage_bytes
+    /// The limit on the real use of all domains of a customer, in bytes; `None` unless the plan is
+    /// overcommitted.
+    pub fn use_limit_bytes(&self, customer: CustomerId) -> Option<u64> {
+        let customer = self.customer(customer)?;
+        customer.storage_bytes(self.plan(customer.plan).filter(|plan| plan.fields.overcommit)?)
     }
 
     /// Whether real use has reached [`Directory::use_limit_bytes`], so that mail is deferred.
     pub fn is_storage_full(&self, domain: DomainId) -> bool {
-        !self.full_domains.is_empty()
-            && self.domain(domain).is_some_and(|domain| {
-                self.full_domains.contains(&self.root_of(domain)) && self.use_limit_bytes(domain).is_some()
+        !self.full_customers.is_empty()
+            && self.customer_of_domain(domain).is_some_and(|customer| {
+                self.full_customers.contains(&customer) && self.use_limit_bytes(customer).is_some()
             })
-    }
-
-    /// Whether mail must be deferred, because all its recipients are mailboxes of full domains.
-    pub fn lacks_storage(&self, targets: &crate::Targets) -> bool {
-        let is_full =
-            |id| self.account(id).and_then(|account| account.domain).is_some_and(|d| self.is_storage_full(d));
-        let mut mailboxes = targets.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
-        !self.full_domains.is_empty()
-            && !targets.is_empty()
-            && targets.outside.iter().all(|target| target.is_bcc)
-            && mailboxes.all(|mailbox| is_full(mailbox.account))
-    }
-
-    /// The domains that share a plan with `domain`: the one that holds it, then its subdomains.
-    pub fn plan_sharers(&self, domain: &HostedDomain) -> impl Iterator<Item = DomainId> + use<'_> {
-        self.family(self.root_of(domain)).map(|entry| entry.record.id)
     }
 
     /// Whether the accounts of a domain see each other in an address book, as they do by default.
@@ -179,6 +181,8 @@ impl Directory {
     pub(crate) fn domain_of_hosting(&self, change: &HostingChange) -> Option<DomainId> {
         match *change {
             HostingChange::DeleteAccount(id)
+            | HostingChange::HandOver { account: id, .. }
+            | HostingChange::SetRestrictions { owner: Owner::Account(id), .. }
             | HostingChange::RestoreRecords { owner: Owner::Account(id), .. } => self.account(id)?.domain,
             HostingChange::RestoreAccount(id) | HostingChange::PurgeAccount(id) => {
                 self.deleted_account(id)?.account.domain
@@ -187,16 +191,27 @@ impl Directory {
             | HostingChange::RestoreDomain { domain, .. }
             | HostingChange::PurgeDomain(domain)
             | HostingChange::RestoreRecords { owner: Owner::Domain(domain), .. }
-            | HostingChange::StorageFull { domain, .. }
+            | HostingChange::SetRestrictions { owner: Owner::Domain(domain), .. }
             | HostingChange::AddressBook { domain, .. }
             | HostingChange::ManagerHost { domain, .. } => Some(domain),
-            HostingChange::KeepDeleted { .. } => None,
+            HostingChange::StorageFull { .. }
+            | HostingChange::RestoreRecords { owner: Owner::Customer(_), .. }
+            | HostingChange::SetRestrictions { owner: Owner::Customer(_), .. }
+            | HostingChange::KeepDeleted { .. } => None,
         }
     }
 
     /// Checks the permission of an account that may log in. What an operator has deleted, only an
     /// operator may restore or purge.
     pub(crate) fn allowed_hosting(&self, actor: AccountId, change: &HostingChange) -> Result<(), Refusal> {
+        // A successor changes the destinations of aliases.
+        if matches!(change, HostingChange::HandOver { .. })
+            && !self
+                .domain_of_hosting(change)
+                .is_some_and(|domain| self.has_right(actor, domain, Right::Aliases))
+        {
+            return Err(Refusal::NotAllowed);
+        }
         if let Some(deletion) = change.as_deletion() {
             return self.allowed(actor, &deletion);
         }
@@ -206,9 +221,9 @@ impl Directory {
                 self.deleted_account(id).is_some_and(|deleted| self.may_restore(actor, deleted))
             }
             HostingChange::RestoreDomain { domain, plan: None } | HostingChange::PurgeDomain(domain) => {
-                self.deleted_domain(domain).is_some_and(|deleted| match deleted.domain.plan_source {
-                    PlanSource::Subdomain { of } => !deleted.note.by_operator && self.administers(actor, of),
-                    PlanSource::Plan(_) => false,
+                self.deleted_domain(domain).is_some_and(|deleted| {
+                    !deleted.note.by_operator
+                        && deleted.domain.parent.is_some_and(|of| self.administers(actor, of))
                 })
             }
             HostingChange::ManagerHost { domain, .. } | HostingChange::AddressBook { domain, .. } => {

@@ -3,22 +3,26 @@
 //! A reference waits until both its ends exist, so accounts may be restored in any order. It is
 //! dropped when either end is purged. It is added to what its holder has by then, and never
 //! replaces a later edit. No loop check is made: as after any removal, delivery skips a loop.
+//!
+//! A reference that returns withdraws the account's successors from its place, including those that
+//! are deleted by then. A list that was saved since has made its successor an ordinary destination.
 
 use crate::account::user_rules::UserRules;
+use crate::decide::Write;
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, AliasOptions, CatchAll, Destination, Forwarding, HostedDomain};
 use crate::store::indexes::LocalPartEntry;
 use crate::store::rows::Rows;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, CustomerId, DomainId};
 use std::collections::BTreeSet;
 
 /// A place in which an account was a destination.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
-pub(crate) enum Reference {
+pub(crate) enum Place {
     /// `alias` has no destinations. `emptied` says that it lost its last one, so that it was
     /// deleted or fell back to the administrator.
     #[n(0)] Alias { #[n(0)] alias: Alias, #[n(1)] emptied: bool },
@@ -30,52 +34,79 @@ pub(crate) enum Reference {
     #[n(5)] CatchAll { #[n(0)] domain: DomainId, #[n(1)] to: CatchAll },
 }
 
+/// A destination that waits for the restore of its account.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Reference {
+    #[n(0)] pub(crate) place: Place,
+    /// The destination as it was stored.
+    #[n(1)] to: Destination,
+    /// The account that has taken the place.
+    #[n(2)] successor: Option<AccountId>,
+}
+
+impl Reference {
+    pub(crate) fn new(id: AccountId, place: Place, successor: Option<AccountId>) -> Reference {
+        Reference { place, to: Destination::Account(id), successor }
+    }
+
+    pub(crate) fn taken_by(mut self, successor: Option<AccountId>) -> Reference {
+        if let Place::Alias { emptied, .. } = &mut self.place {
+            *emptied &= successor.is_none();
+        }
+        Reference { successor, ..self }
+    }
+
+    fn is_catch_all_of(&self, id: DomainId) -> bool {
+        matches!(self.place, Place::CatchAll { domain, .. } if domain == id)
+    }
+}
+
 /// References, each with the account that it leads to.
 type Found = Vec<(AccountId, Reference)>;
 
 fn going<'a>(
     list: impl IntoIterator<Item = &'a Destination>,
     goes: &impl Fn(AccountId) -> bool,
-    reference: &Reference,
+    place: &Place,
 ) -> Found {
-    let accounts = list.into_iter().filter_map(|to| match to {
-        Destination::Account(id) => Some(*id),
-        Destination::Address(_) => None,
-    });
-    accounts.filter(|id| goes(*id)).map(|id| (id, reference.clone())).collect()
+    let accounts = list.into_iter().filter_map(|to| Some((to.account()?, to))).filter(|(id, _)| goes(*id));
+    accounts
+        .map(|(id, to)| (id, Reference { place: place.clone(), to: to.clone(), successor: None }))
+        .collect()
 }
 
 /// The members and forward destinations for which `goes` is true.
 pub(crate) fn in_account(account: &Account, goes: &impl Fn(AccountId) -> bool) -> Found {
     let members = account.group.iter().flat_map(|group| &group.members);
-    let mut found = going(members, goes, &Reference::Member { group: account.id });
+    let mut found = going(members, goes, &Place::Member { group: account.id });
     if let Some(forwarding) = &account.forwarding {
-        let reference = Reference::Forward { from: account.id, keep_copy: forwarding.keep_copy };
-        found.extend(going(&forwarding.to, goes, &reference));
+        let place = Place::Forward { from: account.id, keep_copy: forwarding.keep_copy };
+        found.extend(going(&forwarding.to, goes, &place));
     }
     found
 }
 
 /// The destinations of an alias for which `goes` is true.
 pub(crate) fn in_alias(alias: &Alias, goes: &impl Fn(AccountId) -> bool) -> Found {
-    let emptied = alias.destinations.iter().all(|to| matches!(to, Destination::Account(id) if goes(*id)));
+    let emptied = alias.destinations.iter().all(|to| to.account().is_some_and(goes));
     let bare = Alias { destinations: Vec::new(), ..alias.clone() };
-    going(&alias.destinations, goes, &Reference::Alias { alias: bare, emptied })
+    going(&alias.destinations, goes, &Place::Alias { alias: bare, emptied })
 }
 
 /// The Bcc recipients and autoresponder forwards for which `goes` is true.
 pub(crate) fn in_user_rules(of: AccountId, rules: &UserRules, goes: &impl Fn(AccountId) -> bool) -> Found {
-    let bcc = rules
-        .bcc
-        .iter()
-        .flat_map(|(local, to)| going(to, goes, &Reference::Bcc { of, local: local.clone() }));
+    let bcc =
+        rules.bcc.iter().flat_map(|(local, to)| going(to, goes, &Place::Bcc { of, local: local.clone() }));
     let responders = rules.responders.iter().flat_map(|(name, responder)| {
-        going(&responder.forward_to, goes, &Reference::AutoReplyRule { of, name: name.clone() })
+        going(&responder.forward_to, goes, &Place::AutoReplyRule { of, name: name.clone() })
     });
     bcc.chain(responders).collect()
 }
 
-fn add(list: &mut Vec<Destination>, to: Destination) {
+/// Puts the destination of the account `id` back, in place of its successors.
+fn add(list: &mut Vec<Destination>, id: AccountId, to: Destination) {
+    list.retain(|other| !other.predecessors().contains(&id));
     if !list.contains(&to) {
         list.push(to);
     }
@@ -92,8 +123,8 @@ impl Directory {
     /// The existing accounts that have references to put back, and the aliases that were emptied.
     pub(crate) fn detached(&self) -> (Vec<AccountId>, BTreeSet<AliasId>) {
         let waiting = &self.detached;
-        let emptied = waiting.values().flatten().filter_map(|reference| match reference {
-            Reference::Alias { alias, emptied: true } => Some(alias.id),
+        let emptied = waiting.values().flatten().filter_map(|reference| match &reference.place {
+            Place::Alias { alias, emptied: true } => Some(alias.id),
             _ => None,
         });
         (waiting.keys().copied().filter(|id| self.account(*id).is_some()).collect(), emptied.collect())
@@ -110,8 +141,25 @@ impl Directory {
         let (left, now): (Vec<_>, Vec<_>) = list.partition(|one| self.holder_is_deleted(one));
         for reference in &now {
             if let Some(record) = self.with_reference(id, reference, emptied) {
-                self.put(record, rows)?;
+                // An alias that returns takes its name again.
+                let returns = matches!(&record, Record::Alias(alias, _) if self.alias(*alias).is_none());
+                let writes = [Write::Put(record)];
+                let names = returns.then(|| self.name_changes(&writes));
+                self.write_all(writes.into_iter(), rows)?;
+                self.follow_names(names.unwrap_or_default(), 0, rows)?;
             }
+            if let Place::CatchAll { domain, .. } = reference.place {
+                for successor in self.catch_all_successors(domain, reference) {
+                    self.drop_waiting(successor, |_, one| one.is_catch_all_of(domain), rows)?;
+                }
+            }
+        }
+        if now.iter().any(|reference| reference.successor.is_some()) {
+            let is_withdrawn = |all: &Directory, one: &Reference| {
+                one.to.predecessors().contains(&id) && !all.holder_is_deleted(one)
+            };
+            let waiting: Vec<AccountId> = self.detached.keys().copied().collect();
+            waiting.into_iter().try_for_each(|other| self.drop_waiting(other, is_withdrawn, rows))?;
         }
         if left.is_empty() {
             self.remove(&RecordName::Detached(id), rows)?;
@@ -121,15 +169,54 @@ impl Directory {
         Ok(())
     }
 
+    /// Drops some of the references that wait for an account.
+    fn drop_waiting(
+        &mut self,
+        id: AccountId,
+        goes: impl Fn(&Directory, &Reference) -> bool,
+        rows: &mut impl Rows,
+    ) -> Result<(), Error> {
+        let directory = &*self;
+        let Some(all) = directory.detached.get(&id).filter(|all| all.iter().any(|one| goes(directory, one)))
+        else {
+            return Ok(());
+        };
+        let left: Vec<Reference> = all.iter().filter(|one| !goes(directory, one)).cloned().collect();
+        if left.is_empty() {
+            self.remove(&RecordName::Detached(id), rows)
+        } else {
+            self.put(Record::Detached(id, left), rows)
+        }
+    }
+
+    /// The accounts that have taken a catch-all in turn, after the account of `reference`.
+    fn catch_all_successors(&self, domain: DomainId, reference: &Reference) -> Vec<AccountId> {
+        let next =
+            |id: &AccountId| self.detached.get(id)?.iter().find(|one| one.is_catch_all_of(domain))?.successor;
+        std::iter::successors(reference.successor, next).take(self.detached.len() + 1).collect()
+    }
+
+    fn customer_of_place(&self, place: &Place) -> Option<CustomerId> {
+        match place {
+            Place::Alias { alias: Alias { domain, .. }, .. } | Place::CatchAll { domain, .. } => {
+                self.customer_of_domain(*domain)
+            }
+            Place::Member { group: holder }
+            | Place::Forward { from: holder, .. }
+            | Place::Bcc { of: holder, .. }
+            | Place::AutoReplyRule { of: holder, .. } => self.customer_of_account(*holder),
+        }
+    }
+
     fn holder_is_deleted(&self, reference: &Reference) -> bool {
-        match reference {
-            Reference::Alias { alias: Alias { domain, .. }, .. } | Reference::CatchAll { domain, .. } => {
+        match &reference.place {
+            Place::Alias { alias: Alias { domain, .. }, .. } | Place::CatchAll { domain, .. } => {
                 self.deleted_domain(*domain).is_some()
             }
-            Reference::Member { group: holder }
-            | Reference::Forward { from: holder, .. }
-            | Reference::Bcc { of: holder, .. }
-            | Reference::AutoReplyRule { of: holder, .. } => self.deleted_account(*holder).is_some(),
+            Place::Member { group: holder }
+            | Place::Forward { from: holder, .. }
+            | Place::Bcc { of: holder, .. }
+            | Place::AutoReplyRule { of: holder, .. } => self.deleted_account(*holder).is_some(),
         }
     }
 
@@ -140,36 +227,45 @@ impl Directory {
         reference: &Reference,
         emptied: &BTreeSet<AliasId>,
     ) -> Option<Record> {
-        let to = Destination::Account(id);
-        match reference {
-            Reference::Alias { alias, .. } => {
-                self.alias_with(alias, to, emptied.contains(&alias.id)).map(Record::from)
+        let customer = self.customer_of_place(&reference.place)?;
+        let to = self.stored_form(customer, &reference.to);
+        match &reference.place {
+            Place::Alias { alias, .. } => {
+                self.alias_with(alias, id, to, emptied.contains(&alias.id)).map(Record::from)
             }
-            Reference::Member { group } => {
+            Place::Member { group } => {
                 let mut account = Account::clone(self.account(*group)?);
-                add(&mut account.group.get_or_insert_default().members, to);
+                add(&mut account.group.get_or_insert_default().members, id, to);
                 Some(Record::from(account))
             }
-            Reference::Forward { from, keep_copy } => {
+            Place::Forward { from, keep_copy } => {
                 let mut account = Account::clone(self.account(*from)?);
                 let empty = || Box::new(Forwarding { to: Vec::new(), keep_copy: *keep_copy });
-                add(&mut account.forwarding.get_or_insert_with(empty).to, to);
+                add(&mut account.forwarding.get_or_insert_with(empty).to, id, to);
                 Some(Record::from(account))
             }
-            Reference::Bcc { of, local } => {
+            Place::Bcc { of, local } => {
                 self.account(*of)?.addresses.iter().find(|address| address.local.folded() == *local)?;
                 let mut user_rules = self.user_rules(*of).cloned().unwrap_or_default();
-                add(user_rules.bcc.entry(local.clone()).or_default(), to);
+                add(user_rules.bcc.entry(local.clone()).or_default(), id, to);
                 Some(Record::UserRules(*of, user_rules))
             }
-            Reference::AutoReplyRule { of, name } => {
+            Place::AutoReplyRule { of, name } => {
                 let mut user_rules = self.user_rules(*of)?.clone();
-                user_rules.responders.get_mut(name)?.forward_to.get_or_insert(to);
+                let forward = &mut user_rules.responders.get_mut(name)?.forward_to;
+                forward.take_if(|other| other.predecessors().contains(&id));
+                forward.get_or_insert(to);
                 Some(Record::UserRules(*of, user_rules))
             }
-            Reference::CatchAll { domain, to } => {
-                let domain = self.domain(*domain).filter(|domain| domain.catch_all.is_none())?;
-                let exists = !matches!(to, CatchAll::Alias(alias) if self.alias(*alias).is_none());
+            Place::CatchAll { domain, to } => {
+                let last = self.catch_all_successors(*domain, reference).pop().map(CatchAll::Account);
+                let domain = self
+                    .domain(*domain)
+                    .filter(|domain| domain.catch_all == last || domain.catch_all.is_none())?;
+                let exists = match to {
+                    CatchAll::Account(id) => self.customer_of_account(*id) == Some(customer),
+                    CatchAll::Alias(alias) => self.alias(*alias).is_some(),
+                };
                 exists.then(|| {
                     Record::from(HostedDomain { catch_all: Some(*to), ..HostedDomain::clone(domain) })
                 })
@@ -179,7 +275,7 @@ impl Directory {
 
     /// An alias that went with its last destination comes back if its address is still free and the
     /// plan has room.
-    fn alias_with(&self, bare: &Alias, to: Destination, emptied: bool) -> Option<Alias> {
+    fn alias_with(&self, bare: &Alias, id: AccountId, to: Destination, emptied: bool) -> Option<Alias> {
         let entry = self.domains.get(&bare.domain)?;
         if let Some(current) = self.alias(bare.id) {
             let mut alias = Alias::clone(current);
@@ -187,12 +283,12 @@ impl Directory {
             if emptied && alias.is_default() && alias.destinations == fallback {
                 alias.destinations.clear();
             }
-            add(&mut alias.destinations, to);
+            add(&mut alias.destinations, id, to);
             return Some(alias);
         }
         let went = bare.options == AliasOptions::default() || self.disposable(bare.id).is_some();
         let is_free = self.holder(bare.domain, &bare.local.folded()) == LocalPartEntry::default();
-        let used = self.family_usage(self.root_of(&entry.record)).aliases;
+        let used = self.customer_usage(self.customer(entry.record.customer)?).aliases;
         let has_room = self.plan_of(&entry.record)?.fields.aliases.is_none_or(|max| used < max.into());
         (emptied && went && is_free && has_room).then(|| Alias { destinations: vec![to], ..bare.clone() })
     }

@@ -12,6 +12,7 @@ use crate::login::password::PasswordHash;
 use crate::login::scram::{ScramChange, ScramParameters};
 use crate::model::Role;
 use crate::refusal::Refusal;
+use crate::resolve::Node;
 use crate::store::tables::Directory;
 pub use estafette_model::{AppProtocol, LinkPurpose};
 use estafette_record::{Decode, Encode, as_bytes};
@@ -108,12 +109,14 @@ pub struct AccountCredentials {
     #[n(1)] pub app_passwords: Vec<AppPassword>,
     /// The ID of the newest app password ever created.
     #[n(2)] pub last_app_password: u32,
-    /// The confirmed address that receives reset links.
+    /// The address as it was confirmed. [`Directory::recovery_address`] returns the one in force.
     #[n(3)] pub recovery_address: Option<Address>,
     /// Whether the next sign-in must replace the password.
     #[n(4)] pub must_change_password: bool,
     /// The unused links, which may have expired.
     #[n(5)] pub links: Vec<SingleUseLink>,
+    /// The holders of `recovery_address` when it was confirmed; empty for an external address.
+    #[n(6)] pub(crate) recovery_holders: Vec<Node>,
 }
 
 impl AccountCredentials {
@@ -160,6 +163,9 @@ pub enum CredentialChange {
     #[n(5)] Scram(#[n(0)] ScramChange),
     /// Replaces an imported hash by the result of [`crate::login::password::Hasher::upgrade`].
     #[n(6)] UpgradePassword(#[n(0)] AccountId, #[n(1)] PasswordHash),
+    /// Records attempts to send [`crate::Announcements`], each with the sequence number of the last
+    /// event that was announced, or with `None` after a failure.
+    #[n(7)] Announced(#[n(0)] Vec<(AccountId, Option<u64>)>),
 }
 
 /// A change to the credentials of one account.
@@ -214,6 +220,11 @@ pub enum CredentialEdit {
     #[n(12)] ConfirmRecoveryAddress(#[n(0)] Digest),
     /// Removes the recovery address, also one that awaits its confirmation.
     #[n(13)] RemoveRecoveryAddress,
+    /// Sets the password, and revokes the app passwords and API tokens even if the owner asks.
+    #[n(14)] ReplacePassword(#[n(0)] PasswordHash),
+    /// Sets a password that the owner must change, and revokes every other credential, including the
+    /// second factor and the recovery address.
+    #[n(15)] TakeBack(#[n(0)] PasswordHash),
 }
 
 impl CredentialChange {
@@ -231,6 +242,7 @@ impl CredentialChange {
             self,
             CredentialChange::RecordUse(_)
                 | CredentialChange::UpgradePassword(..)
+                | CredentialChange::Announced(_)
                 | CredentialChange::Scram(ScramChange::Init(_) | ScramChange::Store(..))
         )
     }
@@ -239,6 +251,7 @@ impl CredentialChange {
         let edit = match self {
             CredentialChange::Account(_, edit) => edit,
             CredentialChange::RecordUse(_) => return "account.app-password.use",
+            CredentialChange::Announced(_) => return "account.announce",
             CredentialChange::UpgradePassword(..) => return "account.password",
             CredentialChange::RequireSecondFactor(_) => return "cluster.second-factor",
             CredentialChange::CreateSetupLink(_) => return "cluster.setup-link",
@@ -261,6 +274,8 @@ impl CredentialChange {
             CredentialEdit::ProposeRecoveryAddress(..) => "account.recovery-address.propose",
             CredentialEdit::ConfirmRecoveryAddress(_) => "account.recovery-address.confirm",
             CredentialEdit::RemoveRecoveryAddress => "account.recovery-address.remove",
+            CredentialEdit::ReplacePassword(_) => "account.password",
+            CredentialEdit::TakeBack(_) => "account.take-back",
         }
     }
 }
@@ -418,7 +433,8 @@ impl Directory {
                         own || manages
                     }
                     // An invitation to oneself would replace the password without the current one.
-                    RequirePasswordChange(_) | Invite(..) => manages,
+                    RequirePasswordChange(_) | Invite(..) | TakeBack(_) => manages,
+                    ReplacePassword(_) => return self.allowed(actor, &set_password),
                     RequestReset(..) => false,
                 }
             }
@@ -428,6 +444,7 @@ impl Directory {
             CredentialChange::RecordUse(_)
             | CredentialChange::Scram(_)
             | CredentialChange::UpgradePassword(..)
+            | CredentialChange::Announced(_)
             | CredentialChange::CreateSetupLink(_)
             | CredentialChange::UseSetupLink { .. } => false,
         };

@@ -1,5 +1,6 @@
 //! The credentials of accounts: passwords, second factors and tokens.
 
+pub(crate) mod announcements;
 pub(crate) mod credentials;
 pub(crate) mod decide;
 pub(crate) mod imported_password;

@@ -27,7 +27,8 @@ pub const ACCOUNT_LINKS_MAX: usize = 20;
 pub struct TokenScope {
     /// Whether only `GET` and `HEAD` are allowed.
     #[n(0)] pub read_only: bool,
-    /// The allowed areas; `None` allows all but [`TokenArea::Jmap`] and [`TokenArea::Dav`].
+    /// The allowed areas; `None` allows all but [`TokenArea::Mail`], [`TokenArea::Jmap`] and
+    /// [`TokenArea::Dav`].
     #[n(1)] pub areas: Option<BTreeSet<TokenArea>>,
     /// The only domain, with its subdomains, that the token reaches.
     #[n(2)] pub domain: Option<DomainId>,

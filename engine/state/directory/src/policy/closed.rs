@@ -53,16 +53,8 @@ impl Directory {
     /// Whether a closed account under the same plan has a name as a forward, member or Bcc.
     fn is_named_by_closed(&self, actor: AccountId, domain: DomainId, folded: &str) -> bool {
         let Some(record) = self.domain(domain) else { return false };
-        let separator = self.settings.detail_separator;
-        let is_name = |to: &Destination| match to {
-            Destination::Address(to) if self.names.get(&to.domain) == Some(&domain) => {
-                let local = to.local.folded();
-                local == folded
-                    || separator.and_then(|s| local.split_once(s)).is_some_and(|(user, _)| user == folded)
-            }
-            Destination::Address(_) | Destination::Account(_) => false,
-        };
-        let accounts = self.family(self.root_of(record)).flat_map(|entry| &entry.accounts);
+        let is_name = |to: &Destination| self.has_name(to, domain, folded);
+        let accounts = self.customer_entries(record.customer).flat_map(|entry| &entry.accounts);
         accounts.filter_map(|id| self.account(*id)).any(|account| {
             let rules = self.user_rules(account.id).into_iter().flat_map(|rules| rules.destinations());
             destinations_of(account).chain(rules).any(is_name) && self.is_closed(actor, account)

@@ -48,6 +48,8 @@ pub enum Permission {
     #[n(3)] SwitchServices,
     /// Changing the settings of the spam filter and the virus scan.
     #[n(4)] ChangeFilter,
+    /// Giving a disposable alias a name that does not contain the owner's.
+    #[n(5)] ChooseAliasNames,
 }
 
 impl Permission {
@@ -59,6 +61,7 @@ impl Permission {
             Permission::ForwardOutside => "forward-outside",
             Permission::SwitchServices => "switch-services",
             Permission::ChangeFilter => "change-filter",
+            Permission::ChooseAliasNames => "choose-alias-names",
         }
     }
 }
@@ -165,11 +168,15 @@ pub enum Denial {
     /// The account may not pass mail on to this username or address.
     #[error("{0} is outside the domain, and the account does not have the permission forward-outside")]
     #[n(2)] ForwardOutside(#[n(0)] String),
+    /// The change would lift or evade a restriction that an operator has imposed.
+    #[error("an operator has imposed a restriction here, which only an operator can lift")]
+    #[n(3)] Imposed,
 }
 
 impl Denial {
     pub(crate) fn code(&self) -> &'static str {
         match self {
+            Denial::Imposed => "imposed",
             Denial::Closed => "closed-account",
             Denial::NotPermitted(_) => "not-permitted",
             Denial::ForwardOutside(_) => "forward-outside",
@@ -215,10 +222,10 @@ impl Directory {
         self.domains_naming(account).filter(|domain| self.domains.contains_key(domain))
     }
 
-    /// The domains of an account's own plan that name it as their administrator.
+    /// The domains of an account's own customer that name it as their administrator.
     fn led_by(&self, account: &Account) -> impl Iterator<Item = DomainId> {
-        let root = account.domain.and_then(|home| self.domain(home)).map(|home| self.root_of(home));
-        let family = root.into_iter().flat_map(|root| self.family(root)).map(|entry| &entry.record);
+        let customer = account.domain.and_then(|home| self.customer_of_domain(home));
+        let family = customer.into_iter().flat_map(|id| self.customer_entries(id)).map(|entry| &entry.record);
         family.filter(|domain| domain.administrator == account.id).map(|domain| domain.id)
     }
 
@@ -232,13 +239,24 @@ impl Directory {
 
     /// Whether an account has all rights in a domain. An operator has them in every domain.
     pub fn administers(&self, actor: AccountId, domain: DomainId) -> bool {
-        let Some(account) = self.account(actor) else { return false };
+        let head = |id| self.domain(id).map(|domain| domain.administrator);
+        self.account(actor).is_some_and(|account| self.administers_with(account, domain, head))
+    }
+
+    /// [`Directory::administers`] for records that are not written yet. `head` gives the `administrator`
+    /// of a domain.
+    pub(crate) fn administers_with(
+        &self,
+        account: &Account,
+        domain: DomainId,
+        head: impl Fn(DomainId) -> Option<AccountId>,
+    ) -> bool {
         let by_role = |id| {
             account.role == Role::DomainAdministrator
-                && (account.domain == Some(id) || self.domain(id).is_some_and(|d| d.administrator == actor))
+                && (account.domain == Some(id) || head(id) == Some(account.id))
         };
         account.role == Role::Operator
-            || self.lineage(domain).any(|id| by_role(id) || self.is_assigned(actor, id))
+            || self.lineage(domain).any(|id| by_role(id) || self.is_assigned(account.id, id))
     }
 
     /// Whether an operator has assigned an account to exactly this domain as an administrator.
@@ -362,20 +380,39 @@ impl Directory {
 
     /// The permissions that a scope has unless it sets others.
     pub fn inherited_permissions(&self, scope: PermissionScope) -> Permissions {
-        let above = match scope {
-            PermissionScope::Domain(domain) => self.lineage(domain).nth(1),
-            PermissionScope::Account(account) => self.account(account).and_then(|account| account.domain),
-        };
-        above.map_or_else(Permissions::default, |domain| self.default_permissions(domain))
+        self.domain_above(scope).map_or_else(Permissions::default, |domain| self.default_permissions(domain))
+    }
+
+    /// The domain from which a scope inherits its permissions.
+    pub(crate) fn domain_above(&self, scope: PermissionScope) -> Option<DomainId> {
+        match scope {
+            PermissionScope::Domain(domain) => self.domain(domain)?.parent,
+            PermissionScope::Account(account) => self.account(account)?.domain,
+        }
     }
 
     /// The permissions of the accounts of a domain that set none of their own.
     pub fn default_permissions(&self, domain: DomainId) -> Permissions {
-        let scope = PermissionScope::Domain(domain);
-        overridden(self.inherited_permissions(scope), self.permission_choices(scope))
+        self.chosen_permissions(PermissionScope::Domain(domain))
     }
 
-    /// Whether an account could change its own permissions, and therefore has them all.
+    /// The permissions that a scope sets or inherits, as far as the operator allows them.
+    fn chosen_permissions(&self, scope: PermissionScope) -> Permissions {
+        let chosen = overridden(self.inherited_permissions(scope), self.permission_choices(scope));
+        let ceiling = self.permission_ceiling(scope);
+        Permissions {
+            manager: chosen.manager && ceiling.manager,
+            change_password: chosen.change_password && ceiling.change_password,
+            forward_outside: chosen.forward_outside && ceiling.forward_outside,
+            switch_services: chosen.switch_services && ceiling.switch_services,
+            change_filter: chosen.change_filter && ceiling.change_filter,
+            choose_alias_names: chosen.choose_alias_names && ceiling.choose_alias_names,
+            aliases: chosen.aliases.min(ceiling.aliases),
+        }
+    }
+
+    /// Whether an account could change its own permissions, and therefore has them all, except that an
+    /// operator can withhold [`Permission::ForwardOutside`].
     pub fn is_unrestricted(&self, account: &Account) -> bool {
         account.domain.is_none_or(|home| self.administers(account.id, home))
     }
@@ -383,11 +420,14 @@ impl Directory {
     /// The permissions that apply to an account. Administrators and delegates can always use the
     /// manager.
     pub fn permissions(&self, id: AccountId) -> Permissions {
-        if self.account(id).is_some_and(|account| self.is_unrestricted(account)) {
-            return Permissions { aliases: OWN_ALIASES_MAX, ..Permissions::default() };
-        }
         let scope = PermissionScope::Account(id);
-        let permissions = overridden(self.inherited_permissions(scope), self.permission_choices(scope));
+        if let Some(account) = self.account(id).filter(|account| self.is_unrestricted(account)) {
+            // The other permissions cover changes that an administrator can make to any account.
+            let forward_outside =
+                account.role == Role::Operator || self.permission_ceiling(scope).forward_outside;
+            return Permissions { forward_outside, ..all_permissions() };
+        }
+        let permissions = self.chosen_permissions(scope);
         Permissions { manager: permissions.manager || self.is_staff(id), ..permissions }
     }
 
@@ -425,17 +465,12 @@ impl Directory {
     }
 
     /// Whether an account may pass mail on to a destination, by any means. A destination is outside
-    /// unless it is in a domain that shares the account's plan.
+    /// unless it is in a domain of the account's customer.
     pub fn may_forward_to(&self, account: &Account, to: &Destination) -> bool {
         if self.permissions(account.id).forward_outside {
             return true;
         }
-        let there = match to {
-            Destination::Account(id) => self.account(*id).and_then(|other| other.domain),
-            Destination::Address(address) => self.names.get(&address.domain).copied(),
-        };
-        let root = |domain: Option<DomainId>| Some(self.root_of(self.domain(domain?)?));
-        root(there) == root(account.domain)
+        self.customer_of_destination(to) == self.customer_of_account(account.id)
     }
 }
 
@@ -453,6 +488,7 @@ impl Permission {
             Permission::ForwardOutside => &mut of.forward_outside,
             Permission::SwitchServices => &mut of.switch_services,
             Permission::ChangeFilter => &mut of.change_filter,
+            Permission::ChooseAliasNames => &mut of.choose_alias_names,
         }
     }
 
@@ -462,8 +498,12 @@ impl Permission {
     }
 }
 
+pub(crate) fn all_permissions() -> Permissions {
+    Permissions { aliases: OWN_ALIASES_MAX, choose_alias_names: true, ..Permissions::default() }
+}
+
 /// Overrides inherited permissions with the choices of a domain or an account.
-fn overridden(mut permissions: Permissions, choices: Option<&PermissionChoices>) -> Permissions {
+pub(crate) fn overridden(mut permissions: Permissions, choices: Option<&PermissionChoices>) -> Permissions {
     let Some(choices) = choices else { return permissions };
     choices.switches.iter().for_each(|(permission, given)| *permission.slot(&mut permissions) = *given);
     Permissions { aliases: choices.aliases.unwrap_or(permissions.aliases), ..permissions }

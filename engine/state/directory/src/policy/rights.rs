@@ -21,6 +21,7 @@ impl Directory {
             Change::CreatePlan(_)
             | Change::ChangePlan { .. }
             | Change::DeletePlan { .. }
+            | Change::Customer(_)
             | Change::CreateOperator { .. }
             | Change::SetShards { .. }
             | Change::SetSettings(_)
@@ -37,7 +38,7 @@ impl Directory {
             | Change::ActivateFormat { .. }
             | Change::SetRebalancing(_) => None,
             Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
-                PlanSource::Plan(_) => None,
+                PlanSource::Plan(_) | PlanSource::Customer(_) => None,
                 PlanSource::Subdomain { of } => Some(*of),
             },
             Change::ChangeDomain { domain, .. }

@@ -10,7 +10,7 @@
 use crate::store::tables::Directory;
 pub use estafette_model::{Language, SendingHold};
 use estafette_record::{Decode, Encode, nested_option};
-use estafette_types::{AccountId, Domain, DomainId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId};
 use std::collections::BTreeMap;
 
 /// The value of a limit that is never reached.
@@ -20,6 +20,7 @@ pub(crate) const MTA_STS_AGE_MAX_SECONDS: u32 = 31_557_600;
 /// The longest name of a source address pool, in bytes.
 pub(crate) const POOL_NAME_MAX_BYTES: usize = 64;
 
+static NO_LIMITS: SendingLimits = SendingLimits::NONE;
 static DOMAIN_DEFAULTS: DomainSending = DomainSending::DEFAULT;
 static ACCOUNT_DEFAULTS: AccountSending =
     AccountSending { limits: SendingLimits::NONE, hold: None, released_ms: 0 };
@@ -43,17 +44,23 @@ pub enum SendingLimit {
     #[n(5)] NewRecipientsPerDay,
     /// The size in bytes of a message to or from a domain. Accounts have no such limit.
     #[n(6)] MessageSize,
+    /// Remote recipients of forwards, aliases, Bcc lists, redirects and automatic mail, in one hour.
+    #[n(7)] ForwardedRecipientsPerHour,
+    /// Remote recipients of forwards, aliases, Bcc lists, redirects and automatic mail, in 24 hours.
+    #[n(8)] ForwardedRecipientsPerDay,
 }
 
 impl SendingLimit {
     /// The limits on rates, which are all except [`SendingLimit::MessageSize`].
-    pub const RATES: [SendingLimit; 6] = [
+    pub const RATES: [SendingLimit; 8] = [
         SendingLimit::MessagesPerHour,
         SendingLimit::MessagesPerDay,
         SendingLimit::RecipientsPerHour,
         SendingLimit::RecipientsPerDay,
         SendingLimit::NewRecipientsPerHour,
         SendingLimit::NewRecipientsPerDay,
+        SendingLimit::ForwardedRecipientsPerHour,
+        SendingLimit::ForwardedRecipientsPerDay,
     ];
 
     /// The name in the API, the settings file and the audit log, such as `messages_per_hour`.
@@ -66,11 +73,13 @@ impl SendingLimit {
             SendingLimit::NewRecipientsPerHour => "new_recipients_per_hour",
             SendingLimit::NewRecipientsPerDay => "new_recipients_per_day",
             SendingLimit::MessageSize => "max_message_size",
+            SendingLimit::ForwardedRecipientsPerHour => "forwarded_recipients_per_hour",
+            SendingLimit::ForwardedRecipientsPerDay => "forwarded_recipients_per_day",
         }
     }
 }
 
-/// The limits that are set for one domain or account.
+/// The limits that are set for one customer, domain or account.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SendingLimits {
@@ -136,7 +145,7 @@ pub struct MtaSts {
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DomainSending {
-    /// The limits on all accounts of the domain together, and on the message size.
+    /// The limits on the domain and its subdomains together, and on the message size.
     #[n(0)] pub limits: SendingLimits,
     /// The language of DSNs.
     #[n(1)] pub language: Language,
@@ -208,6 +217,17 @@ impl Directory {
     /// The hold on an account's outgoing mail, if there is one.
     pub fn sending_hold(&self, account: AccountId) -> Option<&SendingHold> {
         self.account_sending(account).hold.as_ref()
+    }
+
+    /// Whether no mail may leave on an account's behalf, because it is held or its domain is suspended.
+    pub fn is_sending_stopped(&self, account: AccountId) -> bool {
+        let domain = self.account(account).and_then(|account| account.domain);
+        self.sending_hold(account).is_some() || domain.is_some_and(|domain| self.is_suspended(domain))
+    }
+
+    /// The limits that an operator has set on all domains of a customer together.
+    pub fn customer_limits(&self, customer: CustomerId) -> &SendingLimits {
+        self.customer_sending.get(&customer).unwrap_or(&NO_LIMITS)
     }
 
     /// All accounts whose outgoing mail is held, in ID order.

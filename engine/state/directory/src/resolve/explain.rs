@@ -3,7 +3,7 @@
 //! The search visits the same vertices in the same order as delivery does, which a property test
 //! checks. It ends after [`ROUTE_STEPS_MAX`] steps.
 
-use super::{DEPTH_MAX, Found, Name, Node, Overlay};
+use super::{DEPTH_MAX, Found, Name, Node, Overlay, Resolution};
 use crate::model::{Account, Alias, Destination, Pass};
 use crate::store::tables::Directory;
 pub use estafette_model::{RouteMatch, RouteOutcome, RouteReason};
@@ -38,7 +38,9 @@ struct Explanation<'a> {
     steps: Vec<RouteStep>,
     path: Vec<Node>,
     done: HashSet<Node>,
-    outside: HashSet<&'a Address>,
+    outside: HashSet<Address>,
+    /// The accounts in whose mailboxes delivery stores the mail.
+    stored: HashSet<AccountId>,
     /// The steps whose Bcc lists are still to be expanded, with the account and the local part.
     copied: Vec<(usize, AccountId, String)>,
     truncated: bool,
@@ -47,8 +49,17 @@ struct Explanation<'a> {
 impl Directory {
     /// The steps by which mail to an address reaches its recipients, and whether some are left out.
     pub fn explain(&self, address: &Address) -> (Vec<RouteStep>, bool) {
+        let resolution = self.expand(address);
+        let stored = match &resolution {
+            Resolution::Deliver(targets) => targets.mailboxes.iter().map(|target| target.account).collect(),
+            _ => HashSet::new(),
+        };
         let mut walk = Explanation {
-            overlay: Overlay::plain(self),
+            stored,
+            overlay: Overlay {
+                past_suspension: matches!(resolution, Resolution::Deliver(_)),
+                ..Overlay::plain(self)
+            },
             steps: Vec::new(),
             path: Vec::new(),
             done: HashSet::new(),
@@ -56,11 +67,19 @@ impl Directory {
             copied: Vec::new(),
             truncated: false,
         };
-        walk.address(None, RouteReason::Tested, address);
+        walk.address(None, RouteReason::Tested, address, walk.overlay.find(address));
         while let Some((step, id, local)) = walk.copied.pop() {
             for to in self.user_rules(id).and_then(|rules| rules.bcc.get(&local)).into_iter().flatten() {
                 walk.destination(step, RouteReason::Bcc, to);
             }
+        }
+        if let Some(id) = self.last_resort(address, &resolution).and_then(|targets| targets.sole())
+            && let Some(step) = walk.push(Some(0), RouteReason::Alias, walk.address_of(Node::Account(id)))
+        {
+            let domain = self.account(id).and_then(|account| account.domain);
+            walk.update(step, |step| {
+                (step.outcome, step.account, step.domain) = (RouteOutcome::Mailbox, Some(id), domain)
+            });
         }
         (walk.steps, walk.truncated)
     }
@@ -94,8 +113,24 @@ impl<'a> Explanation<'a> {
 
     fn destination(&mut self, parent: usize, reason: RouteReason, to: &'a Destination) {
         match to {
-            Destination::Account(id) => self.by_username(parent, reason, *id, Name::default()),
-            Destination::Address(address) => self.address(Some(parent), reason, address),
+            Destination::Account(id) | Destination::Successor(id, _) => {
+                self.by_username(parent, reason, *id, Name::default())
+            }
+            Destination::Address(address) => {
+                self.address(Some(parent), reason, address, self.overlay.locate(to))
+            }
+            Destination::ForeignSuccessor(address, _) => {
+                self.address(Some(parent), reason, address, self.overlay.locate(to))
+            }
+            Destination::Bound(binding) => {
+                let present = self.overlay.directory.bound_address(binding);
+                self.address(
+                    Some(parent),
+                    reason,
+                    present.as_ref().unwrap_or(&binding.address),
+                    self.overlay.locate(to),
+                );
+            }
         }
     }
 
@@ -115,11 +150,11 @@ impl<'a> Explanation<'a> {
         primary.map_or_else(|| self.overlay.name(node), |address| address.to_string())
     }
 
-    fn address(&mut self, parent: Option<usize>, reason: RouteReason, address: &'a Address) {
+    fn address(&mut self, parent: Option<usize>, reason: RouteReason, address: &Address, found: Found) {
         let Some(step) = self.push(parent, reason, address.to_string()) else { return };
         let domain = self.overlay.domain_named(&address.domain);
         self.update(step, |step| step.domain = domain);
-        let outcome = match self.overlay.find(address) {
+        let outcome = match found {
             Found::Node(node, name) => {
                 let own = self.address_of(node);
                 let how = match &name.local {
@@ -132,7 +167,7 @@ impl<'a> Explanation<'a> {
                 }
                 return self.node(step, node, name);
             }
-            Found::NotLocal if self.outside.insert(address) => RouteOutcome::Outside,
+            Found::NotLocal if self.outside.insert(address.clone()) => RouteOutcome::Outside,
             Found::NotLocal => RouteOutcome::Duplicate,
             Found::Nobody => RouteOutcome::Unknown,
             Found::Disabled => RouteOutcome::Disabled,
@@ -190,7 +225,11 @@ impl<'a> Explanation<'a> {
     }
 
     fn account(&mut self, step: usize, account: &'a Account, name: Name) -> RouteOutcome {
-        if account.domain.and_then(|id| self.overlay.domain(id)).is_none_or(|domain| domain.suspended) {
+        if account
+            .domain
+            .and_then(|id| self.overlay.domain(id))
+            .is_none_or(|domain| self.overlay.is_suspended(domain.id))
+        {
             return RouteOutcome::Suspended;
         }
         let mut passed = false;
@@ -202,10 +241,11 @@ impl<'a> Explanation<'a> {
             };
             self.destination(step, reason, to);
         }
-        if account.services.forward && (passed || account.keeps()) {
+        let keeps = account.keeps() || self.stored.contains(&account.id);
+        if account.services.forward && (passed || keeps) {
             self.copied.extend(name.local.map(|local| (step, account.id, local)));
         }
-        match (account.keeps(), passed) {
+        match (keeps, passed) {
             (true, _) => RouteOutcome::Mailbox,
             (false, true) => RouteOutcome::Passed,
             (false, false) => RouteOutcome::Disabled,

@@ -3,13 +3,16 @@
 use crate::account::acl::AclRecord;
 use crate::account::owner::Disposable;
 use crate::account::user_rules::UserRules;
+use crate::customer::Customer;
+use crate::destinations::redirects::Redirects;
 use crate::hosting::DeletedAccount;
 use crate::login::sign_in::SignInRecord;
-use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, PlanSource, Role};
+use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Role};
+use crate::resolve::Node;
 use crate::store::compact::{IdSet, NameIndex};
 use crate::store::table::{Indexing, Slot};
 use crate::store::tables::Directory;
-use estafette_types::{AccountId, Domain, DomainId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId};
 use std::collections::BTreeSet;
 use std::hash::Hash;
 use std::sync::Arc;
@@ -32,16 +35,20 @@ pub(crate) struct LocalPartEntry {
     pub(crate) alias: Option<AliasId>,
 }
 
-/// A domain's usage of its plan.
+/// A part of a customer's usage of its plan.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Usage {
+    /// Accounts. One whose service `mailbox` is off counts too, because it keeps its mail and can send.
     pub(crate) mailboxes: u64,
-    /// Sum of the quotas of accounts with a mailbox.
+    /// Sum of the quotas of the accounts.
     pub(crate) quota_bytes: u64,
-    /// Accounts with a mailbox and no quota.
+    /// Accounts without a quota.
     pub(crate) unlimited: u64,
     /// Aliases, excluding default addresses.
     pub(crate) aliases: u64,
+    /// Domains, excluding subdomains.
+    pub(crate) domains: u64,
+    pub(crate) subdomains: u64,
 }
 
 impl Usage {
@@ -51,6 +58,8 @@ impl Usage {
             quota_bytes: self.quota_bytes.saturating_add(other.quota_bytes),
             unlimited: self.unlimited.saturating_add(other.unlimited),
             aliases: self.aliases.saturating_add(other.aliases),
+            domains: self.domains.saturating_add(other.domains),
+            subdomains: self.subdomains.saturating_add(other.subdomains),
         }
     }
 
@@ -60,17 +69,25 @@ impl Usage {
             quota_bytes: self.quota_bytes.saturating_sub(other.quota_bytes),
             unlimited: self.unlimited.saturating_sub(other.unlimited),
             aliases: self.aliases.saturating_sub(other.aliases),
+            domains: self.domains.saturating_sub(other.domains),
+            subdomains: self.subdomains.saturating_sub(other.subdomains),
         }
     }
 
     pub(crate) fn of_account(account: &Account) -> Usage {
-        let counted = u64::from(account.services.mailbox && account.domain.is_some());
+        let counted = u64::from(account.domain.is_some());
         Usage {
             mailboxes: counted,
             quota_bytes: if counted == 1 { account.quota_bytes.unwrap_or(0) } else { 0 },
             unlimited: if account.quota_bytes.is_none() { counted } else { 0 },
-            aliases: 0,
+            ..Usage::default()
         }
+    }
+
+    /// The domain itself, without its accounts and aliases.
+    pub(crate) fn of_domain(domain: &HostedDomain) -> Usage {
+        let is_subdomain = domain.parent.is_some();
+        Usage { domains: u64::from(!is_subdomain), subdomains: u64::from(is_subdomain), ..Usage::default() }
     }
 
     pub(crate) fn of_alias(alias: &Alias) -> Usage {
@@ -86,6 +103,18 @@ pub(crate) enum Referrer {
     Alias(AliasId),
     /// An account's Bcc lists and autoresponder forwards.
     UserRules(AccountId),
+    /// The redirects of an account's Sieve scripts. They keep a deleted account until its purge.
+    Redirects(AccountId),
+}
+
+impl Referrer {
+    /// The account or alias that the record belongs to.
+    pub(crate) fn node(self) -> Node {
+        match self {
+            Referrer::Account(id) | Referrer::UserRules(id) | Referrer::Redirects(id) => Node::Account(id),
+            Referrer::Alias(id) => Node::Alias(id),
+        }
+    }
 }
 
 /// The group members and forward destinations of an account, even if those services are disabled.
@@ -149,8 +178,17 @@ impl Indexing {
     ) {
         for destination in all {
             match destination {
-                Destination::Account(id) => self.apply_under(&mut directory.referrers, id, by),
+                Destination::Account(id) | Destination::Successor(id, _) => {
+                    self.apply_under(&mut directory.referrers, id, by)
+                }
+                Destination::Bound(binding) => match &binding.target {
+                    Node::Account(id) => self.apply_under(&mut directory.referrers, id, by),
+                    Node::Alias(id) => self.apply_under(&mut directory.alias_referrers, id, by),
+                },
                 Destination::Address(to) => self.apply_under(&mut directory.domain_referrers, &to.domain, by),
+                Destination::ForeignSuccessor(to, _) => {
+                    self.apply_under(&mut directory.domain_referrers, &to.domain, by)
+                }
             }
         }
     }
@@ -158,16 +196,17 @@ impl Indexing {
 
 pub(super) fn domain(directory: &mut Directory, &id: &DomainId, domain: &HostedDomain, step: Indexing) {
     step.domain_name(directory, &domain.name, id);
-    step.apply(&mut directory.full_domains, domain.storage_full.then_some(id));
+    step.apply(&mut directory.customer_domains, [(domain.customer, id)]);
     step.apply(&mut directory.manager_domains, domain.manager_host.is_some().then_some(id));
-    match domain.plan_source {
-        PlanSource::Plan(plan) => step.apply_under(&mut directory.plan_domains, &plan, id),
-        PlanSource::Subdomain { of } => {
-            if let Some(parent) = directory.domains.get_mut(&of) {
-                step.apply(&mut parent.subdomains, [id]);
-            }
-        }
+    if let Some(parent) = domain.parent.and_then(|parent| directory.domains.get_mut(&parent)) {
+        step.apply(&mut parent.subdomains, [id]);
     }
+}
+
+pub(super) fn customer(directory: &mut Directory, &id: &CustomerId, customer: &Customer, step: Indexing) {
+    step.name(&mut directory.customer_names, customer.name.to_lowercase().as_str(), id.0);
+    step.apply(&mut directory.full_customers, customer.storage_full.then_some(id));
+    step.apply_under(&mut directory.plan_customers, &customer.plan, id);
 }
 
 pub(super) fn domain_alias(directory: &mut Directory, name: &Domain, id: &DomainId, step: Indexing) {
@@ -196,6 +235,7 @@ pub(super) fn account(directory: &mut Directory, &id: &AccountId, account: &Acco
             directory.shard_load.remove(&shard);
         }
     }
+    step.apply(&mut directory.forwarders, destinations_of(account).next().map(|_| id));
     step.destinations(directory, destinations_of(account), Referrer::Account(id));
 }
 
@@ -210,6 +250,10 @@ pub(super) fn alias(directory: &mut Directory, &id: &AliasId, alias: &Alias, ste
 
 pub(super) fn user_rules(directory: &mut Directory, &id: &AccountId, rules: &UserRules, step: Indexing) {
     step.destinations(directory, rules.destinations(), Referrer::UserRules(id));
+}
+
+pub(super) fn redirects(directory: &mut Directory, &id: &AccountId, all: &Redirects, step: Indexing) {
+    step.destinations(directory, all.values().flatten(), Referrer::Redirects(id));
 }
 
 pub(super) fn acl(directory: &mut Directory, &id: &AccountId, acl: &AclRecord, step: Indexing) {

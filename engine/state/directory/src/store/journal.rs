@@ -4,9 +4,10 @@
 //! the journal keeps, or whose directory was replaced, must start afresh.
 
 use crate::model::{AliasId, PlanId};
+use crate::store::indexes::Referrer;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_types::{AccountId, DomainId};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
 
 /// The number of entries that the journal of a small directory keeps.
@@ -18,11 +19,11 @@ const ACCOUNTS_PER_ENTRY: usize = 4;
 /// A record that was added, changed or removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Touched {
-    /// An account.
+    /// An account or its credentials.
     Account(AccountId),
     /// An alias.
     Alias(AliasId),
-    /// A domain or one of its domain aliases.
+    /// A domain, one of its domain aliases, or its customer.
     Domain(DomainId),
     /// A plan.
     Plan(PlanId),
@@ -62,6 +63,15 @@ impl Journal {
         self.entries.push_back(touched);
     }
 
+    /// Notes the aliases that show a changed address among their destinations.
+    fn push_aliases(&mut self, referrers: Option<&BTreeSet<Referrer>>) {
+        for referrer in referrers.into_iter().flatten() {
+            if let Referrer::Alias(id) = referrer {
+                self.push(Touched::Alias(*id));
+            }
+        }
+    }
+
     /// Drops the oldest entries beyond the limit for a directory of so many accounts.
     fn trim(&mut self, accounts: usize) {
         let excess = self.entries.len().saturating_sub(JOURNAL_MIN.max(accounts / ACCOUNTS_PER_ENTRY));
@@ -85,16 +95,29 @@ impl Directory {
     /// Notes a record that is about to be set.
     pub(crate) fn note_set(&mut self, record: &Record) {
         match record {
-            Record::Account(_, account) => self.journal.push(Touched::Account(account.id)),
+            Record::Account(_, account) => {
+                self.journal.push(Touched::Account(account.id));
+                let old = self.peek_account(account.id);
+                if old.is_some_and(|old| old.domain != account.domain || old.addresses != account.addresses) {
+                    self.journal.push_aliases(self.referrers.get(&account.id));
+                }
+            }
+            Record::Credentials(id, _) => self.journal.push(Touched::Account(*id)),
             Record::Alias(_, alias) => self.journal.push(Touched::Alias(alias.id)),
             Record::DomainAlias(_, id) => self.journal.push(Touched::Domain(*id)),
             Record::Plan(_, plan) => self.journal.push(Touched::Plan(plan.id)),
+            Record::Customer(id, _) => {
+                let first = self.domains_of_customer(*id).next();
+                self.journal.entries.extend(first.map(Touched::Domain));
+            }
             Record::Domain(_, domain) => {
                 self.journal.push(Touched::Domain(domain.id));
                 // A new name changes the addresses of everything in the domain.
                 if let Some(old) = self.domains.get(&domain.id).filter(|old| old.record.name != domain.name) {
                     old.accounts.iter().for_each(|id| self.journal.push(Touched::Account(*id)));
                     old.aliases.iter().for_each(|id| self.journal.push(Touched::Alias(*id)));
+                    old.accounts.iter().for_each(|id| self.journal.push_aliases(self.referrers.get(id)));
+                    old.aliases.iter().for_each(|id| self.journal.push_aliases(self.alias_referrers.get(id)));
                 }
             }
             _ => {}

@@ -13,7 +13,7 @@ pub(crate) mod table;
 pub(crate) mod tables;
 
 use crate::error::Error;
-use crate::model::{Account, Alias, HostedDomain, PlanSource};
+use crate::model::{Account, Alias, HostedDomain};
 use compact::NameIndex;
 use estafette_types::AccountId;
 use references::Without;
@@ -47,12 +47,18 @@ impl Directory {
         directory.domains.values_mut().for_each(|entry| entry.accounts.shrink());
         // Collecting fills the nodes of a tree, which insertions in order leave half empty.
         directory.domains = std::mem::take(&mut directory.domains).into_iter().collect();
+        directory.customers = std::mem::take(&mut directory.customers).into_iter().collect();
         directory.prefixes = std::mem::take(&mut directory.prefixes).into_iter().collect();
         Ok(directory)
     }
 
-    fn name_indexes(&mut self) -> [&mut NameIndex; 3] {
-        [&mut self.usernames, &mut self.account_addresses, &mut self.alias_addresses]
+    fn name_indexes(&mut self) -> [&mut NameIndex; 4] {
+        [
+            &mut self.usernames,
+            &mut self.account_addresses,
+            &mut self.alias_addresses,
+            &mut self.customer_names,
+        ]
     }
 
     /// Writes a record to its row and to memory, replacing the previous version.
@@ -66,7 +72,7 @@ impl Directory {
         // These records are indexed in the entry of a domain, which must therefore exist.
         if let Record::Account(_, Account { domain: Some(id), .. })
         | Record::Alias(_, Alias { domain: id, .. })
-        | Record::Domain(_, HostedDomain { plan_source: PlanSource::Subdomain { of: id }, .. })
+        | Record::Domain(_, HostedDomain { parent: Some(id), .. })
         | Record::DomainAlias(_, id) = &record
             && !self.domains.contains_key(id)
         {

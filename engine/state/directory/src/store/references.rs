@@ -3,16 +3,27 @@
 //! One translation serves two purposes. A deletion maps the deleted IDs to nothing, and a restore maps
 //! the IDs of a backup to the live ones.
 
-use crate::model::{Account, AliasId, CatchAll, Destination, Forwarding, Group, PlanId, PlanSource};
+use crate::destinations::Binding;
+use crate::model::{Account, AliasId, CatchAll, Destination, Forwarding, Group, PlanId};
+use crate::resolve::Node;
+use crate::store::table::Owner;
 use estafette_raft::NodeId;
-use estafette_types::{AccountId, Domain, DomainId, ShardId};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
+
+/// The most deleted accounts that a successor remembers.
+const PREDECESSORS_MAX: usize = 32;
 
 /// Maps IDs to the ones that replace them, or to `None` if the object is gone.
 pub trait IdMap {
     /// Maps the ID of an account.
     fn account(&self, id: AccountId) -> Option<AccountId>;
+
+    /// Maps the ID of a customer. By default it stays.
+    fn customer(&self, id: CustomerId) -> Option<CustomerId> {
+        Some(id)
+    }
 
     /// Maps the ID of a domain. By default it stays.
     fn domain(&self, id: DomainId) -> Option<DomainId> {
@@ -22,6 +33,16 @@ pub trait IdMap {
     /// Maps the ID of an alias. By default it stays.
     fn alias(&self, id: AliasId) -> Option<AliasId> {
         Some(id)
+    }
+
+    /// The account that replaces the destinations which are gone. By default they are dropped.
+    fn successor(&self) -> Option<AccountId> {
+        None
+    }
+
+    /// The text that replaces a destination whose target may still come. By default there is none.
+    fn awaited(&self, _: &Destination) -> Option<Address> {
+        None
     }
 }
 
@@ -70,18 +91,39 @@ references! {
         && account.group.translate(ids);
     Forwarding => |forward, ids| forward.to.translate(ids) && !forward.to.is_empty();
     Group => |group, ids| group.members.translate(ids) && (group.keep_copy || !group.members.is_empty());
-    Destination => |to, ids| match to {
-        Destination::Account(id) => id.translate(ids),
-        Destination::Address(_) => true,
+    (DomainId, String) => |name, ids| name.0.translate(ids);
+    Binding => |binding, ids| match &mut binding.target {
+        Node::Account(id) => id.translate(ids),
+        Node::Alias(id) => id.translate(ids),
     };
     CatchAll => |to, ids| match to {
         CatchAll::Account(id) => id.translate(ids),
         CatchAll::Alias(id) => id.translate(ids),
     };
-    PlanSource => |source, ids| match source {
-        PlanSource::Plan(_) => true,
-        PlanSource::Subdomain { of } => of.translate(ids),
+    CustomerId => |id, ids| ids.customer(*id).map(|new| *id = new).is_some();
+    Owner => |owner, ids| match owner {
+        Owner::Domain(id) => id.translate(ids),
+        Owner::Account(id) => id.translate(ids),
+        Owner::Customer(id) => id.translate(ids),
     };
+}
+
+impl References for Destination {
+    fn translate(&mut self, ids: &dyn IdMap) -> bool {
+        let stays = match self {
+            Destination::Account(id) | Destination::Successor(id, _) => id.translate(ids),
+            Destination::Bound(binding) => binding.translate(ids),
+            Destination::Address(_) | Destination::ForeignSuccessor(..) => true,
+        };
+        if stays {
+            return true;
+        }
+        let earlier = self.predecessors().iter().copied().take(PREDECESSORS_MAX - 1);
+        let successor =
+            ids.successor().map(|id| Destination::Successor(id, earlier.chain(self.account()).collect()));
+        let replacement = successor.or_else(|| ids.awaited(self).map(Destination::Address));
+        replacement.map(|new| *self = new).is_some()
+    }
 }
 
 impl<T: References> References for Box<T> {

@@ -4,10 +4,10 @@
 
 use crate::error::Error;
 use crate::model::{AliasId, PlanId};
-use crate::store::table::{Key, Serial};
+use crate::store::table::{Key, Owner, Serial};
 use estafette_raft::NodeId;
 use estafette_record::Record;
-use estafette_types::{AccountId, Domain, DomainId, ShardId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId, ShardId};
 use std::ops::Range;
 
 /// The table of the audit log, which is not held in memory.
@@ -130,4 +130,25 @@ macro_rules! ids {
     )*};
 }
 
-ids!(AccountId(u64), AliasId(u64), DomainId(u64), NodeId(u64), PlanId(u32), ShardId(u32));
+ids!(AccountId(u64), AliasId(u64), CustomerId(u64), DomainId(u64), NodeId(u64), PlanId(u32), ShardId(u32));
+
+impl Key for Owner {
+    fn append(&self, key: &mut Vec<u8>) {
+        let (kind, id) = match self {
+            Owner::Domain(id) => (0, id.0),
+            Owner::Account(id) => (1, id.0),
+            Owner::Customer(id) => (2, id.0),
+        };
+        key.push(kind);
+        key.extend_from_slice(&id.to_be_bytes());
+    }
+
+    fn from_key(bytes: &[u8]) -> Option<Owner> {
+        match bytes {
+            [0, id @ ..] => DomainId::from_key(id).map(Owner::Domain),
+            [1, id @ ..] => AccountId::from_key(id).map(Owner::Account),
+            [2, id @ ..] => CustomerId::from_key(id).map(Owner::Customer),
+            _ => None,
+        }
+    }
+}

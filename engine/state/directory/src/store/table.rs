@@ -5,20 +5,22 @@
 use crate::store::compact::Packed;
 use crate::store::references::{IdMap, Without};
 use estafette_record::{Decode, Encode, Record};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, CustomerId, DomainId};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// An object that owns records. The server owns all other records.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(flat)]
 pub enum Owner {
     /// A domain. Its accounts are owners of their own.
     #[n(0)] Domain(#[n(0)] DomainId),
     /// An account.
     #[n(1)] Account(#[n(0)] AccountId),
+    /// A customer. Its domains are owners of their own.
+    #[n(2)] Customer(#[n(0)] CustomerId),
 }
 
 /// How long a record lasts, relative to its owner.

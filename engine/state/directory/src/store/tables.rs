@@ -13,18 +13,23 @@ use crate::account::scripts::ScriptLibrary;
 use crate::account::send_as::{Grants, translate_grants};
 use crate::account::user_rules::UserRules;
 use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Placement, ShardMove};
+use crate::customer::Customer;
+use crate::destinations::names::{self, FormerName, FormerNamesByAge, LocalName};
+use crate::destinations::redirects::{self, Redirects};
 use crate::domain::certificates::{CertifiedHost, NodeNames, SecretText};
 use crate::domain::dkim::DkimKey;
 use crate::domain::srs::SrsSettings;
 use crate::error::Error;
 use crate::hosting::{DeletedAccount, DeletedDomain, Reference};
+use crate::login::announcements::Announcements;
 use crate::login::credentials::{AccountCredentials, ClusterCredentials};
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::policy::filter::{FilterPolicy, FilterScope};
+use crate::policy::imposed::Restriction;
 use crate::policy::permissions::{Delegated, DomainAccess, PermissionChoices};
-use crate::policy::sending::{AccountSending, DomainSending};
+use crate::policy::sending::{AccountSending, DomainSending, SendingLimits};
 use crate::store::compact::{NameIndex, Packed};
 use crate::store::indexes::{self as index, DomainEntry, Referrer};
 use crate::store::journal::Journal;
@@ -35,7 +40,7 @@ use crate::store::table::Restore::{Copied, Never, Recreated, WithServer};
 use crate::store::table::{Indexing, Memory, Owner, Restore, Selection, Table, tables};
 use estafette_raft::NodeId;
 use estafette_record::encode;
-use estafette_types::{AccountId, Domain, DomainId, ShardId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId, ShardId};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
@@ -46,12 +51,15 @@ tables! {
         pub(crate) journal: Journal,
         /// The domains that a command in slices has only partly written. Their mail is deferred.
         pub(crate) changing: Vec<DomainId>,
-        /// The domains of each plan, without their subdomains.
-        pub(crate) plan_domains: BTreeMap<PlanId, BTreeSet<DomainId>>,
+        pub(crate) plan_customers: BTreeMap<PlanId, BTreeSet<CustomerId>>,
+        /// Customers by lower-case name.
+        pub(crate) customer_names: NameIndex,
+        /// Each customer with its domains and subdomains.
+        pub(crate) customer_domains: BTreeSet<(CustomerId, DomainId)>,
         /// Domain names and domain aliases.
         pub(crate) names: HashMap<Domain, DomainId>,
-        /// The domains whose storage is full.
-        pub(crate) full_domains: BTreeSet<DomainId>,
+        /// The customers whose storage is full.
+        pub(crate) full_customers: BTreeSet<CustomerId>,
         /// The domains that have a host name for the manager.
         pub(crate) manager_domains: BTreeSet<DomainId>,
         /// Accounts by username.
@@ -64,11 +72,18 @@ tables! {
         pub(crate) operators: BTreeSet<AccountId>,
         /// For each account, the records that name it as a destination.
         pub(crate) referrers: BTreeMap<AccountId, BTreeSet<Referrer>>,
-        /// For each domain name, the records that have an address in it as a destination.
+        /// For each alias, which may be deleted, the records that are bound to it.
+        pub(crate) alias_referrers: BTreeMap<AliasId, BTreeSet<Referrer>>,
+        /// The accounts that have members or a forward.
+        pub(crate) forwarders: BTreeSet<AccountId>,
+        pub(crate) former_names_by_age: FormerNamesByAge,
+        /// For each domain name, the records that have an unbound address in it as a destination.
         pub(crate) domain_referrers: BTreeMap<Domain, BTreeSet<Referrer>>,
         pub(crate) shard_load: BTreeMap<ShardId, u64>,
         /// Each account with the records whose declared `references` name it.
         pub(crate) references: BTreeSet<(AccountId, RecordName)>,
+        /// The time at which each record of announcements is due.
+        pub(crate) announcement_times: BTreeSet<(u64, AccountId)>,
         /// The accounts that have API tokens.
         pub(crate) token_holders: BTreeSet<AccountId>,
         /// Each account that shares mailboxes, under its domain and each of its grantees.
@@ -114,10 +129,20 @@ tables! {
             references: fields!(domain), ..Table::SERVER
         }
 
+        30 Customer(CustomerId => Customer) by id in customers: BTreeMap<CustomerId, Customer> {
+            owner: customer, lifetime: UntilPurge, restore: Recreated,
+            references: fields!(id), index: Some(index::customer),
+        }
+        40 CustomerSending(CustomerId => SendingLimits)
+        in customer_sending: BTreeMap<CustomerId, SendingLimits> {
+            owner: customer, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None,
+        }
+
         /// An undo takes the record from [`DeletedDomain::domain`].
         60 Domain(DomainId => HostedDomain) by id in domains: BTreeMap<DomainId, DomainEntry> {
             owner: domain, lifetime: UntilDeletion, restore: Recreated,
-            references: fields!(id, plan_source, administrator, catch_all), index: Some(index::domain),
+            references: fields!(id, customer, parent, administrator, catch_all), index: Some(index::domain),
         }
         61 DomainAlias(Domain => DomainId) in domain_aliases: BTreeMap<Domain, DomainId> {
             owner: domain_by_name, lifetime: SetAside, restore: WithServer,
@@ -151,6 +176,11 @@ tables! {
         in permission_defaults: BTreeMap<DomainId, PermissionChoices> {
             owner: domain, lifetime: UntilPurge, restore: Copied,
             references: None, index: None,
+        }
+        /// The free names that an account or alias has had. They outlast the purge of that account.
+        68 FormerName(LocalName => FormerName) in former_names: BTreeMap<LocalName, FormerName> {
+            owner: names::of_domain, lifetime: UntilPurge, restore: WithServer,
+            references: None, index: Some(names::index),
         }
 
         /// An undo takes the record from [`DeletedAccount::account`].
@@ -235,6 +265,26 @@ tables! {
             owner: account, lifetime: UntilPurge, restore: WithServer,
             references: None, index: None,
         }
+        118 Announcements(AccountId => Announcements) in announcements: BTreeMap<AccountId, Announcements> {
+            owner: account, lifetime: UntilPurge, restore: WithServer,
+            references: None, index: Some(Announcements::index),
+        }
+        119 Redirects(AccountId => Redirects) in redirects: BTreeMap<AccountId, Redirects> {
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: Some(redirects::translate), index: Some(index::redirects),
+        }
+        /// The things that an operator has switched off in an account or a domain.
+        120 Restrictions(Owner => BTreeSet<Restriction>)
+        in restrictions: BTreeMap<Owner, BTreeSet<Restriction>> {
+            owner: any, lifetime: UntilPurge, restore: Recreated,
+            references: None, index: None,
+        }
+        /// The permissions that an operator has chosen, which an administrator can only lower.
+        121 PermissionCeiling(Owner => PermissionChoices)
+        in permission_ceilings: BTreeMap<Owner, PermissionChoices> {
+            owner: any, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None,
+        }
     }
 }
 
@@ -249,6 +299,14 @@ fn account_by_disposable(directory: &Directory, owner: Owner) -> Vec<AliasId> {
     let Owner::Account(id) = owner else { return Vec::new() };
     let owned = directory.disposables_by_owner.range((id, AliasId(0))..=(id, AliasId(u64::MAX)));
     owned.map(|(_, alias)| *alias).collect()
+}
+
+fn any(_: &Directory, owner: Owner) -> Vec<Owner> {
+    vec![owner]
+}
+
+fn customer(_: &Directory, owner: Owner) -> Vec<CustomerId> {
+    if let Owner::Customer(id) = owner { vec![id] } else { Vec::new() }
 }
 
 fn domain(_: &Directory, owner: Owner) -> Vec<DomainId> {
@@ -269,5 +327,6 @@ fn filter_scope(_: &Directory, owner: Owner) -> Vec<FilterScope> {
     match owner {
         Owner::Domain(id) => vec![FilterScope::Domain(id)],
         Owner::Account(id) => vec![FilterScope::Account(id)],
+        Owner::Customer(_) => Vec::new(),
     }
 }

@@ -118,9 +118,12 @@ fn operators() {
         assert_eq!(bench.ask(change), Err(Refusal::LastOperator));
     }
     assert_eq!(bench.directory.operator_list().len(), 1);
-    let destination = bench.directory.destination("example0002");
+    let destination = bench.directory.destination(Actor::Console, "example0002");
     assert_eq!(destination, Ok(Destination::Account(second)));
-    assert!(matches!(bench.directory.destination("admin"), Err(Refusal::UnknownDestination { .. })));
+    assert!(matches!(
+        bench.directory.destination(Actor::Console, "admin"),
+        Err(Refusal::UnknownDestination { .. })
+    ));
     assert_eq!(bench.reloaded(), bench.directory);
 }
 

@@ -132,3 +132,34 @@ fn any_new_operator_ends_the_setup_link() {
     });
     assert_eq!(bench.ask(set_up(name("second"))), INVALID);
 }
+
+#[test]
+fn a_flood_of_changes_neither_floods_nor_silences_the_recovery_address() {
+    let (mut bench, _, zoe) = bench();
+    let mut notices = 0;
+    for number in 0..40 {
+        bench.done(app_password(&format!("app {number}")).of(zoe));
+        if bench.directory.due_announcements(bench.now_ms).any(|(id, _)| id == zoe) {
+            notices += 1;
+            bench.done(Change::Credential(CredentialChange::Announced(vec![(zoe, Some(u64::MAX))])));
+        }
+    }
+    assert_eq!(notices, 10);
+    bench.done(Edit::RemoveRecoveryAddress.of(zoe));
+    let directory = bench.reloaded();
+    let (_, waiting) = directory.due_announcements(bench.now_ms + 3_600_000).next().unwrap();
+    assert_eq!((waiting.events.len(), waiting.omitted), (5, 26));
+    assert_eq!(Vec::from_iter(directory.announcement_recipients(waiting)), [home()]);
+}
+
+#[test]
+fn a_failed_announcement_is_repeated_and_an_idle_record_is_deleted() {
+    let (mut bench, _, zoe) = bench();
+    for (through, events) in [(None, Some(1)), (Some(u64::MAX), Some(0)), (Some(0), None)] {
+        bench.done(Change::Credential(CredentialChange::Announced(vec![(zoe, through)])));
+        assert_eq!(bench.directory.due_announcements(bench.now_ms).count(), 0);
+        bench.now_ms += 7_200_000;
+        let due = bench.directory.due_announcements(bench.now_ms).next();
+        assert_eq!(due.map(|(_, waiting)| waiting.events.len()), events);
+    }
+}

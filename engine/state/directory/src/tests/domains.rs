@@ -118,6 +118,7 @@ fn plans_limit() {
     let Ok(Reply::Domain { id, administrator, .. }) = bench.ask(Change::CreateDomain(new)) else { panic!() };
     let limit = |limit, allowed, used, asked| Err(Refusal::PlanLimit { limit, allowed, used, asked });
 
+    bench.account(id, "first");
     let mut big = new_account("a");
     big.quota = QuotaChoice::Bytes(61);
     let refused = bench.ask(Change::CreateAccount { domain: id, account: big.clone() });
@@ -128,11 +129,11 @@ fn plans_limit() {
     let second = bench.account(id, "a");
     let third = bench.ask(Change::CreateAccount { domain: id, account: new_account("b") });
     assert_eq!(third, limit(LimitKind::Mailboxes, 2, 2, 1));
-    // A forwarding-only account does not count as a mailbox, and cannot become one above the limit.
+    // A forwarding-only account keeps its mail and can send, so it still counts.
     bench.redirect(second, &[to("a@example.net")], false).unwrap();
     bench.services(second, |s| s.mailbox = false).unwrap();
-    bench.account(id, "b");
-    assert_eq!(bench.services(second, |s| s.mailbox = true), limit(LimitKind::Mailboxes, 2, 2, 1));
+    let third = bench.ask(Change::CreateAccount { domain: id, account: new_account("b") });
+    assert_eq!(third, limit(LimitKind::Mailboxes, 2, 2, 1));
 
     bench.alias(id, "x", &[to("x@example.net")]).unwrap();
     assert_eq!(
@@ -215,7 +216,7 @@ fn domain_aliases_share_addresses() {
 fn a_deleted_domain_leaves_nothing_that_leads_to_it() {
     let mut bench = Bench::new();
     let (gone, admin) = bench.domain("example.org");
-    let (stays, _) = bench.domain("example.net");
+    let (stays, _) = bench.sibling(gone, "example.net");
     let group = bench.account(stays, "group");
     let member = Destination::Account(admin);
     let only = bench.alias(stays, "only", std::slice::from_ref(&member)).unwrap();
@@ -250,6 +251,6 @@ fn shipped_plans_and_names() {
     assert_eq!(bench.directory.domain(id).unwrap().default_quota_bytes, 3 << 30);
     assert_eq!(bench.directory.plan_list().len(), 4);
     let json = serde_json::to_value(bench.directory.domain_summary(id)).unwrap();
-    assert_eq!(json["mailboxes"]["left"], 9);
+    assert_eq!(json["mailboxes"]["left"], 10);
     assert_eq!(json["domain"]["administrator"], "example0001");
 }

@@ -4,6 +4,7 @@
 //! run the tests with `ESTAFETTE_WRITE_FIXTURES=1` and review the difference.
 
 mod administration;
+mod customers;
 
 use super::*;
 use crate::account::send_as::SenderPattern;
@@ -87,7 +88,8 @@ fn domain() -> HostedDomain {
         id: DomainId(3),
         name: name("example.org"),
         prefix: "example".into(),
-        plan_source: PlanSource::Plan(PlanId(300)),
+        customer: estafette_types::CustomerId(300),
+        parent: None,
         description: "words".into(),
         contact: Some(address("c@example.com")),
         default_quota_bytes: 1 << 30,
@@ -98,7 +100,6 @@ fn domain() -> HostedDomain {
         created_by: "console".into(),
         manager_host: Some(name("mail.example.org")),
         address_book: false,
-        storage_full: true,
         session_epoch: 300,
     }
 }
@@ -111,6 +112,7 @@ fn plan_fields() -> PlanFields {
         subdomains: Some(0),
         aliases: None,
         overcommit: true,
+        max_domains: Some(3),
     }
 }
 
@@ -133,7 +135,7 @@ fn records() -> Vec<Record> {
     let sub = HostedDomain {
         id: DomainId(4),
         name: name("müller.example"),
-        plan_source: PlanSource::Subdomain { of: DomainId(3) },
+        parent: Some(DomainId(3)),
         contact: None,
         suspended: false,
         catch_all: Some(CatchAll::Alias(AliasId(300))),
@@ -141,6 +143,7 @@ fn records() -> Vec<Record> {
     };
     let counters = Counters {
         plan: 2,
+        customer: 301,
         domain: 3,
         account: 300,
         alias: 5,
@@ -163,6 +166,9 @@ fn records() -> Vec<Record> {
         Record::from(account()),
         Record::from(operator()),
         Record::from(alias()),
+        Record::from(customers::customer()),
+        customers::restrictions(),
+        customers::ceiling(),
     ]
 }
 
@@ -218,9 +224,18 @@ fn records_of_cluster() -> Vec<Record> {
     ]
 }
 
+fn binding(target: crate::resolve::Node) -> crate::Binding {
+    crate::Binding { target, address: address("a@b.c"), detail: Some("d".into()) }
+}
+
 fn send_as() -> Record {
+    let holder = crate::resolve::Node::Alias(AliasId(300));
+    let grant = |domain: Option<DomainId>| crate::account::send_as::Grant {
+        domain,
+        binding: domain.map(|_| binding(holder)),
+    };
     let grants = [("a@b.c", Some(DomainId(3))), ("@b.c", None), ("*", None)];
-    let grants = grants.map(|(text, bound)| (SenderPattern::parse(text).unwrap(), bound)).into();
+    let grants = grants.map(|(text, bound)| (SenderPattern::parse(text).unwrap(), grant(bound))).into();
     Record::SendAs(AccountId(258), grants)
 }
 
@@ -229,11 +244,16 @@ fn sending() -> Vec<Record> {
         operator: SendingLimit::RATES.into_iter().zip(1..).collect(),
         administrator: [(SendingLimit::MessageSize, 300)].into(),
     };
+    let customer = Record::CustomerSending(estafette_types::CustomerId(300), limits.clone());
     let mta_sts = MtaSts { mode: MtaStsMode::Enforce, max_age_seconds: 300 };
     let domain = DomainSending { limits, language: Language::Fr, pool: Some("p".into()), mta_sts };
     let hold = Some(SendingHold { since_ms: 300, by: "a".into(), reason: "b".into() });
     let account = AccountSending { limits: SendingLimits::default(), hold, released_ms: 5 };
-    vec![Record::DomainSending(DomainId(3), domain), Record::AccountSending(AccountId(258), account)]
+    vec![
+        customer,
+        Record::DomainSending(DomainId(3), domain),
+        Record::AccountSending(AccountId(258), account),
+    ]
 }
 
 fn changes_of_sending() -> Vec<Change> {
@@ -248,6 +268,7 @@ fn changes_of_sending() -> Vec<Change> {
     vec![
         Change::ChangeDomainSending { domain: DomainId(3), change },
         Change::ChangeAccountLimits { account, limits: vec![(SendingLimit::MessagesPerDay, None)] },
+        Change::ChangeCustomerLimits { customer: estafette_types::CustomerId(300), limits: Vec::new() },
         Change::HoldSending { account, reason: "a".into() },
         Change::ReleaseSending { account },
     ]
@@ -444,7 +465,12 @@ fn changes_of_accounts() -> Vec<Change> {
         Change::ChangeMembers {
             group: id,
             add: vec![to("x@example.net")],
-            remove: vec![Destination::Account(AccountId(9))],
+            remove: vec![
+                Destination::Account(AccountId(9)),
+                Destination::Bound(Box::new(binding(crate::resolve::Node::Account(AccountId(9))))),
+                Destination::Successor(AccountId(9), vec![AccountId(258)]),
+                Destination::ForeignSuccessor(Box::new(address("a@b.c")), vec![AccountId(258)]),
+            ],
             keep_copy: Some(true),
         },
         Change::CreateAlias(NewAlias {
@@ -569,6 +595,7 @@ fn commands() {
         changes_of_signing(),
         vec![Change::Certificate(crate::CertificateChange::Remove { name: "a".into() })],
         changes_of_manager(),
+        customers::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
@@ -600,15 +627,19 @@ fn replies() -> Vec<Reply> {
             Removed { account: AccountId(1), shard: None },
         ]),
         Reply::Node(NodeId(300)),
+        Reply::Customer(customers::customer().id),
         Reply::Shards(vec![ShardId(1), ShardId(300)]),
     ]
+}
+
+fn limit(limit: LimitKind) -> Refusal {
+    Refusal::PlanLimit { limit, allowed: 1, used: 300, asked: u64::MAX }
 }
 
 fn refusals() -> Vec<Refusal> {
     use Refusal::*;
     let a = || "a".to_owned();
-    let limit = |limit| PlanLimit { limit, allowed: 1, used: 300, asked: u64::MAX };
-    vec![
+    let mut all = vec![
         UnknownPlan,
         UnknownDomain,
         UnknownAccount,
@@ -626,6 +657,7 @@ fn refusals() -> Vec<Refusal> {
         limit(LimitKind::Storage),
         limit(LimitKind::Subdomains),
         limit(LimitKind::Aliases),
+        limit(LimitKind::Domains),
         PlanInUse { domains: 300 },
         HasSubdomains,
         NotSubdomain { name: a(), parent: "b".into() },
@@ -670,7 +702,17 @@ fn refusals() -> Vec<Refusal> {
         Owner(crate::OwnerRefusal::ReservedName { name: a() }),
         Denied(crate::Denial::ForwardOutside(a())),
         FormatNotActive { format: 300 },
-    ]
+        UnknownRecipient { text: a(), suggestion: Some(a()) },
+        InvalidSuccessor,
+    ];
+    all.extend(customer_refusals().map(Customer));
+    all
+}
+
+fn customer_refusals() -> [crate::CustomerRefusal; 4] {
+    use crate::CustomerRefusal::*;
+    let a = || "a".to_owned();
+    [Unknown, HasDomain { domain: a() }, HoldsPlan { name: a() }, LastAdministrator { domain: a() }]
 }
 
 #[test]

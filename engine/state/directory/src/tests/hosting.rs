@@ -33,6 +33,7 @@ impl Bench {
             subdomains: None,
             aliases: None,
             overcommit: false,
+            max_domains: None,
         };
         self.done(Change::ChangePlan { plan: PlanId(1), fields });
     }
@@ -94,7 +95,7 @@ fn a_restore_needs_its_names_and_room_in_the_plan() {
     let other = bench.account(domain, "Ann");
     assert_eq!(bench.host(RestoreAccount(ann)), Err(Refusal::NameTaken { name: "ann@x.test".into() }));
     bench.done(Change::DeleteAccount { account: other });
-    bench.limit_plan(None, Some(1));
+    bench.limit_plan(None, Some(0));
     assert!(matches!(
         bench.host(RestoreAccount(ann)),
         Err(Refusal::PlanLimit { limit: LimitKind::Mailboxes, .. })
@@ -152,7 +153,7 @@ fn administrators_undo_only_deletions_of_their_own_side() {
     assert!(!run(ann, RestoreAccount(ann)) && run(admin, RestoreAccount(ann)));
     assert!(!run(admin, RestoreAccount(bob)) && !run(admin, PurgeAccount(bob)));
     assert!(!run(admin, DeleteDomain(domain)) && !run(admin, KeepDeleted { keep_ms: 0 }));
-    assert!(!run(admin, StorageFull { domain, full: false }));
+    assert!(!run(admin, StorageFull { customer: estafette_types::CustomerId(1), full: false }));
     let host = |text| ManagerHost { domain, host: Some(name(text)) };
     assert!(run(admin, host("mail.x.test")) && !run(stranger, host("mail.x.test")));
     assert!(
@@ -178,7 +179,7 @@ fn an_overcommitted_plan_limits_use_instead_of_quotas() {
     assert_eq!(bench.reloaded(), bench.directory);
     bench.done(change);
     bench.account(domain, "ann");
-    bench.host(StorageFull { domain, full: true }).unwrap();
+    bench.host(StorageFull { customer: estafette_types::CustomerId(1), full: true }).unwrap();
     assert!(bench.directory.is_storage_full(domain));
     bench.done(overcommit(false));
     assert!(!bench.directory.is_storage_full(domain));
@@ -187,7 +188,8 @@ fn an_overcommitted_plan_limits_use_instead_of_quotas() {
 #[test]
 fn a_restore_in_slices_writes_the_same_rows() {
     let mut bench = Bench::new();
-    let ((large, _), (other, admin)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let (other, admin) = bench.domain("y.test");
+    let (large, _) = bench.sibling(other, "x.test");
     let members = (0..140).map(|number| bench.account(large, &format!("user{number}")));
     let members: Vec<_> = members.step_by(10).chain([admin]).map(Destination::Account).collect();
     bench.alias(other, "all", &members).unwrap();

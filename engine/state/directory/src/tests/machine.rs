@@ -36,14 +36,15 @@ async fn a_group_runs_it_and_a_restart_loads_it() {
     let Ok(Reply::Domain { id, administrator, .. }) = propose(&group, Change::CreateDomain(new)).await else {
         panic!()
     };
+    propose(&group, Change::CreateAccount { domain: id, account: new_account("sold") }).await.unwrap();
     let refused = propose(&group, Change::CreateAccount { domain: id, account: new_account("a") }).await;
     assert!(matches!(refused, Err(Refusal::PlanLimit { .. })), "{refused:?}");
     let login = view.read().login("admin@example.org").unwrap();
     assert_eq!(login.account.id, administrator);
     let query = AuditQuery { limit: 10, ..Default::default() };
     let audit = crate::audit(&StoreRows(&store), &query).unwrap().entries;
-    assert_eq!(audit.len(), 3);
-    assert_eq!((audit[0].action.as_str(), audit[0].actor.as_str()), ("domain.create", "system"));
+    assert_eq!(audit.len(), 4);
+    assert_eq!((audit[1].action.as_str(), audit[1].actor.as_str()), ("domain.create", "system"));
     node.shutdown().await;
     drop((group, node, store));
 

@@ -3,10 +3,13 @@
 mod accounts;
 mod acl;
 mod audit;
+mod boundaries;
 mod certificates;
 mod cluster;
 mod cluster_properties;
 mod credentials;
+mod customers;
+mod destinations;
 mod domains;
 mod encoding;
 mod fixtures;
@@ -134,6 +137,7 @@ impl Bench {
             subdomains,
             aliases,
             overcommit: false,
+            max_domains: None,
         };
         match self.ask(Change::CreatePlan(fields)) {
             Ok(Reply::Plan(id)) => id,
@@ -144,6 +148,15 @@ impl Bench {
     /// A domain with the administrator `admin@name`.
     pub(crate) fn domain(&mut self, name: &str) -> (DomainId, AccountId) {
         match self.ask(Change::CreateDomain(new_domain(name, PlanSource::Plan(PlanId(1))))) {
+            Ok(Reply::Domain { id, administrator, .. }) => (id, administrator),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// A further domain of the customer of `of`, with the administrator `admin@name`.
+    pub(crate) fn sibling(&mut self, of: DomainId, name: &str) -> (DomainId, AccountId) {
+        let customer = PlanSource::Customer(self.directory.customer_of_domain(of).unwrap());
+        match self.ask(Change::CreateDomain(new_domain(name, customer))) {
             Ok(Reply::Domain { id, administrator, .. }) => (id, administrator),
             other => panic!("{other:?}"),
         }

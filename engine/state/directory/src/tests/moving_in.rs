@@ -52,6 +52,16 @@ fn a_job_ignores_earlier_runs_and_forgets_its_password_when_it_ends() {
     let now = |bench: &Bench| bench.directory.imap_import(ann).cloned().unwrap();
     bench.done(start(ann, ImapSecurity::Tls, false));
     let first = now(&bench).run;
+    assert_eq!(now(&bench).state, ImapImportState::Waiting);
+    let report = ImapImportChange::Report { run: first, ended: false, progress: ImapProgress::default() };
+    for (change, state) in [
+        (report, ImapImportState::Running),
+        (ImapImportChange::Wait { run: first + 1 }, ImapImportState::Running),
+        (ImapImportChange::Wait { run: first }, ImapImportState::Waiting),
+    ] {
+        bench.done(job(ann, change));
+        assert_eq!(now(&bench).state, state);
+    }
     for paused in [true, false] {
         bench.done(job(ann, ImapImportChange::SetPaused(paused)));
         bench.done(end(ann, first));

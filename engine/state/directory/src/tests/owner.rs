@@ -102,7 +102,7 @@ fn a_paused_forward_keeps_its_list_and_mail_always_has_a_recipient() {
         || Change::SetServices { account, services: Services { mailbox: false, ..Services::default() } };
     let nowhere = Err(OwnerRefusal::NowhereToDeliver.into());
 
-    assert_eq!(bench.run(actor, set("typo@x.example")), nowhere);
+    assert_eq!(bench.run(actor, set("typo@x.example")).unwrap_err().code(), "unknown-recipient");
     bench.run(actor, set("a@y.example")).unwrap();
     bench.run(actor, pause()).unwrap();
     assert_eq!(bench.directory.paused_forwarding(account), Some(forward("a@y.example")));

@@ -80,8 +80,9 @@ fn a_delegate_reaches_no_closed_account() {
     let everyone = AliasOptions { everyone: true, ..AliasOptions::default() };
     let all = bench.alias_with(domain, "all", &[], everyone).unwrap();
     let postmaster = bench.directory.alias_at(&address("postmaster@example.org")).unwrap().id;
-    let bcc = vec![to("copies@example.org"), to("future@example.org")];
+    let bcc = vec![to("copies@example.org"), to("future@example.com")];
     bench.done(Change::SetBcc { account: boss, local: local("boss"), to: bcc });
+    bench.done(Change::AddDomainAlias { domain, name: name("example.com") });
     bench.done(Change::SetCatchAll { domain, to: Some(CatchAll::Alias(private)) });
     let allowed = |actor, change: &Change| bench.directory.allowed(actor, change);
 

@@ -31,6 +31,10 @@ fn destination(directory: &Directory, [a, b]: [u8; 2]) -> Destination {
     }
 }
 
+fn alias_options([a, b, c]: [u8; 3]) -> AliasOptions {
+    AliasOptions { deliver_locally: a & 64 != 0, bounce: b & 192 == 192, everyone: c & 192 == 192 }
+}
+
 /// `None` when there is nothing to change yet. Below [`FIRST_REMOVAL`], nothing is taken away.
 fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
     let domains: Vec<DomainId> = directory.domains.keys().copied().collect();
@@ -41,11 +45,7 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
     let alias = pick(&aliases, n[1]);
     let local = local(NAMES[usize::from(n[2]) % NAMES.len()]);
     let to = vec![destination(directory, [n[3], n[4]]), destination(directory, [n[4], n[3]])];
-    let options = AliasOptions {
-        deliver_locally: n[2] & 64 != 0,
-        bounce: n[3] & 192 == 192,
-        everyone: n[4] & 192 == 192,
-    };
+    let options = alias_options([n[2], n[3], n[4]]);
     let deleted_account = pick(&directory.deleted_accounts.keys().copied().collect::<Vec<_>>(), n[1]);
     let deleted_domain = pick(&directory.deleted_domains.keys().copied().collect::<Vec<_>>(), n[0]);
     let switch = n[3] & 1 != 0;
@@ -99,12 +99,17 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
         30 => Change::Hosting(HostingChange::RestoreDomain { domain: deleted_domain?, plan: None }),
         31 if switch => Change::Hosting(HostingChange::PurgeAccount(deleted_account?)),
         31 => Change::Hosting(HostingChange::PurgeDomain(deleted_domain?)),
+        32 => {
+            let successor = pick(&accounts(directory), n[4])?;
+            Change::Hosting(HostingChange::HandOver { account: account?, successor, purge: switch })
+        }
+        33 => Change::MoveAccount { account: account?, domain: domain?, local },
         _ => Change::SetForwarding { account: account?, forwarding: None },
     })
 }
 
 const FIRST_REMOVAL: u8 = 19;
-const KINDS: u8 = 33;
+const KINDS: u8 = 35;
 
 fn steps(kinds: u8) -> impl Strategy<Value = Vec<Step>> {
     proptest::collection::vec((0..kinds, any::<[u8; 5]>()), 0..60)
@@ -137,8 +142,10 @@ fn next(directory: &Directory, node: Referrer) -> Vec<Referrer> {
         exact(address).or_else(|| base.and_then(|base| exact(&base))).or_else(caught)
     };
     let to = |destination: &Destination| match destination {
-        Destination::Account(id) => Some(Referrer::Account(*id)),
+        Destination::Account(id) | Destination::Successor(id, _) => Some(Referrer::Account(*id)),
+        Destination::Bound(binding) => find(&binding.address),
         Destination::Address(address) => find(address),
+        Destination::ForeignSuccessor(address, _) => find(address),
     };
     match node {
         Referrer::Account(id) => {
@@ -162,7 +169,7 @@ fn next(directory: &Directory, node: Referrer) -> Vec<Referrer> {
             nodes.extend(directory.all_accounts().filter(here).map(|account| Referrer::Account(account.id)));
             nodes
         }
-        Referrer::UserRules(_) => Vec::new(),
+        Referrer::UserRules(_) | Referrer::Redirects(_) => Vec::new(),
     }
 }
 
@@ -209,8 +216,16 @@ proptest! {
             let is_inert = |by: &Referrer| matches!(by, Referrer::UserRules(of) if directory.account(*of).is_none());
             prop_assert!(referrers.iter().all(is_inert), "{id}: {referrers:?}");
         }
+        for (id, referrers) in &directory.referrers {
+            for customer in referrers.iter().filter_map(|by| directory.customer_of_node(by.node())) {
+                prop_assert_eq!(Some(customer), directory.customer_of_account(*id));
+            }
+        }
         for domain in directory.all_domains() {
-            prop_assert!(directory.account(domain.administrator).is_some());
+            let postmaster = directory.resolve(&address(&format!("postmaster@{}", domain.name)));
+            prop_assert!(matches!(postmaster, Resolution::Deliver(_)));
+            prop_assert_eq!(directory.customer_of_account(domain.administrator), Some(domain.customer));
+            prop_assert!(directory.plan_of(domain).is_some());
             match domain.catch_all {
                 Some(CatchAll::Account(id)) => prop_assert!(directory.account(id).is_some()),
                 Some(CatchAll::Alias(id)) => prop_assert!(directory.alias(id).is_some()),

@@ -134,16 +134,18 @@ fn catch_all() {
     assert_eq!(bench.targets("admin+x@example.org"), ["example0001/x"]);
     assert!(!bench.directory.owns(a, &address("any.thing@example.org")));
     assert_eq!(bench.ask(set(Some(CatchAll::Account(other)))), Err(Refusal::OtherDomain));
-    // A catch-all that forwards to an address that only it catches.
     let refused = bench.redirect(a, &[to("nobody@example.org")], true);
-    assert!(matches!(refused, Err(Refusal::AliasLoop { .. })));
+    assert!(matches!(refused, Err(Refusal::UnknownRecipient { suggestion: None, .. })));
+    // A catch-all whose mail another customer returns to an address that only it catches.
+    bench.redirect(other, &[to("nobody@example.org")], false).unwrap();
+    let path = ["example0002", "…", "example0002"].map(String::from).to_vec();
+    assert_eq!(bench.redirect(a, &[to("admin@example.net")], true), Err(Refusal::AliasLoop { path }));
     bench.done(set(Some(CatchAll::Account(admin))));
-    bench.redirect(a, &[to("nobody@example.org")], false).unwrap();
+    bench.redirect(a, &[to("admin@example.net")], false).unwrap();
     assert!(matches!(bench.ask(set(Some(CatchAll::Account(a)))), Err(Refusal::AliasLoop { .. })));
     bench.done(set(None));
     assert_eq!(bench.resolve("any.thing@example.org"), Resolution::Unknown);
-    let dead = bench.resolve("a@example.org");
-    assert_eq!(dead, Resolution::Unknown);
+    assert_eq!(bench.targets("a@example.org"), ["exampleb0001"]);
 }
 
 #[test]
@@ -156,7 +158,9 @@ fn loops_are_found_when_saved() {
     assert!(is_loop(bench.redirect(a, &[account(a)], true)));
     assert!(bench.alias(domain, "self", &[to("self@example.org")]).is_err());
     // An alias points to an address that is created later.
-    bench.alias(domain, "one", &[to("two@example.org")]).unwrap();
+    bench.alias(domain, "one", &[to("two@example.edu")]).unwrap();
+    bench.redirect(a, &[to("b@example.edu")], true).unwrap();
+    bench.done(Change::AddDomainAlias { domain, name: name("example.edu") });
     assert_eq!(bench.resolve("one@example.org"), Resolution::Unknown);
     let refused = bench.alias(domain, "two", &[to("one@example.org")]);
     assert_eq!(
@@ -165,7 +169,6 @@ fn loops_are_found_when_saved() {
             path: ["two@example.org", "one@example.org", "two@example.org"].map(String::from).to_vec()
         })
     );
-    bench.redirect(a, &[to("b@example.org")], true).unwrap();
     assert!(is_loop(bench.ask(Change::AddAddress { account: a, local: local("b") })));
     // A new domain alias closes the loop.
     bench.redirect(a, &[to("a@example.com")], true).unwrap();
@@ -188,9 +191,11 @@ fn loops_are_found_at_delivery_too() {
     let mut bench = Bench::new();
     let (domain, _) = bench.domain("example.org");
     let a = bench.account(domain, "a");
-    let b = bench.account(domain, "b");
-    bench.done(Change::SetCatchAll { domain, to: Some(CatchAll::Account(a)) });
-    bench.redirect(a, &[to("b@example.org")], true).unwrap();
+    let (other, _) = bench.domain("example.net");
+    let b = bench.account(other, "b");
+    let back = bench.alias(other, "back", &[to("a@example.org")]).unwrap();
+    bench.done(Change::SetCatchAll { domain: other, to: Some(CatchAll::Alias(back)) });
+    bench.redirect(a, &[to("b@example.net")], true).unwrap();
     bench.done(Change::DeleteAccount { account: b });
     let Resolution::Deliver(targets) = bench.resolve("a@example.org") else { panic!() };
     assert_eq!(targets.loops, ["example0002"]);
@@ -237,8 +242,8 @@ fn ownership() {
     bench.done(Change::AddDomainAlias { domain, name: name("example.com") });
     let a = bench.account(domain, "a");
     let b = bench.account(domain, "b");
-    bench.alias(domain, "mine", &[to("hop@example.org")]).unwrap();
     bench.alias(domain, "hop", &[account(a)]).unwrap();
+    bench.alias(domain, "mine", &[to("hop@example.org")]).unwrap();
     bench.alias(domain, "shared", &[account(a), account(b)]).unwrap();
     bench.alias(domain, "copied", &[account(a), to("x@example.net")]).unwrap();
     let local_too = AliasOptions { deliver_locally: true, ..AliasOptions::default() };

@@ -327,8 +327,8 @@ impl Applier<'_> {
     fn count_in(&mut self, open: &mut Open, row: &MessageRow) {
         open.row.exists = open.row.exists.saturating_add(1);
         open.row.bytes = open.row.bytes.saturating_add(row.size);
-        open.row.unseen += u32::from(!row.flags.has(SystemFlags::SEEN));
-        open.row.deleted += u32::from(row.flags.has(SystemFlags::DELETED));
+        open.row.unseen = open.row.unseen.saturating_add(u32::from(!row.flags.has(SystemFlags::SEEN)));
+        open.row.deleted = open.row.deleted.saturating_add(u32::from(row.flags.has(SystemFlags::DELETED)));
         self.account.messages = self.account.messages.saturating_add(1);
         self.account.bytes = self.account.bytes.saturating_add(row.size);
     }

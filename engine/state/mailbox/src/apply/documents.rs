@@ -34,7 +34,8 @@ impl Applier<'_> {
             self.check_quota(0, quota)?;
         }
         let all = collections(&*self.tx, self.at)?;
-        let total = |of: fn(&Collection) -> u64| all.iter().map(|(_, one)| of(one)).sum::<u64>();
+        let total =
+            |of: fn(&Collection) -> u64| all.iter().map(|(_, one)| of(one)).fold(0, u64::saturating_add);
         if all.len() > COLLECTIONS_MAX
             || total(|one| one.documents) > DOCUMENTS_MAX
             || total(|one| one.bytes) > DOCUMENTS_MAX_BYTES
@@ -133,8 +134,8 @@ impl Applier<'_> {
         for (index, chunk) in (0..).zip(content.chunks(CHUNK_BYTES)) {
             self.put(keys.chunk(row.change, index), chunk.to_vec());
         }
-        row.documents += 1;
-        row.bytes += size;
+        row.documents = row.documents.saturating_add(1);
+        row.bytes = row.bytes.saturating_add(size);
         self.account.bytes = self.account.bytes.saturating_add(size);
         Ok(())
     }

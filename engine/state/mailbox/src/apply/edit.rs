@@ -92,7 +92,7 @@ impl Applier<'_> {
                 self.update_mailbox(*id, &path, *special_use, *subscribed, *sort_order)?;
             }
             Edit::DestroyMailbox { id, with_emails } => self.destroy_mailbox(*id, *with_emails)?,
-            Edit::PutObject { kind, id, object } => self.put_object(*kind, *id, object)?,
+            Edit::PutObject { kind, id, object } => self.put_object(*kind, *id, object, quota)?,
             Edit::DestroyObject { kind, id } => {
                 let old = read::object(&*self.tx, self.at, *kind, *id)?.ok_or(Refusal::NotFound)?;
                 self.remove_object(*kind, *id, &old);

@@ -69,7 +69,7 @@ impl Applier<'_> {
             }
         }
         for part in versions.chunks(ENTRY_VERSIONS_MAX) {
-            for (sequence, (mailbox, uid, version)) in (head.next..).zip(part) {
+            for (sequence, (mailbox, uid, version)) in (head.next..=u64::MAX).zip(part) {
                 self.put(Version::key(self.at, *mailbox, *uid, sequence), encode(version));
             }
             let messages = part.iter().map(|(mailbox, uid, _)| (*mailbox, *uid)).collect();
@@ -199,7 +199,7 @@ impl Applier<'_> {
                 return Ok(());
             }
             Record::Versions(messages) => {
-                for (sequence, (mailbox, uid)) in (sequence..).zip(messages) {
+                for (sequence, (mailbox, uid)) in (sequence..=u64::MAX).zip(messages) {
                     self.remove_row(Version::key(self.at, mailbox, uid, sequence));
                 }
             }

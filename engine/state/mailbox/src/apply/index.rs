@@ -5,6 +5,7 @@
 //! therefore survives a moment without copies, as in a move.
 
 use super::{Abort, Applier, Open};
+use crate::command::Refusal;
 use crate::email::{EmailCopy, EmailRow, LinkRow, Presence, Received, THREAD_EMAILS_MAX, ThreadRow};
 use crate::key::Kind;
 use crate::log::{Change, Event};
@@ -42,7 +43,7 @@ impl Applier<'_> {
     /// has one of its links and has room. Threads are never merged, because a THREADID never changes.
     pub(super) fn new_email(&mut self, row: EmailRow) -> Result<(EmailId, ThreadId), Abort> {
         let email = self.account.next_email;
-        self.account.next_email = EmailId(email.0.saturating_add(1));
+        self.account.next_email = EmailId(email.0.checked_add(1).ok_or(Refusal::MailboxFull)?);
         let (mut links, mut joinable) = (Vec::new(), BTreeSet::new());
         for link in row.links.iter() {
             let found = self.link(link)?;

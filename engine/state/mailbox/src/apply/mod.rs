@@ -12,6 +12,8 @@
 
 mod add;
 pub(crate) mod auto_reply;
+#[cfg(test)]
+mod boundary_tests;
 mod change;
 mod delivery;
 mod documents;

@@ -13,10 +13,22 @@ use crate::read;
 use estafette_types::MailboxId;
 
 impl Applier<'_> {
-    pub(super) fn put_object(&mut self, kind: ObjectKind, id: u64, object: &Object) -> Result<(), Abort> {
+    pub(super) fn put_object(
+        &mut self,
+        kind: ObjectKind,
+        id: u64,
+        object: &Object,
+        quota: Option<u64>,
+    ) -> Result<(), Abort> {
         let held = |object: &Object| object.blob.map_or(0, |blob| blob.size);
         if object.value.len() > OBJECT_MAX_BYTES || held(object) > OBJECT_BLOBS_MAX_BYTES {
             return Err(Refusal::ValueTooLarge.into());
+        }
+        // Uploads have a quota of their own, so that an attachment does not count twice (RFC 8620 §6).
+        let quota = quota.filter(|_| kind == ObjectKind::Upload);
+        let blobs_max_bytes = quota.unwrap_or(u64::MAX).min(OBJECT_BLOBS_MAX_BYTES);
+        if held(object) > blobs_max_bytes {
+            return Err(Refusal::OverQuota.into());
         }
         let mut others = read::objects(&*self.tx, self.at, kind)?;
         let old = others.iter().position(|(other, _)| *other == id).map(|place| others.remove(place).1);
@@ -30,8 +42,7 @@ impl Applier<'_> {
         others.sort_by_key(|(id, other)| {
             std::cmp::Reverse((other.expires_ms.is_none(), other.expires_ms, *id))
         });
-        while others.len() >= OBJECTS_MAX || bytes > OBJECTS_MAX_BYTES || blob_bytes > OBJECT_BLOBS_MAX_BYTES
-        {
+        while others.len() >= OBJECTS_MAX || bytes > OBJECTS_MAX_BYTES || blob_bytes > blobs_max_bytes {
             let evicted = others.pop().filter(|(_, other)| other.expires_ms.is_some());
             let (id, evicted) = evicted.ok_or(Refusal::TooManyObjects)?;
             bytes -= evicted.value.len();

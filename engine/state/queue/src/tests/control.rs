@@ -148,3 +148,15 @@ fn selection_filters_and_pages() {
     assert_eq!(count(Filter { search: "B@tw".into(), ..Filter::default() }), 1);
     assert_eq!(count(Filter { account: Some(estafette_types::AccountId(1)), ..Filter::default() }), 0);
 }
+
+#[test]
+fn cancelling_the_forwards_of_an_account_spares_the_other_recipients() {
+    let folder = tempfile::tempdir().unwrap();
+    let (store, account) = (store(folder.path()), estafette_types::AccountId(7));
+    let mut entry = entry(vec![recipient("a@one.example"), recipient("b@two.example")]);
+    entry.control.forwarders.insert(0, crate::Forwarders { accounts: vec![account], ..Default::default() });
+    run(&store, 1000, &Command::Enqueue { id: ID, entry: Box::new(entry) });
+    run(&store, 1100, &Command::CancelForwards { id: ID, account });
+    assert_eq!(stored(&store).owing(DsnKind::Failure), [0]);
+    assert!(stored(&store).recipients[1].is_pending());
+}

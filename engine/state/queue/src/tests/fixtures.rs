@@ -43,6 +43,7 @@ fn full() -> Entry {
         dsn_envelope_id: Some("e".into()),
         submitter: Some(estafette_types::AccountId(300)),
         size: 300,
+        local_actions: [(0, crate::LocalAction::Wait(crate::WaitingCopy::default()))].into(),
         attempts: 3,
         next_ms: 4000,
         delay_dsn_sent: true,
@@ -68,6 +69,10 @@ fn script() -> Vec<Command> {
     let mut held = entry(vec![recipient("a@example.net"), recipient("b@example.com")]);
     held.control.hold = Some(Hold { reason: "new".into(), since_ms: 0 });
     held.control.generated = true;
+    let account = estafette_types::AccountId(258);
+    let last = crate::Forwarder { account: Some(account), domain: Some(estafette_types::DomainId(3)) };
+    held.control.author = Some(account);
+    held.control.forwarders.insert(1, crate::Forwarders { accounts: vec![account], last });
     vec![
         Command::Enqueue { id: first, entry: Box::new(full()) },
         Command::Enqueue { id: second, entry: Box::new(bounce) },
@@ -98,6 +103,7 @@ fn script() -> Vec<Command> {
         Command::Transcribe { id: fifth, destination: "example.net".into(), text: "< 450 later".into() },
         Command::Delayed { id: fifth },
         Command::Cancel { id: fifth, domain: Some(domain), bounce: true, reason: "why".into() },
+        Command::CancelForwards { id: fifth, account },
         Command::Hold { id: fifth, reason: "look".into() },
         Command::Batch(vec![Command::Unhold { id: second }.encode()]),
     ]
@@ -138,7 +144,7 @@ fn rows_are_readable() {
         tx.put(Family::Queue, key, value);
     }
     store.apply(tx).unwrap();
-    assert_eq!(kinds, [1, 2, 4, 5, 6, 7].into());
+    assert_eq!(kinds, [1, 2, 4, 5, 6, 7, 8].into());
     assert_eq!(checked(&store), 4);
     let mut expected = full();
     expected.created_ms = 70_000;
@@ -164,4 +170,20 @@ fn responses() {
     ];
     assert_eq!(all.len(), variants::<Response>(), "an answer has no line");
     fixture::check(RESPONSES, all.map(|response| fixture::record(&response, &response)));
+}
+
+#[test]
+fn no_command_fails_at_the_boundaries() {
+    let folder = tempfile::tempdir().unwrap();
+    let (store, script) = (store(folder.path()), script());
+    for mut case in estafette_fixture::boundaries::cases(100) {
+        let mut tx = store.transaction();
+        let counters = case.vary(&read::counters(&store, SHARD).unwrap());
+        tx.put(Family::Queue, crate::key::counters(SHARD), counters.encode());
+        for sample in &script {
+            let context = Context { time_ms: case.time_ms(), index: u64::MAX, ordinal: 0, seed: [0; 16] };
+            let command = case.vary(sample).encode();
+            apply(SHARD, &context, &command, &[BlobHash([1; 32])], &mut tx, &mut Vec::new()).unwrap();
+        }
+    }
 }

@@ -30,7 +30,41 @@ let signInAgain: () => Promise<boolean> = async () => false;
 export function onSessionEnded(handler: () => Promise<boolean>) {
   signInAgain = handler;
 }
-export const renewSession = () => signInAgain();
+
+/** Runs one task at a time across all tabs. A page without HTTPS has no locks. */
+const withTokenLock = async <T>(task: () => Promise<T>): Promise<T> =>
+  isSecureContext ? navigator.locks.request('session-token', task) : task();
+
+/** Makes the sign-in recent, which replaces the session's token. */
+export const confirmSession = (body: Schemas['SessionConfirmation']) =>
+  withTokenLock(() => call(api.POST('/session/confirmation', { body }), { refresh: false }));
+
+/** Handles a 401, and returns whether to repeat the request, whose token may only be outdated. */
+export async function renewSession(): Promise<boolean> {
+  const { data } = await withTokenLock(() => api.GET('/session'));
+  return data?.state === 'active' || signInAgain();
+}
+
+let confirmSignIn: () => Promise<boolean> = async () => false;
+/** Sets what happens when a request needs a recent sign-in. If it yields true, it is repeated. */
+export function onRecentSignInRequired(handler: () => Promise<boolean>) {
+  confirmSignIn = handler;
+}
+
+/** Makes sure of a recent sign-in before a request that the browser sends itself. */
+export async function ensureRecentSignIn(): Promise<boolean> {
+  const { data, response } = await api.GET('/session');
+  if (response.status === 401) return signInAgain();
+  return data?.recent === true || confirmSignIn();
+}
+
+async function errorOf(response: Response) {
+  const body: unknown = await response
+    .clone()
+    .json()
+    .catch(() => null);
+  return new ApiError(response.status, body);
+}
 
 let batches = 0;
 const changes = new WeakSet<Response>();
@@ -45,13 +79,12 @@ async function send(request: Request): Promise<Response> {
     });
   let response = await attempt();
   if (response.status === 401 && !/^\/api\/v1\/session(\/|$)/.test(new URL(request.url).pathname)) {
-    const body: unknown = await response
-      .clone()
-      .json()
-      .catch(() => null);
-    const { code, field } = new ApiError(401, body);
+    const { code, field } = await errorOf(response);
     const wrongInput = field !== undefined || code === 'authentication-failed';
-    if (!wrongInput && (await signInAgain())) response = await attempt();
+    if (!wrongInput && (await renewSession())) response = await attempt();
+  }
+  if (response.status === 403 && (await errorOf(response)).code === 'recent-sign-in-required') {
+    if (await confirmSignIn()) response = await attempt();
   }
   if (isChange) changes.add(response);
   return response;

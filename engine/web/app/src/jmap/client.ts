@@ -67,6 +67,11 @@ function post(body: string): RequestInit {
   return { method: 'POST', body, headers: { ...HEADERS, 'Content-Type': 'application/json' } };
 }
 
+/** Whether the server refused to admit a request. The 503 of a proxy names no limit. */
+const isBusy = (error: ApiError) =>
+  error.status === 429 ||
+  (error.status === 503 && error instanceof JmapError && 'limit' in error.details);
+
 /** Fetches a resource. If the session has ended, the user first signs in again. */
 export async function fetchOrFail(url: string, body?: string, isChange = false) {
   const init = body ? post(body) : { headers: HEADERS };
@@ -76,13 +81,15 @@ export async function fetchOrFail(url: string, body?: string, isChange = false) 
     });
     if (response.ok) return response;
     const error = errorOf(response.status, await response.json().catch(() => null));
+    if (isChange && response.status > 500 && !isBusy(error)) {
+      // A proxy may fail after the request has run.
+      throw new ApiError(response.status, { code: 'outcome-unknown' });
+    }
     if (retries >= BUSY_RETRIES_MAX) throw error;
-    if (response.status === 429) {
+    if (isBusy(error)) {
       await new Promise((resolve) => setTimeout(resolve, BUSY_BACKOFF_MS << retries));
     } else if (response.status !== 401 || !(await renewSession())) {
-      // A proxy may fail after the request has run.
-      const isUnknown = isChange && response.status > 500;
-      throw isUnknown ? new ApiError(response.status, { code: 'outcome-unknown' }) : error;
+      throw error;
     }
   }
 }

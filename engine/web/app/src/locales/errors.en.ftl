@@ -1,6 +1,7 @@
 ## The API's error codes. $message is the server's own text, which is English.
 
 error-network = The server cannot be reached. Check your connection and try again.
+error-too-many-changes = You have made too many changes in a short time. Try again in a minute.
 error-unavailable = The server is not available at the moment. Try again shortly.
 error-not-ready = The server is starting. Try again shortly.
 error-outcome-unknown = The server did not confirm the change. The page has been read again: check whether it took effect before you retry.
@@ -61,6 +62,11 @@ error-unknown-account = This account does not exist. Check the username or the a
 error-unknown-alias = This alias does not exist. Check its address.
 error-unknown-address = The account does not have the address { $address }. Add it first.
 error-unknown-destination = “{ $text }” is neither an address nor a username. Check its spelling.
+error-unknown-recipient = No account or alias has the address { $text }. { $suggestion ->
+    [none] Check its spelling, or create it first.
+   *[other] Did you mean { $suggestion }?
+  }
+error-invalid-successor = The successor must be another account of the same customer, and must accept mail.
 error-unknown-shard = Shard { $shard } does not exist. Choose another.
 error-unknown-node = This node does not exist.
 error-unknown-token = This token does not exist.
@@ -79,6 +85,7 @@ error-prefix-taken = Another domain has the prefix { $prefix }. Choose another.
 error-plan-limit =
     { $limit ->
         [storage] The storage of the plan is not enough. Lower a quota, or ask for a larger plan.
+        [domains] The plan’s limit on domains is { $allowed }. Delete one, or ask for a larger plan.
         [subdomains] The plan’s limit on subdomains is { $allowed }. Delete one, or ask for a larger plan.
         [aliases] The plan’s limit on aliases is { $allowed }. Delete one, or ask for a larger plan.
        *[mailboxes] The plan’s limit on mailboxes is { $allowed }. Delete one, or ask for a larger plan.
@@ -101,6 +108,7 @@ error-mailbox-exists = A folder of this name exists. Choose another name.
 error-password-hash = This password hash is not supported.
 error-exhausted = No more identifiers are available.
 error-shard-in-use = Shard { $shard } still holds accounts. Move them first.
+error-command-unresolved = The command still fails, or the state of its replicas does not allow this now.
 error-already-clustered = This server is already part of a cluster.
 error-not-clustered = This server is not part of a cluster yet. Create the cluster first.
 error-node-removed = This node has been removed.

@@ -1,6 +1,7 @@
 ## The API's error codes. $message is the server's own text, which is English.
 
 error-network = Le serveur est injoignable. Vérifiez votre connexion et réessayez.
+error-too-many-changes = Vous avez fait trop de modifications en peu de temps. Réessayez dans une minute.
 error-unavailable = Le serveur est momentanément indisponible. Réessayez dans un instant.
 error-not-ready = Le serveur démarre. Réessayez dans un instant.
 error-outcome-unknown = Le serveur n’a pas confirmé la modification. La page a été actualisée : vérifiez si elle a pris effet avant de réessayer.
@@ -61,6 +62,11 @@ error-unknown-account = Ce compte n’existe pas. Vérifiez l’identifiant ou l
 error-unknown-alias = Cet alias n’existe pas. Vérifiez son adresse.
 error-unknown-address = Le compte n’a pas l’adresse { $address }. Ajoutez-la d’abord.
 error-unknown-destination = « { $text } » n’est ni une adresse ni un identifiant. Vérifiez son orthographe.
+error-unknown-recipient = Aucun compte ni alias n’a l’adresse { $text }. { $suggestion ->
+    [none] Vérifiez son orthographe ou créez-la d’abord.
+   *[other] Vouliez-vous dire { $suggestion } ?
+  }
+error-invalid-successor = Le successeur doit être un autre compte du même client, et accepter le courrier.
 error-unknown-shard = La partition { $shard } n’existe pas. Choisissez-en une autre.
 error-unknown-node = Ce nœud n’existe pas.
 error-unknown-token = Ce jeton n’existe pas.
@@ -79,6 +85,7 @@ error-prefix-taken = Un autre domaine utilise le préfixe { $prefix }. Choisisse
 error-plan-limit =
     { $limit ->
         [storage] Le stockage de l’offre ne suffit pas. Réduisez un quota ou demandez une offre supérieure.
+        [domains] L’offre limite le nombre de domaines à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
         [subdomains] L’offre limite le nombre de sous-domaines à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
         [aliases] L’offre limite le nombre d’alias à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
        *[mailboxes] L’offre limite le nombre de boîtes aux lettres à { $allowed }. Supprimez-en une ou demandez une offre supérieure.
@@ -101,6 +108,7 @@ error-mailbox-exists = Un dossier de ce nom existe déjà. Choisissez un autre n
 error-password-hash = Cette empreinte de mot de passe n’est pas prise en charge.
 error-exhausted = Il ne reste plus d’identifiants disponibles.
 error-shard-in-use = La partition { $shard } contient encore des comptes. Déplacez-les d’abord.
+error-command-unresolved = La commande échoue toujours, ou l’état de ses répliques ne le permet pas pour l’instant.
 error-already-clustered = Ce serveur fait déjà partie d’un cluster.
 error-not-clustered = Ce serveur ne fait pas encore partie d’un cluster. Créez d’abord le cluster.
 error-node-removed = Ce nœud a été retiré.

@@ -28,6 +28,8 @@ export interface BulkAction<R> {
   icon?: LucideIcon;
   danger?: boolean;
   hidden?: boolean;
+  /** Narrows the selection to the rows that the action applies to. */
+  only?: (rows: R[]) => R[];
   confirm?: (rows: R[]) => ConfirmOptions;
   /** Runs for each selected row. */
   each?: (row: R) => unknown;
@@ -95,10 +97,12 @@ function BulkBar<R>(props: {
   const { rows, selected, onSelect } = props;
   const t = useT();
   const run = async (action: BulkAction<R>) => {
-    if (action.confirm && !(await confirm(action.confirm(selected)))) return;
+    const chosen = action.only?.(selected) ?? selected;
+    if (chosen.length === 0) return;
+    if (action.confirm && !(await confirm(action.confirm(chosen)))) return;
     if (action.each)
-      onSelect(await runBulk(selected, props.name, action.each, { undo: action.undo }));
-    else await action.all?.(selected);
+      onSelect(await runBulk(chosen, props.name, action.each, { undo: action.undo }));
+    else await action.all?.(chosen);
   };
   return (
     <div className="bulk-bar row" role="group" aria-label={t('selection')}>

@@ -1,4 +1,4 @@
-import { batch } from '@/api';
+import { ApiError, batch } from '@/api';
 import { errorText, translate } from '@/i18n';
 import { Badge } from './display';
 import { confirm, toast } from './overlays';
@@ -12,11 +12,16 @@ export async function runBulk<R>(
 ): Promise<R[]> {
   const errors = new Map<R, string>();
   await batch(async () => {
-    for (const row of rows) {
+    for (const [index, row] of rows.entries()) {
       try {
         await each(row);
       } catch (error) {
         errors.set(row, errorText(error));
+        // The user has declined to give the password, and is not asked again for each row.
+        if (error instanceof ApiError && error.code === 'recent-sign-in-required') {
+          for (const later of rows.slice(index)) errors.set(later, errorText(error));
+          return;
+        }
       }
     }
   });

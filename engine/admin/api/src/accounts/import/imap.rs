@@ -18,7 +18,6 @@ use estafette_directory::{
 use estafette_types::Domain;
 use futures_util::StreamExt;
 use std::net::IpAddr;
-use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
 /// The most accounts whose logins one request tests.
@@ -27,9 +26,6 @@ const TESTED_MAX: usize = 50;
 const CONCURRENT_MAX: usize = 4;
 /// The longest password, in bytes.
 const PASSWORD_MAX_BYTES: usize = 1024;
-
-/// Limits the tests of all requests together.
-static TESTS: Semaphore = Semaphore::const_new(4 * CONCURRENT_MAX);
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, start)).routes(routes!(show, update, cancel))
@@ -134,7 +130,7 @@ async fn start_one(
             .value("reason", error.to_string())
     };
     if input.test {
-        let _permit = TESTS.acquire().await.map_err(|_| ApiError::Unexpected)?;
+        let _permit = api.import_tests.acquire(api.peers.claimant(account)).await;
         return Ok(Some(api.group.importer.test(&source, password).await.map_err(failed)?));
     }
     let change = start(api.group.importer.seal(password).await.map_err(failed)?);

@@ -83,7 +83,7 @@ async fn step(
     Ok(to_wire(estafette_import_export::apply(&api.mail, account, mirror).await?))
 }
 
-/// Adds messages in a pass, all or none. The body is that of `…/messages/batch`, in ascending order of
+/// Adds messages in a pass. The body is that of `…/messages/batch`, in ascending order of
 /// the UIDs. A message whose UID is taken is not added, but returned as pending.
 #[utoipa::path(
     post, path = "/accounts/{account}/messages/mirror/batch", operation_id = "mirror_batch", tag = "mailboxes",
@@ -100,7 +100,7 @@ async fn add(
 ) -> Result<Json<wire::MirrorResult>, ApiError> {
     let (account, pass) = (target(&api, caller, &name)?, (key(&query.folder)?, query.pass));
     let (body, _permit) =
-        messages::body(&api, request, batch::MEDIA_TYPE, messages::batch_max_bytes(&api)).await?;
+        messages::body(&api, account, request, batch::MEDIA_TYPE, messages::batch_max_bytes(&api)).await?;
     let mut messages = Vec::new();
     for (header, body) in batch::parse(body, api.message_max_bytes)? {
         messages.push(SourceMessage {

@@ -48,7 +48,8 @@ async fn set(
     };
     if outcome == wire::PasswordImportOutcome::Set && !input.dry_run {
         let (hasher, imported) = (api.auth.hasher(), PasswordHash::imported(&input.hash)?);
-        let hash = api.hashes.run(move || hasher.admit(imported)).await??;
+        let hash =
+            api.auth.hashes().run(api.peers.claimant(account.id), move || hasher.admit(imported)).await??;
         let change = Change::SetPassword { account: account.id, password_hash: Some(hash) };
         api.peers.change(caller.actor, caller.origin, change).await?;
     }

@@ -11,7 +11,9 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{AliasId, Directory, Disposable, DisposableFields, OwnerChange, Refusal, Reply};
+use estafette_directory::{
+    AliasId, Change, Command, Directory, Disposable, DisposableFields, OwnerChange, Refusal, Reply,
+};
 use estafette_node::Peers;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
@@ -134,10 +136,18 @@ async fn create(
 ) -> Result<(StatusCode, Json<wire::DisposableAlias>), ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
     check_expiry(input.expires_ms)?;
+    let is_random = input.name.is_none();
     let chosen = input.name.map_or_else(generated_name, |name| Ok(name.trim().to_lowercase()))?;
     let local = estafette_types::LocalPart::parse(&chosen)
         .map_err(|_| Refusal::from(estafette_directory::OwnerRefusal::InvalidName))?;
     let fields = DisposableFields { note: input.note, expires_ms: input.expires_ms, enabled: true };
+    if !is_random {
+        // A reserved or taken name is reported as such, whatever the permissions are.
+        let change = OwnerChange::CreateDisposable { local: local.clone(), fields: fields.clone() };
+        let (change, directory) = (Change::Owner { account, change }, api.directory());
+        directory.validate(&Command { actor: caller.actor, origin: caller.origin, change })?;
+        directory.check_chosen_name(caller.actor, account, &local)?;
+    }
     match commit(&api, caller, account, OwnerChange::CreateDisposable { local, fields }).await? {
         Reply::Alias(id) => Ok((StatusCode::CREATED, shown(&api, id)?)),
         _ => Err(ApiError::Unexpected),

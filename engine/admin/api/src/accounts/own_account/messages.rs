@@ -6,19 +6,14 @@ use estafette_api_types as wire;
 use estafette_directory::Refusal;
 use estafette_mailbox::{AccountRef, Action, MailboxName, MessageRow, Response, SpecialUse, read};
 use estafette_mailstore::MailStore;
-use estafette_node::BlockingPool;
 use estafette_spam_checks::{Message, READ_MAX_BYTES};
 use estafette_storage::{BlobHash, Store};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 /// The first read of a message, which nearly always covers its header.
 const HEADER_BYTES: u64 = 16 * 1024;
 /// The most characters of a header in a summary.
 const FIELD_MAX_CHARS: usize = 300;
-/// The most scans of mailboxes that run at once. Further ones wait.
-const SCANS_MAX: usize = 2;
-
-static SCANS: LazyLock<BlockingPool> = LazyLock::new(|| BlockingPool::new(SCANS_MAX));
 
 /// Locates the mailboxes of an account that the caller manages, after a read barrier.
 pub(super) async fn locate(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
@@ -27,13 +22,14 @@ pub(super) async fn locate(api: &Api, caller: Caller, name: &str) -> Result<Acco
     Ok(api.mail.read_barrier(at).await?)
 }
 
-/// Runs a scan of the store on a blocking thread.
+/// Runs a scan of an account on a blocking thread.
 pub(super) async fn scan<T: Send + 'static>(
     api: &Api,
+    at: AccountRef,
     work: impl FnOnce(&Arc<MailStore>) -> Result<T, ApiError> + Send + 'static,
 ) -> Result<T, ApiError> {
     let mail = Arc::clone(&api.mail);
-    SCANS.run(move || work(&mail)).await?
+    api.scans.run(api.peers.claimant(at.account), move || work(&mail)).await?
 }
 
 /// Commits an action, and turns a refusal into an error.

@@ -39,5 +39,5 @@ async fn commit(
     account: AccountId,
     change: OwnerChange,
 ) -> Result<Reply, ApiError> {
-    Ok(api.peers.change(caller.actor, caller.origin, Change::Owner { account, change }).await?)
+    api.change_forwards(caller, Change::Owner { account, change }).await
 }

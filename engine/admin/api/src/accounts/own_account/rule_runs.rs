@@ -22,6 +22,7 @@ use estafette_mailbox::{
     SpecialUse, read,
 };
 use estafette_mailstore::MailStore;
+use estafette_node::admission::yield_turn;
 use estafette_sieve::rules::{Actions, Rule};
 use estafette_spam_checks::Message;
 use estafette_storage::Store;
@@ -77,6 +78,7 @@ impl Run {
         let mut found = Found { mailbox, uids: UidSet::new(), result: wire::RuleRunResult::default() };
         let (started, mut lowest) = (Instant::now(), part.first().copied());
         for stored in read::messages_of(store, mailbox, &part)?.iter().rev() {
+            yield_turn();
             mail.prefetch([stored.row.blob])?;
             self.examine(store, stored, &mut found);
             if found.result.items.len() >= PREVIEW_MAX || started.elapsed() > SCAN_TIME_MAX {
@@ -129,7 +131,7 @@ async fn find(
     if read::account(api.mail.store(), at)?.is_none() {
         execute(api, at, Action::Ensure).await?;
     }
-    Ok((rule, messages::scan(api, move |mail| run.scan(mail)).await?))
+    Ok((rule, messages::scan(api, at, move |mail| run.scan(mail)).await?))
 }
 
 /// Returns the mailbox of this name, which is created and subscribed to if necessary.

@@ -181,7 +181,7 @@ fn to_wire(Rule { name, enabled, any, conditions, actions }: Rule) -> wire::Rule
     }
 }
 
-/// Refuses a new forward that the account's permissions forbid. Delivery would skip it silently.
+/// Refuses a new forward that is mistyped, or forbidden to the account. Delivery would skip it silently.
 fn check_forwards(
     api: &Api,
     id: AccountId,
@@ -194,6 +194,8 @@ fn check_forwards(
     let is_forbidden = |to: &&String| {
         Address::parse(to).is_ok_and(|to| !directory.may_forward_to(account, &Destination::Address(to)))
     };
+    let added = after.iter().flat_map(|rule| &rule.actions.forward_to).filter(is_new);
+    added.filter_map(|to| Address::parse(to).ok()).try_for_each(|to| directory.check_spelling(id, to))?;
     match after.iter().flat_map(|rule| &rule.actions.forward_to).filter(is_forbidden).find(is_new) {
         Some(to) => Err(Denial::ForwardOutside(to.clone()).into()),
         None => Ok(()),

@@ -104,7 +104,7 @@ async fn show_delivery(
     let account = caller.account(&directory, &name)?;
     let list = |enabled, to: &[Destination], keep_copy| wire::DeliveryList {
         enabled,
-        to: to.iter().map(|to| directory.destination_name(to)).collect(),
+        to: directory.destination_names(to),
         keep_copy,
     };
     let forward = account.forwarding.as_deref().cloned().or_else(|| directory.paused_forwarding(account.id));

@@ -66,7 +66,7 @@ async fn largest(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::LargestMessages>, ApiError> {
     let at = messages::locate(&api, caller, &name).await?;
-    messages::scan(&api, move |mail| find_largest(mail, at)).await.map(Json)
+    messages::scan(&api, at, move |mail| find_largest(mail, at)).await.map(Json)
 }
 
 /// Requires that the account stores no new mail, and that the request repeats its username.

@@ -42,6 +42,7 @@ const PEER: Label = ("peer", &[]);
 const CHANNEL: Label = ("channel", &[]);
 /// Prometheus reserves the label `job`.
 const JOB: Label = ("name", &[]);
+const POOL: Label = ("pool", &[]);
 const COLUMN_FAMILY: Label = ("column_family", &[]);
 
 /// The metrics under the headings of the reference page.
@@ -55,11 +56,19 @@ pub(super) const SECTIONS: &[(&str, &[Metric])] = &[
     ("Storage", STORAGE),
     ("Backups", BACKUPS),
     ("Background jobs", JOBS),
+    ("Fair shares", ADMISSION),
 ];
 
 pub(super) fn all() -> impl Iterator<Item = &'static Metric> {
     SECTIONS.iter().flat_map(|(_, metrics)| *metrics)
 }
+
+const ADMISSION: &[Metric] = &[
+    gauge("estafette_admission_used_ratio", &[POOL], "The part of a pool that is in use, from 0 to 1."),
+    gauge("estafette_admission_waiting", &[POOL], "Claims that wait for their turn in a pool."),
+    counter("estafette_admission_delayed_total", &[POOL], "Claims that had to wait for their turn."),
+    counter("estafette_admission_refused_total", &[POOL], "Claims that a share or a rate limit refused."),
+];
 
 const NODE: &[Metric] = &[
     gauge("estafette_build_info", &[("version", &[])], "Always 1. The label is the version of the program."),
@@ -247,7 +256,7 @@ const SESSIONS: &[Metric] = &[
 const MAIL_FLOW: &[Metric] = &[
     counter(
         "estafette_message_log_records_dropped_total",
-        &[("reason", &["rejection_limit", "backlog"])],
+        &[("reason", &["rejection_limit", "failed_command", "backlog"])],
         "Records that were left out of the message log, because of `message_log.max_rejections_per_hour` \
          or because no shard accepted them for a long time.",
     ),
@@ -475,6 +484,12 @@ const CLUSTER: &[Metric] = &[
         "estafette_raft_proposal_retries_total",
         &[],
         "Proposals that were retried after an unknown outcome.",
+    ),
+    counter("estafette_raft_apply_failures_total", &[GROUP], "Commands on which this replica has failed."),
+    gauge(
+        "estafette_raft_failed_command",
+        &[("entry", &[]), ("account", &[]), ("state", &["stalled", "diverged", "set-aside"])],
+        "1 for each failed command, with its ID and the IDs of its accounts.",
     ),
     counter("estafette_raft_snapshots_sent_total", &[], "Snapshots that other nodes received from this one."),
     histogram("estafette_raft_proposal_duration_seconds", &[GROUP], "Time from a proposal to its result."),

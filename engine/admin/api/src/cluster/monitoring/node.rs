@@ -1,7 +1,7 @@
 //! The metrics for the state of the node, its disk, its jobs and its Raft groups, read during a scrape.
 
 use crate::{Api, ClusterApi};
-use estafette_api_types::JobStatus;
+use estafette_api_types::{FailedCommand, JobStatus};
 use estafette_raft::Status;
 use metrics::{counter, gauge};
 
@@ -35,6 +35,17 @@ pub(super) fn record(api: &ClusterApi) {
         record_group(api, &api.peers.without_stale_leader(group.status()));
     }
     api.peers.jobs().list().into_iter().for_each(record_job);
+    api.group.cluster.local_failed_commands().into_iter().for_each(record_failed_command);
+}
+
+/// Accounts are named by their IDs, because the metrics need no login.
+fn record_failed_command(command: FailedCommand) {
+    /// The most accounts in one label.
+    const ACCOUNTS_MAX: usize = 10;
+    let accounts: Vec<String> = command.accounts.iter().take(ACCOUNTS_MAX).map(u64::to_string).collect();
+    let accounts = if accounts.is_empty() { "none".to_owned() } else { accounts.join("+") };
+    let labels = [("entry", command.id), ("account", accounts), ("state", command.state.as_str().to_owned())];
+    gauge!("estafette_raft_failed_command", &labels).set(1);
 }
 
 fn record_job(job: JobStatus) {

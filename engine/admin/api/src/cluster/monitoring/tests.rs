@@ -28,6 +28,7 @@ event. The gauges of the queue, the filter, the caches and the store are sampled
 | `group` | The name of a Raft group, such as `control` or `shard-0`. |
 | `peer` | The ID of another node. |
 | `channel` | The priority class of a connection between nodes. |
+| `pool` | A pool or a rate limit; see [fair shares](../guides/fair-shares.md). |
 | `column_family` | A RocksDB column family. |
 | `name` | A background job, as listed by `estafette job list`. |
 ";

@@ -5,9 +5,11 @@ pub(crate) mod cookie;
 pub(crate) mod scope;
 pub(crate) mod token;
 
+use crate::http::anonymous::AnonymousLimits;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::{Api, ApiError, ListenerKind};
+use axum::body::Body;
 use axum::extract::{ConnectInfo, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -16,10 +18,11 @@ use axum::response::Response;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_api_types::SignInState;
 use estafette_auth::{Outcome, Purpose, Stage, TokenAttempt, TokenHash, WebSession, revocation};
-use estafette_directory::{Account, Actor, Directory, Origin};
+use estafette_directory::{Account, Actor, Change, Command, Directory, Origin, Reply};
 use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
+use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use scope::Route;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -39,8 +42,9 @@ pub(crate) enum Credential {
     #[n(1)] Password,
     /// With an app password, in HTTP Basic.
     #[n(2)] AppPassword,
-    /// With a session cookie. `direct` is false unless the account's own password opened it.
-    #[n(3)] Session { #[n(0)] id: u64, #[n(1)] direct: bool },
+    /// With a session cookie. `direct` is false unless the account's own password opened it, and
+    /// `recent` says whether it may take sensitive actions.
+    #[n(3)] Session { #[n(0)] id: u64, #[n(1)] direct: bool, #[n(2)] recent: bool },
     /// With an API token, which may be restricted to one domain.
     #[n(4)] Token { #[n(0)] domain: Option<DomainId> },
 }
@@ -80,6 +84,14 @@ impl VerifiedLogin {
     pub(crate) fn is_read_only(&self) -> bool {
         let Proof::Token(presented) = &self.proof else { return false };
         presented.scope(&self.api.directory()).is_none_or(|scope| scope.read_only)
+    }
+
+    /// Breaks a download off once the login would no longer succeed.
+    pub(crate) fn until_revoked(self, body: Body) -> Body {
+        Body::from_stream(body.into_data_stream().map(move |chunk| match self.confirm() {
+            Ok(()) => chunk,
+            Err(_) => Err(axum::Error::new("the login has been revoked")),
+        }))
     }
 
     pub(crate) fn confirm(&self) -> Result<(), ApiError> {
@@ -138,6 +150,9 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
         } else {
             by_password(api, &route, parts, from).await?
         };
+        if let Some(limits) = parts.extensions.get::<AnonymousLimits>() {
+            limits.lift();
+        }
         parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
         Ok(Caller { actor: Actor::Account(account), origin: Origin::Client(from), credential })
     })
@@ -173,7 +188,11 @@ async fn by_session(
         return Err(incomplete(state, StatusCode::UNAUTHORIZED));
     }
     api.sign_ins.touch(hash, &session, from);
-    let credential = Credential::Session { id: session.id, direct: is_direct(&session) };
+    let recent = api.sign_ins.is_recent(&session);
+    if !recent && route.is_sensitive(&directory, session.account) {
+        return Err(not_recent());
+    }
+    let credential = Credential::Session { id: session.id, direct: is_direct(&session), recent };
     Ok((session.account, credential, Proof::Session(hash)))
 }
 
@@ -268,6 +287,23 @@ pub(crate) fn incomplete(state: SignInState, status: StatusCode) -> ApiError {
         _ => ("sign-in-incomplete", "the sign-in is at another step; see GET /session"),
     };
     ApiError::Coded(Coded::new(status, code, message))
+}
+
+fn not_recent() -> ApiError {
+    let message = "this needs a recent sign-in; give the password or a code to POST /session/confirmation";
+    ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "recent-sign-in-required", message))
+}
+
+impl Api {
+    /// Commits a change that needs a recent sign-in if it [diverts mail](Directory::diverts_mail).
+    pub(crate) async fn change_forwards(&self, caller: Caller, change: Change) -> Result<Reply, ApiError> {
+        let command = Command { actor: caller.actor, origin: caller.origin, change };
+        let is_stale = matches!(caller.credential, Credential::Session { recent: false, .. });
+        if is_stale && self.directory().diverts_mail(&command)? {
+            return Err(not_recent());
+        }
+        Ok(self.peers.change(command.actor, command.origin, command.change).await?)
+    }
 }
 
 pub(crate) fn session_ended() -> ApiError {

@@ -2,7 +2,8 @@
 //! whose sign-in is incomplete. These limits apply before, and in addition to, the account's rights.
 //!
 //! A route is classified by its template, never by the names in it. A route of no known area is
-//! closed to every token that lists areas.
+//! closed to every token that lists areas. A change by a web session needs a recent sign-in unless
+//! its route is listed here.
 
 use crate::ApiError;
 use crate::http::error::Coded;
@@ -10,13 +11,14 @@ use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use estafette_api_types::SignInState;
-use estafette_directory::{Directory, HostedDomain, PlanSource, TokenArea, TokenScope};
+use estafette_directory::{Directory, HostedDomain, TokenArea, TokenScope};
 use estafette_types::{AccountId, Address, Domain, DomainId};
 use std::collections::HashMap;
 
 /// A route manages credentials or roles if a segment of its template contains one of these.
-const CREDENTIAL_WORDS: [&str; 9] = [
+const CREDENTIAL_WORDS: [&str; 10] = [
     "password",
+    "take-back",
     "credential",
     "second-factor",
     "recovery",
@@ -29,6 +31,34 @@ const CREDENTIAL_WORDS: [&str; 9] = [
 /// A token may read the routes with these segments, but not change them.
 const ROLE_SEGMENTS: [&str; 4] = ["operators", "administrators", "delegates", "shared-sign-in"];
 
+/// A change needs no recent sign-in if its template has one of these segments.
+/// Login blocks are not among them, because they limit the guesses of a stolen session too.
+const EVERYDAY: [&str; 8] =
+    ["quarantine", "tickets", "preferences", "sessions", "check", "explain", "preview", "auto-reply-preview"];
+/// Further such routes. A new token needs the password itself.
+const EVERYDAY_ROUTES: [&str; 3] = ["/api-tokens", "/queue/{id}/retry", "/queue/destinations/{name}/resume"];
+/// Further such routes below the caller's own account, by their beginning.
+const EVERYDAY_OWN: [&str; 16] = [
+    "/filter",
+    "/files",
+    "/disposable-aliases",
+    "/messages",
+    "/storage",
+    "/mail-history/restore",
+    // The handlers call `Api::change_forwards`, which examines the change itself.
+    "/forward",
+    "/auto-replies",
+    "/rules",
+    "/sieve",
+    "/services",
+    // The handlers ask for the password themselves, unless they only revoke.
+    "/password",
+    "/app-passwords",
+    "/second-factor",
+    "/recovery-address",
+    "/shared-sign-in",
+];
+
 /// The segments that determine the area of a route. The last such segment of a template wins.
 const AREAS: [(TokenArea, &[&str]); 10] = [
     (
@@ -36,7 +66,7 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
         &["accounts", "operators", "sessions", "login-blocks", "account-imports", "imap-imports"],
     ),
     (TokenArea::Aliases, &["aliases", "catch-all", "address-test"]),
-    (TokenArea::Domains, &["domains", "plans", "srs"]),
+    (TokenArea::Domains, &["customers", "domains", "plans", "srs"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
     (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "mail-history"]),
@@ -125,6 +155,8 @@ impl Route {
         match self.template.as_str() {
             "/domains/{domain}/aliases/{alias}" => return Some(TokenArea::Domains),
             "/domains/{domain}/quarantine/accounts" => return Some(TokenArea::Filter),
+            "/accounts/{account}/quarantine/{id}" if self.is_read => return Some(TokenArea::Mail),
+            "/backups/browse" | "/backups/restore" => return Some(TokenArea::Mail),
             _ => {}
         }
         // Running a rule reads and changes stored mail.
@@ -167,6 +199,29 @@ impl Route {
         (self.is_read && self.template == "/me") || self.below(directory, account).is_some_and(is_needed)
     }
 
+    /// Whether a web session of `account` needs a recent sign-in for the route.
+    pub(crate) fn is_sensitive(&self, directory: &Directory, account: AccountId) -> bool {
+        if self.is_read {
+            return self.template == "/accounts/{account}/messages/export";
+        }
+        let is_own_everyday = |rest: &str| {
+            // An account without power over others can change only its name.
+            (rest.is_empty() && !directory.is_staff(account))
+                || rest == "/mailboxes"
+                || EVERYDAY_OWN.iter().any(|start| rest.starts_with(start))
+        };
+        !(EVERYDAY_ROUTES.contains(&self.template.as_str())
+            || self.segments().any(|segment| EVERYDAY.contains(&segment))
+            || self.below(directory, account).is_some_and(is_own_everyday))
+    }
+
+    /// Mail is open only to a token that names its area. Such a token can follow its backup jobs.
+    fn is_in_areas(&self, scope: &TokenScope) -> bool {
+        let Some(areas) = &scope.areas else { return self.area() != Some(TokenArea::Mail) };
+        let area = self.area().or((self.template == "/backups/jobs/{job}").then_some(TokenArea::Mail));
+        area.is_some_and(|area| areas.contains(&area))
+    }
+
     /// An app password reads its own account and reaches its mail, and nothing else.
     pub(crate) fn allow_app_password(
         &self,
@@ -188,7 +243,7 @@ impl Route {
         let allowed = !self.template.is_empty()
             && !self.manages_credentials()
             && (self.is_read || !scope.read_only)
-            && scope.areas.as_ref().is_none_or(|areas| self.area().is_some_and(|area| areas.contains(&area)))
+            && self.is_in_areas(scope)
             && scope.domain.is_none_or(|domain| self.stays_in(directory, domain));
         if allowed || self.is_identity() { Ok(()) } else { Err(out_of_scope()) }
     }
@@ -211,7 +266,7 @@ impl Route {
 
 /// Whether a token for `scope` reaches `domain`.
 pub(crate) fn covers(directory: &Directory, scope: DomainId, domain: DomainId) -> bool {
-    let is_below = |domain: &HostedDomain| domain.plan_source == PlanSource::Subdomain { of: scope };
+    let is_below = |domain: &HostedDomain| domain.parent == Some(scope);
     scope == domain || directory.domain(domain).is_some_and(|domain| is_below(domain))
 }
 

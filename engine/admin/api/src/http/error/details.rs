@@ -62,6 +62,13 @@ fn refused(plain: Coded, refusal: &Refusal) -> Coded {
     if let Refusal::AliasLoop { path } = refusal {
         return plain.value("path", path.join(" → "));
     }
+    if *refusal == Refusal::InvalidSuccessor {
+        return plain.field("successor");
+    }
+    // A translation selects its text by the suggestion, so that value is always there.
+    if let Refusal::UnknownRecipient { text, suggestion: None } = refusal {
+        return plain.value("text", text).value("suggestion", "none");
+    }
     let mut value = serde_json::to_value(refusal).unwrap_or_default();
     // A variant is an object with its name, in upper camel case, as the only key.
     while let Some((name, inner)) = value.as_object_mut().and_then(|variant| variant.iter_mut().next())
@@ -114,16 +121,23 @@ fn possible_fields(error: &ErrorBody) -> Vec<String> {
         "invalid-operator-name" => &["username"],
         "invalid-domain" | "not-a-subdomain" | "invalid-mailbox-name" | "mailbox-exists" => &["name"],
         "unknown-plan" | "subdomain-plan" => &["plan"],
-        "plan-limit" if text("limit") == "storage" => &["quota", "plan", "default_quota_bytes"],
-        "plan-limit" => &["plan"],
+        "plan-limit" if text("limit") == "storage" => {
+            &["quota", "plan", "extra_storage_bytes", "default_quota_bytes"]
+        }
+        "plan-limit" => &["plan", "customer", "extra_mailboxes"],
+        "unknown-customer" => &["customer"],
         "unknown-domain" => &["subdomain_of", "domain", "address"],
         "unknown-account" | "other-domain" | "no-mailbox" => &["administrator", "account", "to"],
         "unknown-address" => &["primary"],
-        "unknown-destination" | "alias-loop" | "too-many-targets" | "no-destinations" | "forward-outside" => {
-            &["destinations", "to", "add", "forward_to", "remove"]
-        }
+        "unknown-destination"
+        | "unknown-recipient"
+        | "alias-loop"
+        | "too-many-targets"
+        | "no-destinations"
+        | "forward-outside" => &["destinations", "to", "add", "forward_to", "remove"],
         "unknown-shard" => &["to", "without"],
         "invalid-node-address" => &["address"],
+        "impersonal-name" => &["name"],
         "invalid-selector" => &["selector"],
         code if code.starts_with("password-") => &["password", "new_administrator.password"],
         _ => &[],

@@ -91,7 +91,7 @@ async fn request_reset(
 fn recoverable(directory: &Directory, name: &str) -> Option<(Arc<Account>, Address)> {
     let account = directory.login(name)?.account;
     let all = directory.credentials(account.id)?;
-    let to = all.recovery_address.clone()?;
+    let to = directory.recovery_address(account.id)?;
     // An administrator who has removed the password, or forbidden to change it, has the last word.
     let change = Change::SetPassword { account: account.id, password_hash: None };
     let may = account.password_hash.is_some()

@@ -8,6 +8,7 @@ mod app_passwords;
 mod links;
 mod password;
 mod second_factor;
+mod take_back;
 mod throttle;
 mod welcome;
 
@@ -20,7 +21,7 @@ use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::PathParams;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, Services};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -28,6 +29,7 @@ use estafette_auth::Guarded;
 use estafette_directory::{
     Account, CredentialEdit, CredentialRefusal, Directory, LinkPurpose, Origin, Refusal,
 };
+use estafette_node::job::Jobs;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::net::{IpAddr, Ipv4Addr};
@@ -41,7 +43,15 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .merge(links::routes())
         .merge(password::routes())
         .merge(second_factor::routes())
+        .merge(take_back::routes())
         .merge(welcome::routes())
+}
+
+/// Starts the jobs that send quota warnings, and announce changes to credentials and forwards.
+pub fn send_notices(services: &Services, jobs: &mut Jobs) {
+    let auth = Arc::clone(&services.auth);
+    services.notifier.start(jobs);
+    services.notifier.start_announcements(Arc::new(move || auth.announces_changes()), jobs);
 }
 
 /// Returns the state of an account's credentials.
@@ -76,7 +86,7 @@ fn status(api: &Api, id: AccountId) -> Result<Json<wire::CredentialStatus>, ApiE
         second_factor_required: directory.second_factor_required(id),
         recovery_codes: all.second_factor.as_ref().map_or(0, |factor| factor.recovery_codes.len()),
         app_passwords: all.app_passwords.len(),
-        recovery_address: all.recovery_address.as_ref().map(ToString::to_string),
+        recovery_address: directory.recovery_address(id).as_ref().map(ToString::to_string),
         pending_recovery_address: pending(LinkPurpose::RecoveryAddress),
         invitation: pending(LinkPurpose::Invitation),
     }))

@@ -34,8 +34,8 @@ impl Api {
 
 /// Sets a password, or generates one.
 ///
-/// All other sessions of the account end, and so do its single-use links. Unless the caller is the
-/// account itself, its app passwords are revoked too.
+/// All other sessions of the account end, and so do its single-use links. Its app passwords and API
+/// tokens are revoked too, unless the account itself sets `keep_credentials`.
 #[utoipa::path(
     put, path = "/accounts/{account}/password", operation_id = "set_password", tag = "credentials",
     request_body = wire::NewPassword,
@@ -55,6 +55,9 @@ async fn set(
     if input.must_change {
         caller.require_permission(&api.directory(), &require_change.clone().of(id))?;
     }
+    if input.keep_credentials && !is_own {
+        return Err(ApiError::field("keep_credentials", "only the account itself can keep its credentials"));
+    }
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
     let is_due = is_own && api.directory().must_change_password(id);
     if is_due
@@ -65,13 +68,11 @@ async fn set(
         return Err(Coded::invalid("password", "password-unchanged", message).into());
     }
     let password = api.password_of(&account, input.password).await?;
-    api.peers
-        .change(
-            caller.actor,
-            caller.origin,
-            Change::SetPassword { account: id, password_hash: password.hash.clone() },
-        )
-        .await?;
+    let change = match password.hash.clone() {
+        Some(hash) if is_own && !input.keep_credentials => CredentialEdit::ReplacePassword(hash).of(id),
+        password_hash => Change::SetPassword { account: id, password_hash },
+    };
+    api.peers.change(caller.actor, caller.origin, change).await?;
     if input.must_change {
         api.edit_credentials(caller, id, require_change).await?;
     }
@@ -104,7 +105,7 @@ async fn change(
     status(&api, account)
 }
 
-/// Removes the password and the app passwords, which prevents logins.
+/// Removes the password, the app passwords and the API tokens, which prevents logins.
 #[utoipa::path(
     delete, path = "/accounts/{account}/password", operation_id = "remove_password", tag = "credentials",
     responses((status = 200, description = "Success.", body = wire::AccountDetails)),

@@ -4,13 +4,15 @@ use super::{login_name, status, wrong_code};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
+use crate::login::sign_in::check_code;
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use estafette_api_types as wire;
 use estafette_auth::{secrets, totp};
-use estafette_directory::{Change, CredentialChange, CredentialEdit};
+use estafette_directory::{Account, Change, CredentialChange, CredentialEdit};
+use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
@@ -76,7 +78,19 @@ async fn enable(
     Ok((cookie, Json(wire::RecoveryCodes { recovery_codes })))
 }
 
-/// Switches the second factor off, and deletes the recovery codes.
+/// Requires the password and a code of a caller who changes their own second factor.
+async fn confirm_both_factors(
+    api: &Api,
+    caller: Caller,
+    account: &Arc<Account>,
+    input: &wire::PasswordConfirmation,
+) -> Result<(), ApiError> {
+    api.confirm_password(caller, account, input.current_password.as_deref()).await?;
+    let needs_code = caller.own() == Some(account.id) && api.directory().has_second_factor(account.id);
+    if needs_code { check_code(api, account, input.code.as_deref(), caller.client()).await } else { Ok(()) }
+}
+
+/// Switches the second factor off, and deletes the recovery codes. The owner needs a code.
 #[utoipa::path(
     post, path = "/accounts/{account}/second-factor/reset", operation_id = "reset_second_factor", tag = "credentials",
     request_body = wire::PasswordConfirmation,
@@ -90,7 +104,7 @@ async fn reset(
     JsonBody(input): JsonBody<wire::PasswordConfirmation>,
 ) -> Result<(HeaderMap, Json<wire::CredentialStatus>), ApiError> {
     let account = caller.account(&api.directory(), &name)?;
-    api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
+    confirm_both_factors(&api, caller, &account, &input).await?;
     api.edit_credentials(caller, account.id, CredentialEdit::RemoveSecondFactor).await?;
     let is_own = caller.own() == Some(account.id);
     let cookie = if is_own {
@@ -101,7 +115,7 @@ async fn reset(
     Ok((cookie, status(&api, account.id)?))
 }
 
-/// Replaces all recovery codes.
+/// Replaces all recovery codes. The owner needs a code.
 #[utoipa::path(
     post, path = "/accounts/{account}/second-factor/recovery-codes", operation_id = "replace_recovery_codes",
     tag = "credentials",
@@ -115,7 +129,7 @@ async fn replace_recovery_codes(
     JsonBody(input): JsonBody<wire::PasswordConfirmation>,
 ) -> Result<Json<wire::RecoveryCodes>, ApiError> {
     let account = api.own_account(caller, &name)?;
-    api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
+    confirm_both_factors(&api, caller, &account, &input).await?;
     let (recovery_codes, digests) = secrets::recovery_codes()?;
     api.edit_credentials(caller, account.id, CredentialEdit::ReplaceRecoveryCodes(digests)).await?;
     Ok(Json(wire::RecoveryCodes { recovery_codes }))

@@ -15,6 +15,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_auth::secrets;
+use estafette_delivery::Author;
 use estafette_delivery::notices::Notice;
 use estafette_directory::{Account, CredentialEdit, LinkPurpose, Refusal, Role};
 use estafette_storage::now_ms;
@@ -51,12 +52,31 @@ impl Api {
         account: &Account,
         to: Address,
         template: &'static str,
+        values: Values,
+    ) -> Result<(), ApiError> {
+        self.notify_for(Author::Nobody, account, to, template, values).await
+    }
+
+    /// The author of the mail that `caller` causes. An operator speaks for the server.
+    pub(crate) fn author(&self, caller: Caller, kind: fn(AccountId) -> Author) -> Author {
+        caller.own().filter(|_| !caller.is_operator(&self.directory())).map_or(Author::Nobody, kind)
+    }
+
+    async fn notify_for(
+        &self,
+        author: Author,
+        account: &Account,
+        to: Address,
+        template: &'static str,
         mut values: Values,
     ) -> Result<(), ApiError> {
         values.push(("login", login_name(&self.directory(), account)));
         let sent = self
             .notifier
-            .send(Notice { to, about: Some(account.id), domain: account.domain, template, values })
+            .send_for(
+                author,
+                Notice { to, about: Some(account.id), domain: account.domain, template, values },
+            )
             .await;
         Ok(sent.map_err(|error| match error {
             estafette_delivery::notices::Error::Deferred => {
@@ -69,7 +89,13 @@ impl Api {
     }
 
     /// Queues the welcome mail, which is an invitation if it has a link.
-    async fn welcome(&self, account: &Account, to: Address, link: Option<String>) -> Result<(), ApiError> {
+    async fn welcome(
+        &self,
+        caller: Caller,
+        account: &Account,
+        to: Address,
+        link: Option<String>,
+    ) -> Result<(), ApiError> {
         let (host, ports) = (self.public.hostname(), self.public.ports());
         let services = [
             ("IMAP", ports.imaps, "SSL/TLS"),
@@ -94,7 +120,7 @@ impl Api {
             ("pages", self.notifier.url(self.link_domain(account), "/")),
             ("link", link.unwrap_or_default()),
         ];
-        self.notify(account, to, template, values).await
+        self.notify_for(self.author(caller, Author::Automatic), account, to, template, values).await
     }
 
     async fn create_invitation(
@@ -115,7 +141,7 @@ impl Api {
         self.edit_credentials(caller, account.id, edit).await?;
         let url = self.link_url(account, "/reset", &token.text);
         let Some(to) = to else { return Ok(wire::CreatedSingleUseLink { url: Some(url), expires_ms }) };
-        self.welcome(account, to, Some(url)).await?;
+        self.welcome(caller, account, to, Some(url)).await?;
         Ok(wire::CreatedSingleUseLink { url: None, expires_ms })
     }
 
@@ -128,7 +154,7 @@ impl Api {
         let own = self.directory().primary_address(account).ok_or(Refusal::NoMailbox)?;
         let to = to.unwrap_or(own);
         self.throttles.mail(&self.directory(), caller)?;
-        self.welcome(account, to.clone(), None).await?;
+        self.welcome(caller, account, to.clone(), None).await?;
         Ok(to)
     }
 }

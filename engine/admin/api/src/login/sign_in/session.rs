@@ -36,6 +36,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(sign_in, show, sign_out))
         .routes(routes!(second_factor))
         .routes(routes!(choose))
+        .routes(routes!(confirm))
 }
 
 /// A request that has passed the checks against forgery.
@@ -79,7 +80,8 @@ fn choices<'a>(directory: &'a Directory, session: &WebSession) -> impl Iterator<
     [session.home].into_iter().chain(linked).filter_map(|id| directory.account(id))
 }
 
-fn status(directory: &Directory, session: &WebSession) -> Result<wire::SignInStatus, ApiError> {
+fn status(api: &Api, session: &WebSession) -> Result<wire::SignInStatus, ApiError> {
+    let directory = &*api.directory();
     let find = |id| directory.account(id).ok_or_else(session_ended);
     let (account, home) = (find(session.account)?, find(session.home)?);
     let is_known = session.stage != Stage::SecondFactor;
@@ -95,6 +97,7 @@ fn status(directory: &Directory, session: &WebSession) -> Result<wire::SignInSta
         address: address(directory, account).filter(|_| is_known),
         sign_in_name: format!("{}{}", home.username, if session.shared { SHARED_SUFFIX } else { "" }),
         direct: authentication::is_direct(session),
+        recent: api.sign_ins.is_recent(session),
         remember: session.remember,
         expires_ms: session.expires_ms,
         accounts: accounts.collect(),
@@ -122,7 +125,7 @@ async fn advance(api: &Api, browser: &Browser, session: WebSession, replaces: Op
     if is_complete {
         api.auth.record_sign_in(session.account, SignInProtocol::Web, client, SignInResult::Success);
     }
-    Ok((headers, Json(status(&api.directory(), &session)?)))
+    Ok((headers, Json(status(api, &session)?)))
 }
 
 /// Checks the password of a shared sign-in, and returns its holder and the verified hash.
@@ -184,6 +187,7 @@ fn begin(
         used_ms: 0,
         idle_ms: 0,
         expires_ms: 0,
+        confirmed_ms: None,
     };
     let stamp = session.current_stamp(&directory).ok_or(ApiError::AuthenticationFailed)?;
     Ok(WebSession { stamp, ..session })
@@ -290,6 +294,41 @@ async fn choose(
     advance(&api, &browser, session, Some(hash)).await
 }
 
+/// Makes the sign-in recent again, with the password that opened the session or with a code.
+///
+/// A request that was refused with `recent-sign-in-required` can then be repeated.
+#[utoipa::path(
+    post, path = "/session/confirmation", operation_id = "confirm_session", tag = "sign-in",
+    security(("session" = [])), request_body = wire::SessionConfirmation,
+    responses((status = 200, description = "The session, under a new token.", body = wire::SignInStatus)),
+)]
+async fn confirm(
+    State(api): State<Api>,
+    Current(hash, session): Current,
+    browser: Browser,
+    JsonBody(input): JsonBody<wire::SessionConfirmation>,
+) -> Signed {
+    if session.stage != Stage::SignedIn {
+        return Err(incomplete(wire::SignInState::Active, StatusCode::CONFLICT));
+    }
+    let home = api.directory().account(session.home).cloned().ok_or_else(session_ended)?;
+    let (name, client) = (home.username.as_str(), browser.client);
+    let checked = match (input.password.as_deref(), input.code.as_deref()) {
+        (Some(password), _) if session.shared => check_shared(&api, name, password, client).await.map(drop),
+        (Some(password), _) => check_password(&api, name, password, client).await.map(drop),
+        (None, Some(code)) => check_code(&api, &home, Some(code), client).await,
+        (None, None) => Err(ApiError::invalid("password", "value-required", "give the password or a code")),
+    };
+    checked.map_err(|error| match error {
+        ApiError::AuthenticationFailed => {
+            ApiError::invalid("password", "wrong-password", "the password is wrong")
+        }
+        other => other,
+    })?;
+    let session = WebSession { confirmed_ms: Some(now_ms()), ..WebSession::clone(&session) };
+    advance(&api, &browser, session, Some(hash)).await
+}
+
 /// Shows the session of the cookie, and what it may do.
 #[utoipa::path(
     get, path = "/session", operation_id = "show_session", tag = "sign-in", security(("session" = [])),
@@ -299,7 +338,7 @@ async fn show(
     State(api): State<Api>,
     Current(_, session): Current,
 ) -> Result<Json<wire::SignInStatus>, ApiError> {
-    status(&api.directory(), &session).map(Json)
+    status(&api, &session).map(Json)
 }
 
 /// Ends the session of the cookie, if there is one, and tells the browser to clear its data.
@@ -345,7 +384,8 @@ impl Api {
             let verified = Vec::from_iter(directory.has_second_factor(old.account).then_some(old.account));
             let session =
                 WebSession { home: old.account, shared: false, verified, ..WebSession::clone(&old) };
-            Some((hash, WebSession { stamp: session.current_stamp(&directory)?, ..session }))
+            let stamp = session.current_stamp(&directory)?;
+            Some((hash, WebSession { stamp, confirmed_ms: Some(now_ms()), ..session }))
         });
         let Some((hash, session)) = renewed else { return Ok(HeaderMap::new()) };
         // The change has been made, and its response may hold recovery codes that must not be lost.

@@ -203,7 +203,7 @@ impl TrainingTable {
         self.forget(account, message, rows);
         let Some(excerpt) = excerpt else { return self.store_next(rows) };
         self.unshare(message, rows);
-        self.next += 1;
+        self.next = self.next.saturating_add(1);
         rows.put(key(Scope::Cluster, message), encode(&Row { number: self.next, ..Row::default() }));
         self.share(message, self.next);
         if self.shared.len() > CLUSTER_MAX
@@ -211,7 +211,7 @@ impl TrainingTable {
         {
             self.unshare(oldest, rows);
         }
-        self.next += 1;
+        self.next = self.next.saturating_add(1);
         let row = Row { number: self.next, is_spam, excerpt, source: Source::Report };
         rows.put(key(by, message), encode(&row));
         self.insert(account, message, &row);
@@ -229,7 +229,7 @@ impl TrainingTable {
             excerpt.header.clear();
         }
         let source = if is_sent { Source::Sent } else { Source::Kept };
-        self.next += 1;
+        self.next = self.next.saturating_add(1);
         let row = Row { number: self.next, is_spam: false, excerpt, source };
         rows.put(key(Scope::Account(account), message), encode(&row));
         self.insert(account, message, &row);

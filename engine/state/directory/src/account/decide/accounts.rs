@@ -113,7 +113,6 @@ impl Draft<'_> {
 
     pub(crate) fn change_account(&mut self, id: AccountId, change: &AccountChange) -> Result<Reply, Refusal> {
         let mut account = self.edit(id)?;
-        let before = Usage::of_account(&account);
         if let Some(name) = &change.real_name {
             check_text("real-name", name, true)?;
             self.audit.changed("real-name", Some(&*account.real_name), Some(name.as_str()));
@@ -124,7 +123,7 @@ impl Draft<'_> {
             let bytes = quota_bytes(quota, entry.record.default_quota_bytes)?;
             self.audit.changed("quota-bytes", account.quota_bytes, bytes);
             account.quota_bytes = bytes;
-            self.check_growth(entry.record.id, before, Usage::of_account(&account))?;
+            self.check_quota(&account)?;
         }
         if let Some(role) = change.role {
             if account.domain.is_none() && role != Role::Operator {
@@ -228,11 +227,10 @@ impl Draft<'_> {
     }
 
     pub(crate) fn set_services(&mut self, id: AccountId, services: Services) -> Result<Reply, Refusal> {
-        let (_, entry) = self.directory.need_mailbox(id)?;
+        self.directory.need_mailbox(id)?;
         let mut account = self.edit(id)?;
-        let (before, usage) = (account.services, Usage::of_account(&account));
+        let before = account.services;
         account.services = services;
-        self.check_growth(entry.record.id, usage, Usage::of_account(&account))?;
         self.check_account_loop(&account)?;
         self.audit.changed("mailbox", Some(before.mailbox), Some(services.mailbox));
         self.audit.changed("forward", Some(before.forward), Some(services.forward));

@@ -37,7 +37,7 @@ impl Draft<'_> {
                     password: Some(password.clone()),
                     deletions: *deletions,
                     run,
-                    state: ImapImportState::Running,
+                    state: ImapImportState::Waiting,
                     started_ms: now_ms,
                     updated_ms: now_ms,
                     progress: ImapProgress::default(),
@@ -47,15 +47,19 @@ impl Draft<'_> {
                 self.remove(RecordName::ImapImport(account));
                 return Ok(Reply::Done);
             }
-            (ImapImportChange::SetPaused(true), Some(job)) if job.state == ImapImportState::Running => {
+            (ImapImportChange::SetPaused(true), Some(job)) if job.state.is_active() => {
                 ImapImport { state: ImapImportState::Paused, ..job }
             }
             (ImapImportChange::SetPaused(false), Some(job)) if job.state == ImapImportState::Paused => {
-                ImapImport { state: ImapImportState::Running, run, ..job }
+                ImapImport { state: ImapImportState::Waiting, run, ..job }
+            }
+            (ImapImportChange::Wait { run }, Some(job)) if job.run == *run && job.state.is_active() => {
+                ImapImport { state: ImapImportState::Waiting, ..job }
             }
             (ImapImportChange::Report { run, ended, progress }, Some(mut job))
-                if (job.run, job.state) == (*run, ImapImportState::Running) =>
+                if job.run == *run && job.state.is_active() =>
             {
+                job.state = ImapImportState::Running;
                 if *ended {
                     let has_error =
                         progress.error.is_some() || progress.folders.iter().any(|one| one.error.is_some());

@@ -7,6 +7,7 @@ use crate::account::owner::{
 use crate::command::{Actor, Change, Command, Reply};
 use crate::decide::{Draft, Write, at, check_range, check_text};
 use crate::model::{Alias, AliasId, AliasOptions, Destination, Forwarding, is_default_name};
+use crate::policy::permissions::Right;
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{LocalPartEntry, Usage};
@@ -92,7 +93,15 @@ impl Draft<'_> {
             | Change::SetForwarding { .. }
             | Change::ChangeMembers { .. }
             | Change::Owner { change: OwnerChange::PauseForwarding(_), .. } => self.check_deliverable(),
-            Change::Owner { account, change: OwnerChange::CreateDisposable { .. } } if *account == actor => {
+            Change::Owner { account, change: OwnerChange::CreateDisposable { local, .. } }
+                if *account == actor =>
+            {
+                let domain = &self.directory.need_mailbox(actor)?.1.record;
+                if !self.directory.has_right(actor, domain.id, Right::Aliases)
+                    && self.directory.is_former_or_listed(actor, domain.id, local)
+                {
+                    return Err(Refusal::NameTaken { name: at(local, domain) });
+                }
                 let max = self.directory.permissions(actor).aliases;
                 let is_full = self.directory.disposables_of(actor).count() >= max as usize;
                 if is_full { Err(OwnerRefusal::DisposableLimit { max }.into()) } else { Ok(()) }
@@ -145,7 +154,7 @@ impl Draft<'_> {
     }
 
     fn pause_forwarding(&mut self, id: AccountId, given: &Forwarding) -> Result<Reply, Refusal> {
-        let paused = Forwarding { to: self.few_destinations(&given.to)?, keep_copy: given.keep_copy };
+        let paused = self.bound_forwarding(id, given)?;
         self.set_forwarding(id, None)?;
         let words = self.words(&paused.to);
         self.audit.set("paused", words);

@@ -3,12 +3,11 @@
 //! Both keep every ID and username, so no mail is touched, and both leave the old addresses in
 //! service: the old name becomes a domain alias, and an account's old addresses become aliases.
 
-use crate::account::send_as::SenderPattern;
+use crate::account::send_as::{Grant, SenderPattern};
 use crate::command::Reply;
 use crate::decide::{Draft, at};
 use crate::model::{
-    Account, AccountAddress, Alias, AliasOptions, CatchAll, Destination, HostedDomain, PlanSource, Role,
-    is_default_name,
+    Account, AccountAddress, Alias, AliasOptions, CatchAll, Destination, HostedDomain, Role, is_default_name,
 };
 use crate::refusal::Refusal;
 use crate::resolve::Overlay;
@@ -30,7 +29,7 @@ impl Draft<'_> {
             let overlay = Overlay { domain_alias: Some((name, id)), ..Overlay::saving(directory) };
             directory.nodes_naming(name).into_iter().try_for_each(|node| overlay.check_loop(node))?;
         }
-        if let PlanSource::Subdomain { of } = entry.record.plan_source {
+        if let Some(of) = entry.record.parent {
             let parent = directory.need_domain(of)?.record.name.as_str();
             if !name.as_str().strip_suffix(parent).is_some_and(|rest| rest.ends_with('.')) {
                 return Err(Refusal::NotSubdomain { name: name.to_string(), parent: parent.to_owned() });
@@ -40,16 +39,17 @@ impl Draft<'_> {
         self.put(HostedDomain { name: name.clone(), ..HostedDomain::clone(&entry.record) });
         self.put(Record::DomainAlias(old.clone(), id));
         // Send-as grants are stored under the domain's own name.
-        let is_old = |(pattern, bound): (&SenderPattern, &Option<DomainId>)| {
-            *bound == Some(id) && pattern.domain() == Some(old)
+        let is_old = |(pattern, grant): (&SenderPattern, &Grant)| {
+            grant.domain == Some(id) && pattern.domain() == Some(old)
         };
         let mut holders: Vec<_> =
             directory.send_as.iter().filter(|(_, all)| all.iter().any(is_old)).collect();
         holders.sort_unstable_by_key(|(account, _)| **account);
         for (account, all) in holders {
             let (renamed, others): (Vec<_>, Vec<_>) = all.iter().partition(|grant| is_old(*grant));
-            let others = others.into_iter().map(|(pattern, bound)| (pattern.clone(), *bound));
-            let renamed = renamed.into_iter().map(|(pattern, bound)| (pattern.folded(Some(name)), *bound));
+            let others = others.into_iter().map(|(pattern, bound)| (pattern.clone(), bound.clone()));
+            let renamed =
+                renamed.into_iter().map(|(pattern, bound)| (pattern.folded(Some(name)), bound.clone()));
             let grants = others.chain(renamed).collect();
             self.put(Record::SendAs(*account, grants));
         }
@@ -68,8 +68,9 @@ impl Draft<'_> {
             return Err(Refusal::InvalidText { field: "address".to_owned() });
         }
         self.check_free(to, local)?;
-        let root = directory.root_of(&from.record);
-        if let Some(led) = directory.family(root).find(|entry| entry.record.administrator == id) {
+        let customer = from.record.customer;
+        if let Some(led) = directory.customer_entries(customer).find(|entry| entry.record.administrator == id)
+        {
             return Err(Refusal::AdministratorNeeded { domain: led.record.name.to_string() });
         }
         let mut account = self.edit(id)?;
@@ -79,10 +80,10 @@ impl Draft<'_> {
         if account.role == Role::DomainAdministrator {
             account.role = Role::Owner;
         }
-        if to.record.suspended {
+        if directory.is_suspended(domain) {
             directory.need_operator(|other| other.id != id)?;
         }
-        let leaves_plan = directory.root_of(&to.record) != root;
+        let leaves_plan = to.record.customer != customer;
         if leaves_plan {
             self.check_growth(domain, Usage::default(), Usage::of_account(&account))?;
         }
@@ -96,7 +97,7 @@ impl Draft<'_> {
         self.put(account);
         let alias = self.leave_aliases(old, from)?;
         // A catch-all can name only an account of its own plan.
-        for entry in directory.family(root).filter(|_| leaves_plan) {
+        for entry in directory.customer_entries(customer).filter(|_| leaves_plan) {
             if entry.record.catch_all == Some(CatchAll::Account(id)) {
                 let catch_all = alias.filter(|_| entry.record.id == from.record.id);
                 if catch_all.is_none() {
@@ -105,11 +106,35 @@ impl Draft<'_> {
                 self.put(HostedDomain { catch_all, ..HostedDomain::clone(&entry.record) });
             }
         }
+        if from.record.customer != to.record.customer {
+            self.leave_customer(id, from);
+        }
         self.remove_owned(Owner::Account(id), |lifetime, _| lifetime == Lifetime::UntilMove);
         let mut rules = self.user_rules(id);
         let bcc = primary.and_then(|primary| rules.bcc.remove(&primary.folded()));
         rules.bcc = bcc.map(|to| (local.folded(), to)).into_iter().collect();
         self.put_user_rules(id, rules)
+    }
+
+    /// Ends the grants and the delegations that an account has at the customer of `from`.
+    fn leave_customer(&mut self, id: AccountId, from: &DomainEntry) {
+        let directory = self.directory;
+        let is_left = |domain: DomainId| {
+            let deleted = || directory.deleted_domain(domain).map(|deleted| deleted.domain.customer);
+            directory.customer_of_domain(domain).or_else(deleted) == Some(from.record.customer)
+        };
+        if let Some(mut grants) = directory.send_as.get(&id).cloned() {
+            grants.retain(|_, grant| !grant.domain.is_some_and(is_left));
+            match grants.is_empty() {
+                true => self.remove(RecordName::SendAs(id)),
+                false => self.put(Record::SendAs(id, grants)),
+            }
+        }
+        for domain in directory.domains_naming(id).filter(|domain| is_left(*domain)) {
+            let mut access = self.domain_access(domain);
+            access.delegates.remove(&id);
+            self.put_domain_access(domain, access);
+        }
     }
 
     /// Turns the enabled addresses of an account that leaves a domain into aliases. Returns the first.

@@ -1,6 +1,6 @@
 //! Decides commands on "send as" grants.
 
-use crate::account::send_as::{GRANTS_MAX, SenderPattern};
+use crate::account::send_as::{GRANTS_MAX, Grants, SenderPattern};
 use crate::command::Reply;
 use crate::decide::Draft;
 use crate::refusal::Refusal;
@@ -16,11 +16,19 @@ impl Draft<'_> {
     ) -> Result<Reply, Refusal> {
         let (account, _) = self.directory.need_mailbox(id)?;
         self.audit.object = account.username.to_string();
-        let mut grants = self.directory.send_as.get(&id).cloned().unwrap_or_default();
+        // A grant that has followed its holder is stored anew, under the pattern that is shown for it.
+        let mut grants = Grants::new();
+        for (pattern, grant) in self.directory.send_as.get(&id).into_iter().flatten() {
+            if let Some(now) = self.directory.in_force(id, pattern, grant) {
+                grants.insert(now.clone(), self.directory.grant_for(&now));
+            } else {
+                grants.entry(pattern.clone()).or_insert_with(|| grant.clone());
+            }
+        }
         let canonical = self.directory.canonical_pattern(sender);
         if granted {
             self.audit.set("send-as", canonical.to_string());
-            grants.insert(canonical, self.directory.hosted_domain_of(sender));
+            grants.insert(canonical, self.directory.grant_for(sender));
         } else {
             // A lapsed grant may be stored under a name that has since become a domain alias.
             let removed =

@@ -24,10 +24,10 @@ impl Draft<'_> {
             return Err(Refusal::UnknownAddress { address: at(local, &entry.record) });
         }
         self.audit.object = account.username.to_string();
-        let to = self.destinations(to, "Bcc recipients", BCC_MAX)?;
         let mut user_rules = self.user_rules(id);
         let words = |to: &[Destination]| Some(self.words(to)).filter(|words| !words.is_empty());
         let before = user_rules.bcc.get(&folded).map(Vec::as_slice).unwrap_or_default();
+        let to = self.destinations(entry.record.customer, to, before, "Bcc recipients", BCC_MAX)?;
         let (before, after) = (words(before), words(&to));
         self.audit.changed(&format!("bcc of {local}"), before, after);
         match to.is_empty() {
@@ -43,7 +43,7 @@ impl Draft<'_> {
         name: &str,
         responder: Option<&AutoReplyRule>,
     ) -> Result<Reply, Refusal> {
-        let (account, _) = self.directory.need_mailbox(id)?;
+        let (account, entry) = self.directory.need_mailbox(id)?;
         self.audit.object = account.username.to_string();
         check_text("name", name, false)?;
         let mut user_rules = self.user_rules(id);
@@ -62,7 +62,16 @@ impl Draft<'_> {
             word(responder),
         );
         match responder {
-            Some(responder) => drop(user_rules.responders.insert(name.to_owned(), responder.clone())),
+            Some(responder) => {
+                let known =
+                    user_rules.responders.get(name).map(|old| old.forward_to.as_slice()).unwrap_or_default();
+                let given = responder.forward_to.as_slice();
+                let forward_to =
+                    self.destinations(entry.record.customer, given, known, "forward_to", 1)?.pop();
+                user_rules
+                    .responders
+                    .insert(name.to_owned(), AutoReplyRule { forward_to, ..responder.clone() });
+            }
             None => drop(user_rules.responders.remove(name)),
         }
         if user_rules.responders.len() > RESPONDERS_MAX {
@@ -85,8 +94,7 @@ impl Draft<'_> {
             list.iter().try_for_each(|word| check_text(field, word, false))?;
         }
         check_range("per_day", u64::from(responder.per_day), 1, u64::from(PER_DAY_MAX))?;
-        check_range("max_tracked", u64::from(responder.max_tracked), 1, u64::from(TRACKED_MAX))?;
-        self.destinations(responder.forward_to.as_slice(), "forward_to", 1).map(drop)
+        check_range("max_tracked", u64::from(responder.max_tracked), 1, u64::from(TRACKED_MAX))
     }
 
     pub(crate) fn user_rules(&self, id: AccountId) -> UserRules {

@@ -9,6 +9,7 @@ use crate::model::{Alias, AliasId, AliasOptions, Destination};
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::Usage;
+use estafette_types::Address;
 
 impl Draft<'_> {
     pub(crate) fn create_alias(&mut self, new: &NewAlias) -> Result<Reply, Refusal> {
@@ -16,14 +17,18 @@ impl Draft<'_> {
         if self.directory.holder_in(entry, &new.local).alias.is_some() {
             return Err(Refusal::NameTaken { name: at(&new.local, &entry.record) });
         }
-        let alias = Alias {
+        // An alias that lists itself is a loop, and not a typing error.
+        let itself =
+            Destination::Address(Address { local: new.local.clone(), domain: entry.record.name.clone() });
+        let mut alias = Alias {
             id: self.next_alias()?,
             domain: new.domain,
             local: new.local.clone(),
-            destinations: self.few_destinations(&new.destinations)?,
+            destinations: self.few_destinations(entry.record.customer, &new.destinations, &[itself])?,
             options: new.options,
             created_ms: self.time_ms,
         };
+        alias.id = self.directory.repeated_alias(&alias).unwrap_or(alias.id);
         let asked = Usage { aliases: u64::from(!alias.is_default()), ..Usage::default() };
         self.check_growth(new.domain, Usage::default(), asked)?;
         self.check_alias(&alias)?;
@@ -40,7 +45,8 @@ impl Draft<'_> {
         options: AliasOptions,
     ) -> Result<Reply, Refusal> {
         let before = self.directory.need_alias(id)?;
-        let destinations = self.few_destinations(destinations)?;
+        let customer = self.directory.need_domain(before.domain)?.record.customer;
+        let destinations = self.few_destinations(customer, destinations, &before.destinations)?;
         let alias = Alias { destinations, options, ..Alias::clone(before) };
         self.check_alias(&alias)?;
         self.note_alias(Some(before), &alias);

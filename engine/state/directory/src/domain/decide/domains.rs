@@ -1,10 +1,10 @@
 //! Decides commands on domains: creation, updates, domain aliases and the catch-all.
 
-use crate::command::{Administrator, DomainChange, NewDomain, Reply};
-use crate::decide::limits::{check_subdomains, check_usage};
+use crate::command::{Administrator, DomainChange, NewDomain, QuotaChoice, Reply};
+use crate::customer::{Customer, CustomerFields};
 use crate::decide::{Draft, check_text};
 use crate::model::{
-    Account, Alias, CatchAll, DEFAULT_ADDRESSES, Destination, HostedDomain, Plan, PlanId, PlanSource, Prefix,
+    Account, Alias, CatchAll, DEFAULT_ADDRESSES, Destination, HostedDomain, PlanId, PlanSource, Prefix,
 };
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
@@ -20,7 +20,8 @@ impl Draft<'_> {
     pub(crate) fn create_domain(&mut self, new: &NewDomain) -> Result<Reply, Refusal> {
         self.check_new_name(&new.name)?;
         check_text("description", &new.description, true)?;
-        let plan = self.plan_for(&new.name, new.plan_source)?.clone();
+        let (customer, parent) = self.place_of(new)?;
+        let plan = self.directory.need_plan(&customer)?;
         let default_quota_bytes = new.default_quota_bytes.unwrap_or_else(|| plan.share_bytes());
         if default_quota_bytes == 0 {
             return Err(Refusal::InvalidText { field: "default-quota".to_owned() });
@@ -32,7 +33,8 @@ impl Draft<'_> {
             id,
             name: new.name.clone(),
             prefix: prefix.name.clone(),
-            plan_source: new.plan_source,
+            customer: customer.id,
+            parent,
             description: new.description.clone(),
             contact: new.contact.clone(),
             default_quota_bytes,
@@ -43,27 +45,25 @@ impl Draft<'_> {
             created_by: self.actor.clone(),
             manager_host: None,
             address_book: true,
-            storage_full: false,
             session_epoch: 0,
         };
         let (administrator, made) = match &new.administrator {
             Administrator::New(account) => {
                 let mut made = self.new_account(&domain, account, &mut prefix)?;
                 made.role = made.role.max(crate::Role::DomainAdministrator);
-                let total = match new.plan_source {
-                    PlanSource::Plan(_) => Usage::default(),
-                    PlanSource::Subdomain { of } => self.directory.family_usage(of),
-                };
-                check_usage(
-                    &self.directory.limits_of(&plan),
-                    total,
-                    Usage::default(),
-                    Usage::of_account(&made),
-                )?;
+                // The customer's administrator leaves the storage to the mailboxes that were sold.
+                let is_first = self.directory.customer_administrator(customer.id).is_none();
+                if is_first && account.quota == QuotaChoice::Default && plan.fields.storage_bytes.is_some() {
+                    made.quota_bytes = Some(default_quota_bytes.min(plan.allowance_bytes()));
+                }
                 (made.clone(), Some(made))
             }
-            Administrator::Existing(account) => (self.existing_administrator(new, *account)?.clone(), None),
+            Administrator::Existing(account) => {
+                (self.existing_administrator(&domain, *account)?.clone(), None)
+            }
         };
+        let asked = Usage::of_domain(&domain).plus(made.as_ref().map(Usage::of_account).unwrap_or_default());
+        self.check_room_for_domain(&customer, asked, made.as_ref())?;
         domain.administrator = administrator.id;
         self.audit.object = domain.name.to_string();
         self.audit.domain = Some(id);
@@ -94,29 +94,27 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// The plan that will apply to a new domain.
-    fn plan_for(&self, name: &Domain, plan_source: PlanSource) -> Result<&Plan, Refusal> {
-        let of = match plan_source {
-            PlanSource::Plan(plan) => return self.directory.plan(plan).ok_or(Refusal::UnknownPlan),
-            PlanSource::Subdomain { of } => of,
+    /// The customer of a new domain, which is created if necessary, and the domain's parent.
+    fn place_of(&mut self, new: &NewDomain) -> Result<(Customer, Option<DomainId>), Refusal> {
+        let directory = self.directory;
+        let above = match new.plan_source {
+            PlanSource::Plan(plan) => return Ok((self.create_customer_for(&new.name, plan)?, None)),
+            PlanSource::Customer(id) => return Ok((directory.need_customer(id)?.clone(), None)),
+            PlanSource::Subdomain { of } => &directory.need_domain(of)?.record,
         };
-        let above = self.directory.need_domain(of)?;
-        let parent = above.record.name.as_str();
-        let below = name.as_str().strip_suffix(parent).is_some_and(|rest| rest.ends_with('.'));
-        if !below || self.directory.root_of(&above.record) != of {
-            return Err(Refusal::NotSubdomain { name: name.to_string(), parent: parent.to_owned() });
+        let parent = above.name.as_str();
+        let below = new.name.as_str().strip_suffix(parent).is_some_and(|rest| rest.ends_with('.'));
+        if !below || above.parent.is_some() {
+            return Err(Refusal::NotSubdomain { name: new.name.to_string(), parent: parent.to_owned() });
         }
-        let plan = self.plan_of(&above.record)?;
-        check_subdomains(&plan.fields, above.subdomains.len() as u64, 1)?;
-        Ok(plan)
+        Ok((directory.need_customer(above.customer)?.clone(), Some(above.id)))
     }
 
-    /// Checks that an account of the parent domain can receive a subdomain's default addresses.
-    fn existing_administrator(&self, new: &NewDomain, id: AccountId) -> Result<&Account, Refusal> {
+    /// Checks that an account can receive the mail to the default addresses of a new domain.
+    fn existing_administrator(&self, new: &HostedDomain, id: AccountId) -> Result<&Account, Refusal> {
         let (account, home) = self.directory.need_mailbox(id)?;
-        match new.plan_source {
-            PlanSource::Subdomain { of } if self.directory.root_of(&home.record) == of => {}
-            _ => return Err(Refusal::OtherDomain),
+        if home.record.customer != new.customer {
+            return Err(Refusal::OtherDomain);
         }
         // The account's forwards to the new domain become local, and may now form a loop.
         for target in Overlay::saving(self.directory).outside(Node::Account(id))? {
@@ -179,11 +177,13 @@ impl Draft<'_> {
             domain.default_quota_bytes = bytes;
         }
         if let Some(plan) = change.plan {
-            self.change_domain_plan(&mut domain, plan)?;
+            self.change_domain_plan(&domain, plan)?;
         }
         if let Some(suspended) = change.suspended {
-            if suspended {
-                self.directory.need_operator(|account| account.domain != Some(id))?;
+            if suspended && !domain.suspended {
+                let covered = self.directory.family(id).map(|entry| entry.record.id).collect();
+                self.suspend(&covered)?;
+                domain.session_epoch = self.counters.audit;
             }
             self.audit.changed("suspended", Some(domain.suspended), Some(suspended));
             domain.suspended = suspended;
@@ -195,46 +195,40 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    fn change_domain_plan(&mut self, domain: &mut HostedDomain, plan: PlanId) -> Result<(), Refusal> {
-        if matches!(domain.plan_source, PlanSource::Subdomain { .. }) {
+    /// Gives the customer of a domain another plan, and returns the customer.
+    pub(crate) fn change_domain_plan(
+        &mut self,
+        domain: &HostedDomain,
+        plan: PlanId,
+    ) -> Result<Customer, Refusal> {
+        if domain.parent.is_some() {
             return Err(Refusal::SubdomainPlan);
         }
-        let after = self.directory.plan(plan).ok_or(Refusal::UnknownPlan)?;
-        let before = self.plan_of(domain)?.fields.name.clone();
-        let nothing = Usage::default();
-        check_usage(
-            &self.directory.limits_of(after),
-            nothing,
-            nothing,
-            self.directory.family_usage(domain.id),
-        )?;
-        let subdomains = self.directory.need_domain(domain.id)?.subdomains.len();
-        check_subdomains(&after.fields, 0, subdomains as u64)?;
-        self.audit.changed("plan", Some(&before), Some(&after.fields.name));
-        domain.plan_source = PlanSource::Plan(plan);
-        Ok(())
+        let customer = self.directory.need_customer(domain.customer)?.clone();
+        self.update_customer(customer, &CustomerFields { plan: Some(plan), ..CustomerFields::default() })
     }
 
     /// Also updates the default addresses that point only to the old administrator.
     fn change_administrator(&mut self, domain: &mut HostedDomain, to: AccountId) -> Result<(), Refusal> {
         let (account, home) = self.directory.need_mailbox(to)?;
-        if self.directory.root_of(&home.record) != self.directory.root_of(domain) {
+        if home.record.customer != domain.customer {
             return Err(Refusal::OtherDomain);
         }
-        let old = [Destination::Account(domain.administrator)];
+        let old = Some(domain.administrator);
         let entry = self.directory.need_domain(domain.id)?;
         let following: Vec<&Alias> = entry
             .aliases
             .iter()
             .filter_map(|alias| self.directory.alias(*alias))
             .map(AsRef::as_ref)
-            .filter(|alias| alias.is_default() && alias.destinations == old)
+            .filter(|alias| {
+                alias.is_default() && matches!(alias.destinations.as_slice(), [only] if only.account() == old)
+            })
             .collect();
         let goals: Vec<Node> = following.iter().map(|alias| Node::Alias(alias.id)).collect();
         let overlay = Overlay::saving(self.directory);
         if let Some(path) = overlay.path(Node::Account(to), &goals)? {
-            let names = path.into_iter().chain([Node::Account(to)]).map(|node| overlay.name(node));
-            return Err(Refusal::AliasLoop { path: names.collect() });
+            return Err(overlay.loop_refusal(path.into_iter().chain([Node::Account(to)]).collect()));
         }
         let before = self.directory.account(domain.administrator).map(|old| &old.username);
         self.audit.changed("administrator", before, Some(&account.username));
@@ -279,7 +273,7 @@ impl Draft<'_> {
             None => None,
             Some(CatchAll::Account(account)) => {
                 let (_, home) = self.directory.need_mailbox(account)?;
-                if self.directory.root_of(&home.record) != self.directory.root_of(&domain) {
+                if home.record.customer != domain.customer {
                     return Err(Refusal::OtherDomain);
                 }
                 Some(Node::Account(account))
@@ -315,7 +309,7 @@ impl Directory {
         let nodes = referrers.filter_map(|referrer| match referrer {
             Referrer::Account(id) => Some(Node::Account(*id)),
             Referrer::Alias(id) => Some(Node::Alias(*id)),
-            Referrer::UserRules(_) => None,
+            Referrer::UserRules(_) | Referrer::Redirects(_) => None,
         });
         let mut nodes: Vec<Node> = nodes.collect();
         // The order decides which loop is reported, and must be the same on every replica.

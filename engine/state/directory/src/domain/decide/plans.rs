@@ -31,6 +31,10 @@ impl Draft<'_> {
         if domains > 0 {
             return Err(Refusal::PlanInUse { domains: u32::try_from(domains).unwrap_or(u32::MAX) });
         }
+        // The restore of a deleted domain can give its automatic customer another plan.
+        if let Some(holder) = self.directory.customers_with_plan(id).find(|customer| !customer.automatic) {
+            return Err(Refusal::Customer(crate::CustomerRefusal::HoldsPlan { name: holder.name.clone() }));
+        }
         self.audit.object.clone_from(&plan.fields.name);
         self.remove(RecordName::Plan(id));
         Ok(Reply::Done)
@@ -49,6 +53,7 @@ impl Draft<'_> {
         audit.changed("name", before.map(|b| &b.name), Some(&after.name));
         audit.changed("storage-bytes", before.and_then(|b| b.storage_bytes), after.storage_bytes);
         audit.changed("mailboxes", before.and_then(|b| b.mailboxes), after.mailboxes);
+        audit.changed("domains", before.and_then(|b| b.max_domains), after.max_domains);
         audit.changed("subdomains", before.and_then(|b| b.subdomains), after.subdomains);
         audit.changed("aliases", before.and_then(|b| b.aliases), after.aliases);
         audit.changed("overcommit", Some(before.is_some_and(|b| b.overcommit)), Some(after.overcommit));

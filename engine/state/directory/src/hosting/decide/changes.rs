@@ -4,7 +4,7 @@ use crate::cluster::ClusterOptions;
 use crate::command::{Removed, Reply};
 use crate::decide::{DAY_MS, Draft, check_range};
 use crate::hosting::{
-    DeletedAccount, DeletedDomain, DeletionNote, HostingChange, Reference, in_account, in_alias,
+    DeletedAccount, DeletedDomain, DeletionNote, HostingChange, Place, Reference, in_account, in_alias,
     in_user_rules,
 };
 use crate::model::{Account, CatchAll, HostedDomain};
@@ -22,7 +22,10 @@ const KEEP_MAX_MS: u64 = 365 * DAY_MS;
 impl Draft<'_> {
     pub(crate) fn change_hosting(&mut self, change: &HostingChange) -> Result<Reply, Refusal> {
         match change {
-            HostingChange::DeleteAccount(id) => self.set_account_aside(*id),
+            HostingChange::DeleteAccount(id) => self.set_account_aside(*id, None),
+            HostingChange::HandOver { account, successor, purge } => {
+                self.hand_over(*account, *successor, *purge)
+            }
             HostingChange::DeleteDomain(id) => self.set_domain_aside(*id),
             HostingChange::RestoreAccount(id) => self.restore_account(*id),
             HostingChange::RestoreDomain { domain, plan } => self.restore_domain(*domain, *plan),
@@ -36,7 +39,7 @@ impl Draft<'_> {
             HostingChange::PurgeDomain(id) => {
                 let deleted = self.directory.deleted_domain(*id).ok_or(Refusal::UnknownDomain)?;
                 self.audit.object = deleted.domain.name.to_string();
-                self.purge(Owner::Domain(*id));
+                self.purge_domain(&deleted.domain);
                 Ok(Reply::Removed(self.purge_accounts_of(*id)))
             }
             HostingChange::KeepDeleted { keep_ms } => {
@@ -48,10 +51,13 @@ impl Draft<'_> {
                 }));
                 Ok(Reply::Done)
             }
-            HostingChange::StorageFull { domain, full } => {
-                let domain = self.edit_domain(*domain)?;
+            HostingChange::SetRestrictions { owner, restrictions } => {
+                self.set_restrictions(*owner, restrictions)
+            }
+            HostingChange::StorageFull { customer, full } => {
+                let customer = self.edit_customer(*customer)?;
                 self.audit.set("full", full);
-                self.put(HostedDomain { storage_full: *full, ..domain });
+                self.put(crate::Customer { storage_full: *full, ..customer });
                 Ok(Reply::Done)
             }
             HostingChange::ManagerHost { domain, host } => self.set_manager_host(*domain, host.as_ref()),
@@ -82,10 +88,14 @@ impl Draft<'_> {
         DeletionNote { time_ms: self.time_ms, by: self.actor.clone(), by_operator: self.by_operator }
     }
 
-    fn set_account_aside(&mut self, id: AccountId) -> Result<Reply, Refusal> {
+    pub(super) fn set_account_aside(
+        &mut self,
+        id: AccountId,
+        successor: Option<AccountId>,
+    ) -> Result<Reply, Refusal> {
         self.keep_account(self.directory.need_account(id)?, false);
-        self.detach_account(id)?;
-        self.keep_references(&BTreeSet::from([id]), None);
+        self.detach_account(id, successor)?;
+        self.keep_references(&BTreeSet::from([id]), None, successor);
         Ok(Reply::Done)
     }
 
@@ -99,7 +109,7 @@ impl Draft<'_> {
         let set_aside = self.set_aside(Owner::Domain(id));
         self.put(DeletedDomain { domain: HostedDomain::clone(&entry.record), note: self.note(), set_aside });
         self.detach_domain(id)?;
-        self.keep_references(&entry.accounts.iter().copied().collect(), Some(id));
+        self.keep_references(&entry.accounts.iter().copied().collect(), Some(id), None);
         Ok(Reply::Done)
     }
 
@@ -111,7 +121,12 @@ impl Draft<'_> {
     }
 
     /// Records the places from which the deletion of `accounts`, and of `domain`, takes them.
-    fn keep_references(&mut self, accounts: &BTreeSet<AccountId>, domain: Option<DomainId>) {
+    fn keep_references(
+        &mut self,
+        accounts: &BTreeSet<AccountId>,
+        domain: Option<DomainId>,
+        successor: Option<AccountId>,
+    ) {
         let directory = self.directory;
         let goes = |id: AccountId| accounts.contains(&id);
         let referrers: BTreeSet<&Referrer> =
@@ -120,6 +135,7 @@ impl Draft<'_> {
         for referrer in referrers {
             let more = match *referrer {
                 Referrer::Account(id) | Referrer::UserRules(id) if goes(id) => None,
+                Referrer::Redirects(_) => None,
                 Referrer::Account(id) => directory.account(id).map(|account| in_account(account, &goes)),
                 Referrer::UserRules(id) => {
                     directory.user_rules(id).map(|rules| in_user_rules(id, rules, &goes))
@@ -129,17 +145,20 @@ impl Draft<'_> {
                     alias.map(|alias| in_alias(alias, &goes))
                 }
             };
-            found.extend(more.into_iter().flatten());
+            let successor = directory.successor_in(*referrer, successor);
+            found.extend(
+                more.into_iter().flatten().map(|(id, reference)| (id, reference.taken_by(successor))),
+            );
         }
-        let emptied = found.iter().filter_map(|(id, reference)| match reference {
-            Reference::Alias { alias, emptied: true } => Some((*id, alias.domain, CatchAll::Alias(alias.id))),
+        let emptied = found.iter().filter_map(|(id, reference)| match &reference.place {
+            Place::Alias { alias, emptied: true } => Some((*id, alias.domain, CatchAll::Alias(alias.id))),
             _ => None,
         });
         let emptied = emptied
             .filter(|(_, domain, to)| directory.domain(*domain).is_some_and(|d| d.catch_all == Some(*to)));
         let mut caught: Vec<_> = emptied.collect();
         let home = accounts.first().and_then(|id| directory.domain(directory.account(*id)?.domain?));
-        for entry in home.into_iter().flat_map(|home| directory.family(directory.root_of(home))) {
+        for entry in home.into_iter().flat_map(|home| directory.customer_entries(home.customer)) {
             if let Some(to @ CatchAll::Account(id)) = entry.record.catch_all
                 && goes(id)
                 && Some(entry.record.id) != domain
@@ -147,7 +166,11 @@ impl Draft<'_> {
                 caught.push((id, entry.record.id, to));
             }
         }
-        found.extend(caught.into_iter().map(|(id, domain, to)| (id, Reference::CatchAll { domain, to })));
+        found.extend(
+            caught
+                .into_iter()
+                .map(|(id, domain, to)| (id, Reference::new(id, Place::CatchAll { domain, to }, successor))),
+        );
         self.put_references(found);
     }
 

@@ -3,3 +3,4 @@
 pub(crate) mod changes;
 pub(crate) mod removal;
 pub(crate) mod restore;
+mod successor;

@@ -1,21 +1,22 @@
 //! Deletes accounts, aliases and domains, and all references to them.
 //!
-//! A destination that names a deleted account by username is removed; one that names an address
-//! stays. An alias without any remaining effect is deleted too. A default address falls back to the
-//! domain's administrator.
+//! A destination that is bound to a deleted account is removed, or goes to its successor. An alias
+//! without any remaining effect is deleted too. A default address falls back to the domain's
+//! administrator. A destination that is bound to a deleted alias stays, and is dead.
 //!
 //! A deletion has two halves. Detaching takes the object out of the directory. Purging removes its
 //! remaining records, and comes later if the deletion can be undone. Each table declares its half.
 
+use super::successor::Succession;
 use crate::command::{Removed, Reply};
 use crate::decide::{Draft, at};
-use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Prefix, Settings};
+use crate::model::{Account, Alias, AliasId, CatchAll, HostedDomain, Prefix, Settings};
 use crate::refusal::Refusal;
 use crate::store::indexes::{DomainEntry, Referrer};
-use crate::store::references::{References, Without};
+use crate::store::references::References;
 use crate::store::table::{Lifetime, Owner, Restore, Selection};
 use crate::store::tables::{Record, RecordName};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, CustomerId, DomainId};
 use std::collections::BTreeSet;
 
 /// The objects that are being deleted.
@@ -24,26 +25,35 @@ struct Deletion {
     accounts: BTreeSet<AccountId>,
     aliases: BTreeSet<AliasId>,
     domain: Option<DomainId>,
+    successor: Option<AccountId>,
 }
 
 impl<'a> Draft<'a> {
-    pub(crate) fn delete_account(&mut self, id: AccountId) -> Result<Reply, Refusal> {
-        let account = self.detach_account(id)?;
+    pub(crate) fn delete_account(
+        &mut self,
+        id: AccountId,
+        successor: Option<AccountId>,
+    ) -> Result<Reply, Refusal> {
+        let account = self.detach_account(id, successor)?;
         self.purge(Owner::Account(id));
         Ok(Reply::Removed(self.removed(account)))
     }
 
-    pub(crate) fn detach_account(&mut self, id: AccountId) -> Result<&'a Account, Refusal> {
+    pub(crate) fn detach_account(
+        &mut self,
+        id: AccountId,
+        successor: Option<AccountId>,
+    ) -> Result<&'a Account, Refusal> {
         let account = self.directory.need_account(id)?;
         self.directory.need_operator(|other| other.id != id)?;
         self.audit.object = account.username.to_string();
-        let mut deletion = Deletion { accounts: BTreeSet::from([id]), ..Deletion::default() };
+        let mut deletion = Deletion { accounts: BTreeSet::from([id]), successor, ..Deletion::default() };
         let Some(domain) = account.domain else {
             self.delete_all(&mut deletion)?;
             return Ok(account);
         };
         let entry = self.directory.need_domain(domain)?;
-        self.check_administrators(&deletion, self.directory.root_of(&entry.record))?;
+        self.check_administrators(&deletion, entry.record.customer)?;
         for address in &account.addresses {
             self.audit.changed("address", Some(at(&address.local, &entry.record)), None);
         }
@@ -75,7 +85,7 @@ impl<'a> Draft<'a> {
     pub(crate) fn delete_domain(&mut self, id: DomainId) -> Result<Reply, Refusal> {
         let entry = self.detach_domain(id)?;
         entry.accounts.iter().for_each(|account| self.purge(Owner::Account(*account)));
-        self.purge(Owner::Domain(id));
+        self.purge_domain(&entry.record);
         let accounts = entry.accounts.iter().filter_map(|id| self.directory.account(*id));
         let mut removed: Vec<Removed> = accounts.flat_map(|account| self.removed(account)).collect();
         removed.extend(self.purge_accounts_of(id));
@@ -92,8 +102,9 @@ impl<'a> Draft<'a> {
             accounts: entry.accounts.iter().copied().collect(),
             aliases: entry.aliases.iter().copied().collect(),
             domain: Some(id),
+            successor: None,
         };
-        self.check_administrators(&deletion, self.directory.root_of(&entry.record))?;
+        self.check_administrators(&deletion, entry.record.customer)?;
         self.audit.object = entry.record.name.to_string();
         self.audit.changed("accounts", Some(entry.accounts.len()), None);
         self.audit.changed("aliases", Some(entry.aliases.len()), None);
@@ -139,8 +150,11 @@ impl<'a> Draft<'a> {
     }
 
     /// Refuses if a remaining domain would lose its administrator.
-    fn check_administrators(&self, deletion: &Deletion, root: DomainId) -> Result<(), Refusal> {
-        let staying = self.directory.family(root).filter(|entry| Some(entry.record.id) != deletion.domain);
+    fn check_administrators(&self, deletion: &Deletion, customer: CustomerId) -> Result<(), Refusal> {
+        let staying = self
+            .directory
+            .customer_entries(customer)
+            .filter(|entry| Some(entry.record.id) != deletion.domain);
         let mut losing = staying.filter(|entry| deletion.accounts.contains(&entry.record.administrator));
         match losing.next() {
             Some(entry) => Err(Refusal::AdministratorNeeded { domain: entry.record.name.to_string() }),
@@ -170,7 +184,10 @@ impl<'a> Draft<'a> {
                 Referrer::UserRules(id) if !deletion.accounts.contains(&id) => {
                     self.forget_in_user_rules(id, deletion)?
                 }
-                Referrer::Account(_) | Referrer::Alias(_) | Referrer::UserRules(_) => {}
+                Referrer::Account(_)
+                | Referrer::Alias(_)
+                | Referrer::UserRules(_)
+                | Referrer::Redirects(_) => {}
             }
         }
         self.forget_catch_alls(deletion);
@@ -189,9 +206,16 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
+    fn succession<'d>(&self, list: Referrer, deletion: &'d Deletion) -> Succession<'d> {
+        Succession {
+            deleted: &deletion.accounts,
+            successor: self.directory.successor_in(list, deletion.successor),
+        }
+    }
+
     fn forget_in_account(&mut self, id: AccountId, deletion: &Deletion) -> Result<(), Refusal> {
         let mut account = Account::clone(self.directory.need_account(id)?);
-        account.translate(&Without(&|id| deletion.accounts.contains(&id)));
+        account.translate(&self.succession(Referrer::Account(id), deletion));
         self.audit.changed("removed from", Some(account.username.to_string()), None);
         self.put(account);
         Ok(())
@@ -199,7 +223,7 @@ impl<'a> Draft<'a> {
 
     fn forget_in_user_rules(&mut self, id: AccountId, deletion: &Deletion) -> Result<(), Refusal> {
         let mut user_rules = self.user_rules(id);
-        user_rules.translate(&Without(&|id| deletion.accounts.contains(&id)));
+        user_rules.translate(&self.succession(Referrer::UserRules(id), deletion));
         let username = self.directory.kept_account(id).map(|account| account.username.to_string());
         self.audit.changed("removed from", username, None);
         self.put_user_rules(id, user_rules).map(drop)
@@ -209,7 +233,9 @@ impl<'a> Draft<'a> {
         let mut alias = Alias::clone(self.directory.need_alias(id)?);
         let domain = &self.directory.need_domain(alias.domain)?.record;
         self.audit.changed("removed from", Some(at(&alias.local, domain)), None);
-        if !alias.retain_destinations(|to| stays(to, deletion), domain.administrator) {
+        if !alias
+            .translate_destinations(&self.succession(Referrer::Alias(id), deletion), domain.administrator)
+        {
             deletion.aliases.insert(id);
             return Ok(());
         }
@@ -223,24 +249,21 @@ impl<'a> Draft<'a> {
         let homes = deletion.accounts.iter().filter_map(|id| directory.account(*id)?.domain);
         let homes = homes.chain(deletion.aliases.iter().filter_map(|id| Some(directory.alias(*id)?.domain)));
         let homes: BTreeSet<DomainId> = homes.collect();
-        let roots: BTreeSet<DomainId> =
-            homes.iter().filter_map(|id| Some(directory.root_of(directory.domain(*id)?))).collect();
+        let customers: BTreeSet<CustomerId> =
+            homes.iter().filter_map(|id| directory.customer_of_domain(*id)).collect();
         let goes = |to: CatchAll| match to {
             CatchAll::Account(id) => deletion.accounts.contains(&id),
             CatchAll::Alias(id) => deletion.aliases.contains(&id),
         };
-        for entry in roots.into_iter().flat_map(|root| directory.family(root)) {
+        for entry in customers.into_iter().flat_map(|id| directory.customer_entries(id)) {
             if entry.record.catch_all.is_some_and(goes) && Some(entry.record.id) != deletion.domain {
-                let domain = HostedDomain { catch_all: None, ..HostedDomain::clone(&entry.record) };
+                let catch_all = deletion.successor.map(CatchAll::Account);
+                let domain = HostedDomain { catch_all, ..HostedDomain::clone(&entry.record) };
                 self.audit.changed("catch-all of", Some(domain.name.to_string()), None);
                 self.put(domain);
             }
         }
     }
-}
-
-fn stays(destination: &Destination, deletion: &Deletion) -> bool {
-    !matches!(destination, Destination::Account(id) if deletion.accounts.contains(id))
 }
 
 /// Whether the records of a table leave the directory as soon as their owner is deleted.

@@ -4,10 +4,10 @@
 //! destinations that no longer exist are taken out.
 
 use crate::command::Reply;
-use crate::decide::limits::{check_subdomains, check_usage};
+use crate::customer::Customer;
 use crate::decide::{Draft, at};
-use crate::hosting::{DeletedAccount, Reference, in_account, in_alias};
-use crate::model::{Alias, AliasOptions, CatchAll, Destination, HostedDomain, PlanId, PlanSource, Prefix};
+use crate::hosting::{DeletedAccount, Place, Reference, in_account, in_alias};
+use crate::model::{Alias, AliasOptions, CatchAll, HostedDomain, PlanId, Prefix};
 use crate::refusal::Refusal;
 use crate::store::image::Image;
 use crate::store::indexes::Usage;
@@ -16,10 +16,6 @@ use crate::store::table::{Owner, Restore};
 use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
-
-fn stays(to: &Destination, is_absent: &impl Fn(AccountId) -> bool) -> bool {
-    !matches!(to, Destination::Account(id) if is_absent(*id))
-}
 
 fn records(image: &Image) -> Result<Vec<Record>, Refusal> {
     image.records().ok_or_else(|| Refusal::InvalidText { field: "records".to_owned() })
@@ -80,13 +76,21 @@ impl Draft<'_> {
         records.for_each(|record| self.put(record));
     }
 
-    /// Accepts only records of `owner` in the tables that are copied from a backup.
-    pub(crate) fn restore_records(&mut self, owner: Owner, image: &Image) -> Result<Reply, Refusal> {
+    /// Names an existing owner in the audit entry.
+    pub(crate) fn name_in_audit(&mut self, owner: Owner) -> Result<(), Refusal> {
         let directory = self.directory;
         (self.audit.object, self.audit.account) = match owner {
+            Owner::Customer(id) => (directory.need_customer(id)?.name.clone(), None),
             Owner::Domain(id) => (directory.need_domain(id)?.record.name.to_string(), None),
             Owner::Account(id) => (directory.need_mailbox(id)?.0.username.to_string(), Some(id)),
         };
+        Ok(())
+    }
+
+    /// Accepts only records of `owner` in the tables that are copied from a backup.
+    pub(crate) fn restore_records(&mut self, owner: Owner, image: &Image) -> Result<Reply, Refusal> {
+        let directory = self.directory;
+        self.name_in_audit(owner)?;
         let allowed = directory.names_of(owner, |_, restore| restore == Restore::Copied);
         let mut missing = Vec::new();
         for record in records(image)? {
@@ -106,17 +110,12 @@ impl Draft<'_> {
         let own: BTreeSet<AccountId> = accounts.iter().map(|one| one.account.id).collect();
         let is_absent = |id: AccountId| !own.contains(&id) && directory.account(id).is_none();
         let mut domain = deleted.domain.clone();
-        if let Some(plan) = plan {
-            let PlanSource::Plan(_) = domain.plan_source else { return Err(Refusal::SubdomainPlan) };
-            domain.plan_source = PlanSource::Plan(plan);
-        }
-        self.check_room(&domain, &set_aside, &accounts)?;
-        if is_absent(domain.administrator) {
-            domain.administrator = match domain.plan_source {
-                PlanSource::Subdomain { of } => directory.need_domain(of)?.record.administrator,
-                PlanSource::Plan(_) => *own.first().ok_or(Refusal::UnknownAccount)?,
-            };
-        }
+        let customer = match plan {
+            Some(plan) => self.change_domain_plan(&domain, plan)?,
+            None => directory.need_customer(domain.customer)?.clone(),
+        };
+        domain.administrator = self.restored_administrator(&domain, &own)?;
+        self.check_room(&customer, &domain, &set_aside, &accounts)?;
         let mut waiting = Vec::new();
         let (mut aliases, mut others) = (Vec::new(), Vec::new());
         for record in set_aside {
@@ -125,16 +124,19 @@ impl Draft<'_> {
                 continue;
             };
             waiting.extend(in_alias(&alias, &is_absent));
-            if alias.retain_destinations(|to| stays(to, &is_absent), domain.administrator) {
+            if alias.translate_destinations(&Without(&is_absent), domain.administrator) {
                 aliases.push(alias);
             }
         }
         domain.catch_all = domain.catch_all.filter(|to| match *to {
             CatchAll::Account(account) if is_absent(account) => {
-                waiting.push((account, Reference::CatchAll { domain: id, to: *to }));
+                waiting
+                    .push((account, Reference::new(account, Place::CatchAll { domain: id, to: *to }, None)));
                 false
             }
-            CatchAll::Account(_) => true,
+            CatchAll::Account(to) => {
+                own.contains(&to) || directory.customer_of_account(to) == Some(customer.id)
+            }
             CatchAll::Alias(id) => aliases.iter().any(|alias: &Alias| alias.id == id),
         });
         self.audit.object = domain.name.to_string();
@@ -151,17 +153,36 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
+    /// The administrator of a deleted domain, or a successor if it was deleted or has left the customer.
+    fn restored_administrator(
+        &self,
+        domain: &HostedDomain,
+        own: &BTreeSet<AccountId>,
+    ) -> Result<AccountId, Refusal> {
+        let (directory, former) = (self.directory, domain.administrator);
+        let parent = domain.parent.map(|id| directory.need_domain(id)).transpose()?;
+        if own.contains(&former) || directory.customer_of_account(former) == Some(domain.customer) {
+            return Ok(former);
+        }
+        let successor = parent
+            .map(|parent| parent.record.administrator)
+            .or(directory.customer_administrator(domain.customer));
+        successor.or(own.first().copied()).ok_or(Refusal::UnknownAccount)
+    }
+
     /// Checks that the names of a deleted domain are free, and that its plan has room for it.
     fn check_room(
         &self,
+        customer: &Customer,
         domain: &HostedDomain,
         set_aside: &[Record],
         accounts: &[&DeletedAccount],
     ) -> Result<(), Refusal> {
         let directory = self.directory;
         let mut names = vec![&domain.name];
-        let mut asked =
-            accounts.iter().fold(Usage::default(), |sum, one| sum.plus(Usage::of_account(&one.account)));
+        let mut asked = accounts
+            .iter()
+            .fold(Usage::of_domain(domain), |sum, one| sum.plus(Usage::of_account(&one.account)));
         for record in set_aside {
             match record {
                 Record::DomainAlias(name, _) => names.push(name),
@@ -172,16 +193,9 @@ impl Draft<'_> {
         if let Some(name) = names.into_iter().find(|name| directory.is_local_domain(name)) {
             return Err(Refusal::NameTaken { name: name.to_string() });
         }
-        let (plan, total) = match domain.plan_source {
-            PlanSource::Plan(plan) => (directory.plan(plan).ok_or(Refusal::UnknownPlan)?, Usage::default()),
-            PlanSource::Subdomain { of } => {
-                let parent = directory.need_domain(of)?;
-                let plan = self.plan_of(&parent.record)?;
-                check_subdomains(&plan.fields, parent.subdomains.len() as u64, 1)?;
-                (plan, directory.family_usage(of))
-            }
-        };
-        check_usage(&directory.limits_of(plan), total, Usage::default(), asked)
+        let administrator =
+            accounts.iter().map(|one| &one.account).find(|one| one.id == domain.administrator);
+        self.check_room_for_domain(customer, asked, administrator)
     }
 
     fn take_prefix(&mut self, domain: &HostedDomain) -> Result<(), Refusal> {

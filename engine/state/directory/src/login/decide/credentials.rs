@@ -28,6 +28,10 @@ impl Draft<'_> {
                 self.record_use(used);
                 return Ok(Reply::Done);
             }
+            CredentialChange::Announced(attempts) => {
+                self.announced(attempts);
+                return Ok(Reply::Done);
+            }
             CredentialChange::Scram(change) => {
                 self.change_scram(change);
                 return Ok(Reply::Done);
@@ -114,7 +118,7 @@ impl Draft<'_> {
                 self.audit.changed("must-change", Some(all.must_change_password), Some(*required));
                 all.must_change_password = *required;
             }
-            CredentialEdit::RequestReset(digest, to) => self.request_reset(&mut all, *digest, to)?,
+            CredentialEdit::RequestReset(digest, to) => self.request_reset(id, &mut all, *digest, to)?,
             CredentialEdit::Invite(digest, to) => {
                 self.replace_link(&mut all, LinkPurpose::Invitation, *digest, to.as_ref());
             }
@@ -130,6 +134,13 @@ impl Draft<'_> {
             CredentialEdit::ConfirmRecoveryAddress(digest) => {
                 let address = link_recipient(&all, digest, &[LinkPurpose::RecoveryAddress])?;
                 self.set_recovery_address(&mut all, address);
+            }
+            CredentialEdit::ReplacePassword(hash) => self.replace_password(account, &mut all, hash)?,
+            CredentialEdit::TakeBack(hash) => {
+                self.audit.changed("second-factor", Some(all.second_factor.take().is_some()), Some(false));
+                self.set_recovery_address(&mut all, None);
+                self.replace_password(account, &mut all, hash)?;
+                all.must_change_password = true;
             }
             CredentialEdit::RemoveRecoveryAddress => self.set_recovery_address(&mut all, None),
         }
@@ -200,11 +211,12 @@ impl Draft<'_> {
     /// Earlier reset links stay valid, because anyone can ask for a new one.
     fn request_reset(
         &self,
+        id: AccountId,
         all: &mut AccountCredentials,
         digest: Digest,
         to: &Address,
     ) -> Result<(), Refusal> {
-        if all.recovery_address.as_ref() != Some(to) {
+        if self.directory.recovery_address(id).as_ref() != Some(to) {
             return Err(Refusal::NotAllowed);
         }
         let valid = all.valid_links(LinkPurpose::Reset, self.time_ms);
@@ -224,11 +236,20 @@ impl Draft<'_> {
         keep_address: bool,
     ) -> Result<(), Refusal> {
         let address = link_recipient(all, digest, &[LinkPurpose::Reset, LinkPurpose::Invitation])?;
-        if !hash.is_valid() {
-            return Err(Refusal::PasswordHash);
-        }
         if keep_address && address.is_some() {
             self.set_recovery_address(all, address);
+        }
+        self.replace_password(account, all, hash)
+    }
+
+    fn replace_password(
+        &mut self,
+        account: Account,
+        all: &mut AccountCredentials,
+        hash: &PasswordHash,
+    ) -> Result<(), Refusal> {
+        if !hash.is_valid() {
+            return Err(Refusal::PasswordHash);
         }
         self.supersede(all, false);
         let password_hash = Some(hash.clone());
@@ -239,6 +260,7 @@ impl Draft<'_> {
     /// Also ends the reset links that went to the old address, and a pending confirmation.
     fn set_recovery_address(&mut self, all: &mut AccountCredentials, address: Option<Address>) {
         self.audit.changed("recovery-address", all.recovery_address.as_ref(), address.as_ref());
+        all.recovery_holders = address.iter().flat_map(|to| self.directory.recovery_holders(to)).collect();
         all.recovery_address = address;
         all.links.retain(|link| link.purpose == LinkPurpose::Invitation);
     }

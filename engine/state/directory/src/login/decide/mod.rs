@@ -1,5 +1,6 @@
 //! Decides the commands on credentials; see [`crate::decide`].
 
+pub(crate) mod announcements;
 pub(crate) mod credentials;
 pub(crate) mod scram;
 pub(crate) mod sign_in;

@@ -2,12 +2,11 @@
 
 use crate::command::{Actor, Change, Command, Reply};
 use crate::decide::{Draft, Write, check_text};
-use crate::login::credentials::AccountCredentials;
+use crate::login::credentials::{AccountCredentials, CredentialChange, CredentialEdit};
 use crate::login::password::PasswordHash;
 use crate::login::sign_in::{
     ACCOUNT_LINKS_MAX, API_TOKENS_MAX, AccountLink, ApiToken, SignInChange, SignInRecord, Standing,
 };
-use crate::model::PlanSource;
 use crate::policy::permissions::DomainAccess;
 use crate::refusal::Refusal;
 use crate::store::tables::{Record, RecordName};
@@ -28,7 +27,6 @@ struct Events {
     /// Accounts that gain power, and are therefore closed to more people.
     promoted: BTreeSet<AccountId>,
     removed: BTreeSet<AccountId>,
-    suspended: Vec<DomainId>,
 }
 
 impl Draft<'_> {
@@ -151,13 +149,13 @@ impl Draft<'_> {
                 },
                 Write::Put(Record::Domain(_, new)) => {
                     let old = directory.domain(new.id);
-                    if new.suspended && old.is_some_and(|old| !old.suspended) {
-                        events.suspended.push(new.id);
-                    }
                     let is_new = old.is_none_or(|old| old.administrator != new.administrator);
-                    let is_inherited = match new.plan_source {
-                        PlanSource::Subdomain { of } => directory.administers(new.administrator, of),
-                        _ => false,
+                    let is_inherited = match new.parent {
+                        Some(parent) => directory.administers(new.administrator, parent),
+                        None => {
+                            old.is_none()
+                                && directory.customer_administrator(new.customer) == Some(new.administrator)
+                        }
                     };
                     let administrator =
                         directory.account(new.administrator).filter(|_| is_new && !is_inherited);
@@ -218,7 +216,7 @@ impl Draft<'_> {
         self.audit.changed("single-use-links", Some(revoked), Some(0));
     }
 
-    /// Adds the writes that end sessions and links. It must be the last step of a decision.
+    /// Adds the writes that end sessions and links. It must follow all writes of accounts.
     pub(crate) fn end_sign_ins(&mut self, command: &Command) {
         let (directory, events, epoch) = (self.directory, self.sign_in_events(), self.counters.audit);
         self.revoke_single_use_links(&events);
@@ -234,8 +232,18 @@ impl Draft<'_> {
             // A reset takes the account back from whoever held it, so the tokens end. An administrator
             // who resets a password must not reach the accounts behind it. An invitation or reset link
             // acts as the account, but an administrator may hold it.
-            if command.actor != Actor::Account(*id) || !matches!(command.change, Change::SetPassword { .. }) {
+            let (keeps_links, keeps_tokens) = match &command.change {
+                _ if command.actor != Actor::Account(*id) => (false, false),
+                Change::SetPassword { password_hash, .. } => (true, password_hash.is_some()),
+                Change::Credential(CredentialChange::Account(_, CredentialEdit::ReplacePassword(_))) => {
+                    (true, false)
+                }
+                _ => (false, false),
+            };
+            if !keeps_links {
                 record.links.clear();
+            }
+            if !keeps_tokens {
                 self.audit.changed("api-tokens", Some(record.tokens.len()), Some(0));
                 record.tokens.clear();
             }
@@ -246,12 +254,5 @@ impl Draft<'_> {
         }
         changed.retain(|id, _| !events.removed.contains(id));
         changed.into_iter().for_each(|(id, record)| self.put_sign_in(id, record));
-        for write in &mut self.writes {
-            if let Write::Put(Record::Domain(id, domain)) = write
-                && events.suspended.contains(id)
-            {
-                domain.session_epoch = epoch;
-            }
-        }
     }
 }

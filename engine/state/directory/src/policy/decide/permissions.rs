@@ -99,6 +99,7 @@ impl Draft<'_> {
             self.audit.changed("aliases", choices.aliases, aliases);
             choices.aliases = aliases;
         }
+        self.track_permissions(scope, switches, aliases)?;
         match scope {
             PermissionScope::Domain(domain) => {
                 self.directory.need_domain(domain)?;
@@ -122,7 +123,7 @@ impl Draft<'_> {
         self.directory.domain_access.get(&domain).cloned().unwrap_or_default()
     }
 
-    fn put_domain_access(&mut self, domain: DomainId, access: DomainAccess) {
+    pub(crate) fn put_domain_access(&mut self, domain: DomainId, access: DomainAccess) {
         match access == DomainAccess::default() {
             true => self.remove(RecordName::DomainAccess(domain)),
             false => self.put(Record::DomainAccess(domain, access)),

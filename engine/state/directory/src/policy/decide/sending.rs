@@ -1,4 +1,4 @@
-//! Decides changes to the sending settings of domains and accounts.
+//! Decides changes to the sending settings of customers, domains and accounts.
 
 use crate::command::Reply;
 use crate::decide::{Draft, check_range, check_text};
@@ -8,7 +8,7 @@ use crate::policy::sending::{
 };
 use crate::refusal::Refusal;
 use crate::store::tables::{Record, RecordName};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, CustomerId, DomainId};
 
 /// The lowest size limit. Every server must accept messages of 64 KiB (RFC 5321 §4.5.3.1.7).
 const MESSAGE_SIZE_MIN_BYTES: u64 = 64 * 1024;
@@ -52,11 +52,26 @@ impl Draft<'_> {
         changes: &LimitChanges,
     ) -> Result<Reply, Refusal> {
         let mut sending = self.sending_of_account(id)?;
-        if changes.iter().any(|(limit, _)| *limit == SendingLimit::MessageSize) {
-            return Err(Refusal::InvalidText { field: SendingLimit::MessageSize.as_str().to_owned() });
-        }
+        require_rates(changes)?;
         self.change_limits(&mut sending.limits, changes)?;
         Ok(self.put_account_sending(id, sending))
+    }
+
+    pub(crate) fn change_customer_limits(
+        &mut self,
+        id: CustomerId,
+        changes: &LimitChanges,
+    ) -> Result<Reply, Refusal> {
+        self.edit_customer(id)?;
+        require_rates(changes)?;
+        let mut limits = self.directory.customer_limits(id).clone();
+        self.change_limits(&mut limits, changes)?;
+        if limits == SendingLimits::default() {
+            self.remove(RecordName::CustomerSending(id));
+        } else {
+            self.put(Record::CustomerSending(id, limits));
+        }
+        Ok(Reply::Done)
     }
 
     /// A second hold keeps the time and reason of the first.
@@ -112,6 +127,14 @@ impl Draft<'_> {
         }
         Ok(())
     }
+}
+
+/// Only a domain has a limit on the message size.
+fn require_rates(changes: &LimitChanges) -> Result<(), Refusal> {
+    if changes.iter().any(|(limit, _)| *limit == SendingLimit::MessageSize) {
+        return Err(Refusal::InvalidText { field: SendingLimit::MessageSize.as_str().to_owned() });
+    }
+    Ok(())
 }
 
 fn check_pool(name: &str) -> Result<(), Refusal> {

@@ -2,7 +2,7 @@ import { api, call, useGet, type Schemas } from '@/api';
 import { administers, path, useAccess, useAccount, useDomain, useNavigate } from '@/app';
 import PasswordPanel from '@/features/creds/PasswordPanel';
 import { Limits } from '@/features/domains/Limits';
-import { SizeMeter, useDomainDetails } from '@/features/domains/shared';
+import { SizeMeter, useDomainDetails, useWarnings } from '@/features/domains/shared';
 import { MoveCard } from '@/features/import/cards';
 import PermissionsPanel from '@/features/roles/PermissionsPanel';
 import { useFormat, useT } from '@/i18n';
@@ -22,6 +22,7 @@ import {
   Switch,
   Tabs,
   TextField,
+  Time,
   useForm,
 } from '@/ui';
 import { UserCog } from 'lucide-react';
@@ -153,13 +154,18 @@ function General({ account, details }: { account: Account; details: Schemas['Dom
         <Switch
           {...form.field('disabled')}
           label={t('accounts-disabled')}
-          help={t('accounts-disabled-help')}
+          help={t(
+            account.imposed.includes('login') ? 'accounts-imposed' : 'accounts-disabled-help',
+          )}
+          disabled={account.imposed.includes('login') && !access.operator}
         />
         <Switch
           {...form.field('locked')}
           label={t('accounts-locked')}
-          help={t('accounts-locked-help')}
-          disabled={locked && !isAdministrator}
+          help={t(account.imposed.includes('lock') ? 'accounts-imposed' : 'accounts-locked-help')}
+          disabled={
+            account.imposed.includes('lock') ? !access.operator : locked && !isAdministrator
+          }
         />
       </Form>
     </Card>
@@ -167,6 +173,7 @@ function General({ account, details }: { account: Account; details: Schemas['Dom
 }
 
 function Facts({ account }: { account: Account }) {
+  const warnings = useWarnings(useDomain()).data;
   const [t, f] = [useT(), useFormat()];
   const time = (ms: number | null | undefined) => (ms ? f.dateTime(new Date(ms)) : t('never'));
   const { used_bytes, messages } = account;
@@ -175,7 +182,7 @@ function Facts({ account }: { account: Account }) {
       <Details
         items={[
           [t('accounts-username'), <Copyable key="name" text={account.username} />],
-          [t('state'), <State key="state" account={account} />],
+          [t('state'), <State key="state" account={account} warnings={warnings} />],
           [
             t('plans-storage'),
             used_bytes === null ? (
@@ -201,7 +208,8 @@ function Facts({ account }: { account: Account }) {
 }
 
 function Services({ account }: { account: Account }) {
-  const t = useT();
+  const [t, { operator }] = [useT(), useAccess()];
+  const isImposed = (name: string) => account.imposed.includes(name.replace('_', '-'));
   const form = useForm({
     initial: account.services,
     submit: (values) => {
@@ -221,6 +229,8 @@ function Services({ account }: { account: Account }) {
             key={name}
             {...form.field(name)}
             label={t(`accounts-service-${name.replace('_', '-')}`)}
+            help={isImposed(name) ? t('accounts-imposed') : undefined}
+            disabled={isImposed(name) && !operator}
           />
         ))}
       </Form>
@@ -244,6 +254,34 @@ function Removal({ account }: { account: Account }) {
   );
 }
 
+/** The most scheduled messages that are listed. */
+const SCHEDULED_SHOWN = 10;
+
+function Scheduled({
+  sender: { scheduled, scheduled_count: count },
+}: {
+  sender: Schemas['Sender'];
+}) {
+  const t = useT();
+  if (!scheduled || !count) return null;
+  const more = (rest: number) => rest > 0 && t('accounts-more', { count: rest });
+  return (
+    <Card title={t('limits-scheduled', { count })}>
+      <ul>
+        {scheduled
+          .slice(0, SCHEDULED_SHOWN)
+          .map(({ send_ms, recipients, recipient_count }, index) => (
+            <li key={index}>
+              <Time value={new Date(send_ms)} /> · {recipients.join(', ')}{' '}
+              {more(recipient_count - recipients.length)}
+            </li>
+          ))}
+        {count > SCHEDULED_SHOWN && <li>{more(count - SCHEDULED_SHOWN)}</li>}
+      </ul>
+    </Card>
+  );
+}
+
 function Sending({ account }: { account: string }) {
   const t = useT();
   return (
@@ -255,6 +293,7 @@ function Sending({ account }: { account: string }) {
               {sender.hold.reason}
             </Alert>
           )}
+          <Scheduled sender={sender} />
           <Limits
             {...sender}
             help={t('limits-account-help')}

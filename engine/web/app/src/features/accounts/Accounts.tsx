@@ -1,7 +1,7 @@
 import { api, call, type Schemas } from '@/api';
 import { administers, path, useAccess, useDomain, useNavigate } from '@/app';
 import { DeletedAccounts, restoreAccount } from '@/features/domains/deletedLists';
-import { SizeMeter, useDomainDetails } from '@/features/domains/shared';
+import { SizeMeter, useDomainDetails, useWarnings } from '@/features/domains/shared';
 import { useT } from '@/i18n';
 import {
   Button,
@@ -16,6 +16,7 @@ import {
   Time,
   downloadCsv,
   runBulk,
+  toast,
   type BulkAction,
   type Column,
 } from '@/ui';
@@ -79,6 +80,7 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
   const link = (row: Account) => path`/domains/${domain}/accounts/${row.username}`;
   const time = (ms: number | null | undefined) =>
     ms ? <Time relative value={new Date(ms)} /> : <span className="muted">{t('never')}</span>;
+  const warnings = useWarnings(details.domain.name).data;
   const columns: Column<Account>[] = [
     {
       id: 'address',
@@ -105,7 +107,12 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
           />
         ),
     },
-    { id: 'state', header: t('state'), sortable: true, cell: (row) => <State account={row} /> },
+    {
+      id: 'state',
+      header: t('state'),
+      sortable: true,
+      cell: (row) => <State account={row} warnings={warnings} />,
+    },
     {
       id: 'last_sign_in',
       header: t('accounts-last-sign-in'),
@@ -147,7 +154,7 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
         row.real_name,
         row.quota_bytes,
         row.used_bytes,
-        statesOf(row)
+        statesOf(row, warnings)
           .map((state) => t(state))
           .join(', '),
         stamp(row.last_sign_in_ms),
@@ -155,19 +162,30 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
       ]),
     ]);
   };
+  /** Leaves out the user's own account, whose session the action would end. */
+  const othersOf = (rows: Account[]) => {
+    const others = rows.filter((row) => row.username !== access.account);
+    if (others.length < rows.length) toast(t('accounts-own-left-out'));
+    return others;
+  };
   const bulk: BulkAction<Account>[] = [
-    disable,
+    { ...disable, only: othersOf },
     enable,
-    set('accounts-lock', 'locked', true),
+    { ...set('accounts-lock', 'locked', true), only: othersOf },
     { ...set('accounts-unlock', 'locked', false), hidden: !administers(access, { domain }) },
     { label: t('accounts-set-quota'), all: setResizing },
     { label: t('accounts-export'), all: exportRows },
     {
       label: t('delete'),
       danger: true,
-      all: async (rows) =>
-        (await deletion.ask(rows)) &&
-        runBulk(rows, addressOf, removeAccount, { undo: (row) => restoreAccount(row.id) }),
+      only: othersOf,
+      all: async (rows) => {
+        const choice = await deletion.ask(rows);
+        if (!choice) return false;
+        return runBulk(rows, addressOf, (row) => removeAccount(row, choice.successor), {
+          undo: (row) => restoreAccount(row.id),
+        });
+      },
     },
   ];
   const { left } = details.mailboxes;

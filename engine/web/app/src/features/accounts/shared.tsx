@@ -1,8 +1,10 @@
-import { api, call, type Schemas } from '@/api';
+import { api, ApiError, call, type Schemas } from '@/api';
+import { mayInDomain, useAccess } from '@/app';
 import { keptDays } from '@/features/domains/actions';
 import { restoreAccount } from '@/features/domains/deletedLists';
 import { useFormat, useT } from '@/i18n';
 import { Badge, RadioGroup, Row, SizeField, confirm, toast, type FormState } from '@/ui';
+import { References, Successor } from './Successor';
 
 export type Account = Schemas['AccountDetails'];
 
@@ -12,21 +14,36 @@ export const addressOf = (account: Account) => account.addresses[0]?.address ?? 
 export const changeAccount = (account: string, body: Schemas['AccountUpdate']) =>
   call(api.PATCH('/accounts/{account}', { ...ofAccount(account), body }));
 
-export const removeAccount = ({ username: account }: Account) =>
+export const removeAccount = ({ username: account }: Account, successor?: string) =>
   call(
     api.DELETE('/accounts/{account}', {
-      params: { path: { account }, query: { confirm: account } },
+      params: { path: { account }, query: { confirm: account, successor } },
     }),
   );
 
-/** Asks before a deletion, naming the mail that goes. */
+async function referencesTo(account: string) {
+  try {
+    return (await call(api.GET('/accounts/{account}/references', ofAccount(account)))).items;
+  } catch (error) {
+    // The account is closed to the user or gone, so its deletion is refused in turn.
+    if (error instanceof ApiError && [403, 404].includes(error.status)) return [];
+    throw error;
+  }
+}
+
+/** Asks before a deletion, naming the mail that goes and what leads to the accounts. */
 export function useDeletion() {
-  const [t, f] = [useT(), useFormat()];
+  const [t, f, access] = [useT(), useFormat(), useAccess()];
   const ask = async (accounts: Account[]) => {
     const sum = (key: 'messages' | 'used_bytes') =>
       accounts.reduce((total, one) => total + (one[key] ?? 0), 0);
     const isCounted = accounts.every(({ messages }) => messages !== null);
     const only = accounts.length === 1 ? accounts[0] : undefined;
+    const leaving = accounts.map(({ username }) => username);
+    const references = (await Promise.all(leaving.map(referencesTo))).flat();
+    const domain = accounts[0]?.domain;
+    const hasPlaces = references.some(({ kind }) => kind !== 'disposable-alias' && kind !== 'rule');
+    const choice: { successor?: string } = {};
     const body = (
       <>
         {!only && <p>{f.list(accounts.map(addressOf))}</p>}
@@ -36,25 +53,35 @@ export function useDeletion() {
             : t('accounts-delete-uncounted')}
         </p>
         <p>{t('deleted-kept', { days: await keptDays() })}</p>
+        {references.length > 0 && <References references={references} />}
+        {domain && hasPlaces && mayInDomain('aliases')(access, { domain }) && (
+          <Successor
+            domain={domain}
+            leaving={leaving}
+            onChange={(address) => (choice.successor = address || undefined)}
+          />
+        )}
       </>
     );
     const title = only
       ? t('accounts-delete-title', { name: addressOf(only) })
       : t('accounts-delete-many', { count: accounts.length });
-    return confirm({
+    const agreed = await confirm({
       title,
       body,
       action: t('delete'),
       danger: true,
       typeName: only?.username ?? accounts[0]?.domain ?? undefined,
     });
+    return agreed && choice;
   };
   /** `leave` runs first, for a screen that shows the account. */
   const deleteOne = async (account: Account, leave?: () => unknown) => {
-    if (!(await ask([await call(api.GET('/accounts/{account}', ofAccount(account.username)))])))
-      return;
+    const details = await call(api.GET('/accounts/{account}', ofAccount(account.username)));
+    const choice = await ask([details]);
+    if (!choice) return;
     await leave?.();
-    await removeAccount(account);
+    await removeAccount(account, choice.successor);
     toast(t('deleted-done', { name: addressOf(account) }), {
       undo: () => restoreAccount(account.id),
     });
@@ -62,28 +89,46 @@ export function useDeletion() {
   return { ask, deleteOne };
 }
 
+type Warnings = Schemas['DomainWarnings'];
+
+/** A mailbox with less room is full. The server has the same value in `accept/quota.rs`. */
+const MESSAGE_MIN_BYTES = 300;
+
+/** Whether the account's quota or its customer's storage is used up, so that mail is deferred. */
+const isFull = ({ services, used_bytes, quota_bytes }: Account, warnings?: Warnings) =>
+  services.mailbox &&
+  (warnings?.storage_full || (used_bytes ?? 0) + MESSAGE_MIN_BYTES > (quota_bytes ?? Infinity));
+
 /** The messages that describe an account's state. */
-export function statesOf(account: Account) {
+export function statesOf(account: Account, warnings?: Warnings) {
   const states = [
     account.disabled && 'accounts-disabled-short',
+    isFull(account, warnings) && 'accounts-state-full',
     account.locked && 'accounts-locked',
     !account.has_password && 'accounts-no-password',
     !account.services.mailbox && 'accounts-no-mailbox',
+    account.dead_destinations.length > 0 && 'accounts-dead-destination',
   ].filter((state) => typeof state === 'string');
   return states.length > 0 ? states : ['accounts-active'];
 }
 
-export function State({ account }: { account: Account }) {
+const WARNING_STATES = [
+  'accounts-disabled-short',
+  'accounts-state-full',
+  'accounts-dead-destination',
+];
+
+export function State({ account, warnings }: { account: Account; warnings?: Warnings }) {
   const t = useT();
   const tone = (state: string) =>
     state === 'accounts-active'
       ? 'success'
-      : state === 'accounts-disabled-short'
+      : WARNING_STATES.includes(state)
         ? 'warning'
         : 'neutral';
   return (
     <Row>
-      {statesOf(account).map((state) => (
+      {statesOf(account, warnings).map((state) => (
         <Badge key={state} tone={tone(state)}>
           {t(state)}
         </Badge>

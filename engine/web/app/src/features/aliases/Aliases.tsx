@@ -111,7 +111,7 @@ function List({
     {
       id: 'destinations',
       header: t('aliases-destinations'),
-      cell: ({ destinations, options }) => (
+      cell: ({ destinations, dead_destinations, options }) => (
         <Row>
           {destinations.length > 0 && (
             <span>
@@ -128,6 +128,11 @@ function List({
               {t('aliases-more', { count: destinations.length - SHOWN })}
             </span>
           )}
+          {dead_destinations.slice(0, SHOWN).map((name) => (
+            <Badge key={name} tone="warning">
+              {t('aliases-dead', { name })}
+            </Badge>
+          ))}
           {OPTIONS.filter((option) => options[option]).map((option) => (
             <Badge key={option} tone={option === 'bounce' ? 'danger' : 'info'}>
               {t(`${optionId(option)}-short`)}

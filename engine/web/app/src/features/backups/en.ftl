@@ -81,3 +81,5 @@ backups-place-original = The original folders
 backups-place-original-help = Messages that are still there are skipped. For a whole account, missing contacts and events return too.
 backups-new-folder = Name of the folder
 backups-default-folder = Restored { $day }
+
+error-configured-repository-only = Only the configured repository can be used here.

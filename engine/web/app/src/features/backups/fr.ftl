@@ -81,3 +81,5 @@ backups-place-original = Les dossiers d’origine
 backups-place-original-help = Les messages qui s’y trouvent encore sont ignorés. Pour un compte entier, les contacts et événements manquants reviennent aussi.
 backups-new-folder = Nom du dossier
 backups-default-folder = Restauré { $day }
+
+error-configured-repository-only = Seul le dépôt configuré peut être utilisé ici.

@@ -4,6 +4,7 @@ import { Badge, Button, Card, DataTable, Loaded, Muted, Page, Row, Table, Time, 
 import { GitCompareArrows, MoveRight, Plus, Scale, X } from 'lucide-react';
 import { useState } from 'react';
 import { CompareDialog, JoinDialog, MoveDialog, RebalanceDialog } from './dialogs';
+import { FailedCommands } from './FailedCommands';
 import { Nodes } from './Nodes';
 
 const LIVE = { refetchInterval: 5000 };
@@ -143,6 +144,9 @@ export default function Cluster() {
       <Loaded query={cluster}>
         {(data) => (
           <>
+            {data.failed_commands?.length ? (
+              <FailedCommands commands={data.failed_commands} />
+            ) : null}
             <Nodes cluster={data} />
             {data.migrations.length > 0 && <Moves moves={data.migrations} />}
             <Card

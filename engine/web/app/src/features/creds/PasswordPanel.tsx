@@ -21,10 +21,11 @@ import {
   toast,
   useForm,
 } from '@/ui';
-import { KeyRound, Send } from 'lucide-react';
+import { KeyRound, Send, ShieldAlert } from 'lucide-react';
 import { useState, type ComponentProps } from 'react';
 import { date, of, PASSWORD_ERRORS, type AccountProps, type StatusProps } from './fields';
 import { OnboardingFields, onboardingInitial, OnboardingOutcome } from './Onboarding';
+import { TakeBack } from './TakeBack';
 
 type Outcome = ComponentProps<typeof OnboardingOutcome>;
 
@@ -211,7 +212,7 @@ export default function PasswordPanel({ account }: AccountProps) {
   const t = useT();
   const own = isOwner(useAccess(), { account });
   const query = useGet('/accounts/{account}/credentials', of(account));
-  const [open, setOpen] = useState<'password' | 'settings'>();
+  const [open, setOpen] = useState<'password' | 'settings' | 'take-back'>();
   const close = () => setOpen(undefined);
   const actions = (
     <>
@@ -227,6 +228,11 @@ export default function PasswordPanel({ account }: AccountProps) {
       <Button icon={Send} onPress={() => setOpen('settings')}>
         {t('creds-send-settings')}
       </Button>
+      {!own && (
+        <Button icon={ShieldAlert} onPress={() => setOpen('take-back')}>
+          {t('take-back')}
+        </Button>
+      )}
     </>
   );
   const require = (must_change: boolean) =>
@@ -263,6 +269,7 @@ export default function PasswordPanel({ account }: AccountProps) {
           </>
         )}
       </Loaded>
+      {open === 'take-back' && <TakeBack account={account} onClose={close} />}
     </Card>
   );
 }

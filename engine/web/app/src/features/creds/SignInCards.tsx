@@ -8,6 +8,7 @@ import {
   Badge,
   Button,
   Card,
+  Checkbox,
   Details,
   Dialog,
   Form,
@@ -40,14 +41,14 @@ type DialogProps = AccountProps & { onClose: () => void };
 function ChangePassword({ account, onClose }: DialogProps) {
   const [t, access] = [useT(), useAccess()];
   const form = useForm({
-    initial: { ...newPassword, current_password: '' },
+    initial: { ...newPassword, current_password: '', revoke: true },
     validate: checkRepeated,
     fields: PASSWORD_ERRORS,
-    submit: ({ password, current_password }) =>
+    submit: ({ password, current_password, revoke }) =>
       call(
         api.PUT('/accounts/{account}/password', {
           ...of(account),
-          body: { password, current_password },
+          body: { password, current_password, keep_credentials: !revoke },
         }),
       ),
     success: t('creds-password-changed'),
@@ -60,6 +61,7 @@ function ChangePassword({ account, onClose }: DialogProps) {
         <LoginHint login={access.address ?? account} />
         <CurrentPassword form={form} autoFocus />
         <NewPasswordFields form={form} />
+        <Checkbox {...form.field('revoke')} label={t('creds-revoke-others')} />
       </Form>
     </Dialog>
   );
@@ -129,6 +131,7 @@ export function SecondFactorCard({ account, status }: StatusProps) {
         <PasswordDialog
           title={t('creds-codes-replace')}
           action={t('creds-codes-replace-action')}
+          withCode
           submit={async (body) =>
             setCodes(
               (
@@ -150,6 +153,7 @@ export function SecondFactorCard({ account, status }: StatusProps) {
         <PasswordDialog
           title={t('creds-factor-disable-title')}
           action={t('creds-factor-disable')}
+          withCode
           submit={async (body) => {
             const again = status.second_factor_required;
             await call(

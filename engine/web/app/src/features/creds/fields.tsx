@@ -2,7 +2,7 @@
 
 import type { Schemas } from '@/api';
 import { translate, useT } from '@/i18n';
-import { Dialog, Form, PasswordField, useForm, type FormState } from '@/ui';
+import { Dialog, Form, PasswordField, TextField, useForm, type FormState } from '@/ui';
 import type { ReactNode } from 'react';
 
 export type Status = Schemas['CredentialStatus'];
@@ -93,14 +93,17 @@ export function PasswordDialog(props: {
   title: string;
   action: string;
   children: ReactNode;
-  submit: (body: { current_password: string }) => Promise<unknown>;
+  /** Whether a code of the second factor is needed too. */
+  withCode?: boolean;
+  submit: (body: { current_password: string; code?: string }) => Promise<unknown>;
   success?: string;
   onClose: () => void;
 }) {
-  const { title, action, children, submit, success, onClose } = props;
+  const t = useT();
+  const { title, action, children, withCode, submit, success, onClose } = props;
   const form = useForm({
-    initial: { current_password: '' },
-    submit,
+    initial: { current_password: '', code: '' },
+    submit: (body) => submit(withCode ? body : { current_password: body.current_password }),
     success,
     onDone: onClose,
     guard: false,
@@ -110,6 +113,16 @@ export function PasswordDialog(props: {
       <p>{children}</p>
       <Form form={form} submit={action} onCancel={onClose} danger>
         <CurrentPassword form={form} autoFocus />
+        {withCode && (
+          <TextField
+            {...form.field('code')}
+            label={t('creds-code')}
+            help={t('creds-code-help')}
+            autoComplete="one-time-code"
+            mono
+            required
+          />
+        )}
       </Form>
     </Dialog>
   );

@@ -16,6 +16,11 @@ dashboard-urgent = { $count ->
 dashboard-look = Look into it
 dashboard-finding-deferring = This node defers incoming mail. Senders will try again later.
 dashboard-finding-leaderless = No leader for { $names }. Bring enough nodes back for a quorum.
+dashboard-finding-stalled = A replica has stopped at a failed command: { $names }.
+dashboard-finding-set-aside = { $count ->
+    [one] The command { $names } failed and was set aside.
+   *[other] The commands { $names } failed and were set aside.
+}
 dashboard-finding-store = { $count ->
     [one] Node { $names } cannot write to its store.
    *[other] Nodes { $names } cannot write to their stores.

@@ -37,3 +37,13 @@ test('what affects mail comes first', () => {
     'expiring a',
   ]);
 });
+
+test('failed commands are found with and without the status of the cluster', () => {
+  const failed_commands = [
+    { id: 'a', state: 'set-aside' },
+    { id: 'b', state: 'stalled' },
+  ];
+  const expected = ['stalled b', 'set-aside a'];
+  expect(found({ status: { ...status, failed_commands } })).toEqual(expected);
+  expect(found({ cluster: { nodes: [], groups: [], failed_commands } })).toEqual(expected);
+});

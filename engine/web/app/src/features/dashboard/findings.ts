@@ -47,6 +47,10 @@ export function findings(
   const isFull = (disk: Schemas['DiskSpace']) => disk.free_bytes < disk.min_free_bytes;
   const named = (test: (certificate: Schemas['Certificate']) => unknown) =>
     certificates.filter(test).map(({ id, names }) => names[0] ?? id);
+  const commands = (isSetAside: boolean) =>
+    (cluster ?? status).failed_commands
+      ?.filter(({ state }) => (state === 'set-aside') === isSetAside)
+      .map(({ id }) => id);
 
   if (!status.accepts_mail) found.push({ id: 'deferring', to: CLUSTER, urgent: true });
   add(
@@ -55,6 +59,7 @@ export function findings(
     cluster?.groups.filter(({ leader }) => leader === null).map(({ group }) => group),
     true,
   );
+  add('stalled', CLUSTER, commands(false), true);
   add('store', CLUSTER, nodes('failed', 'full'), true);
   add('disk-full', CLUSTER, disks(isFull), true);
   add(
@@ -63,6 +68,7 @@ export function findings(
     named(({ state }) => state === 'expired'),
     true,
   );
+  add('set-aside', CLUSTER, commands(true));
   add('unreachable', CLUSTER, nodes('unreachable', 'dead'));
   add(
     'disk-low',

@@ -16,6 +16,11 @@ dashboard-urgent = { $count ->
 dashboard-look = Examiner
 dashboard-finding-deferring = Ce nœud diffère le courrier entrant. Les expéditeurs réessaieront plus tard.
 dashboard-finding-leaderless = Aucun leader pour { $names }. Rétablissez assez de nœuds pour atteindre le quorum.
+dashboard-finding-stalled = Une réplique est bloquée sur une commande en échec : { $names }.
+dashboard-finding-set-aside = { $count ->
+    [one] La commande { $names } a échoué et a été mise de côté.
+   *[other] Les commandes { $names } ont échoué et ont été mises de côté.
+}
 dashboard-finding-store = { $count ->
     [one] Le nœud { $names } ne peut pas écrire ses données.
    *[other] Les nœuds { $names } ne peuvent pas écrire leurs données.

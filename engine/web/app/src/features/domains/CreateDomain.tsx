@@ -23,7 +23,15 @@ import {
 import { useState } from 'react';
 import { usePlanOptions } from './shared';
 
-export function CreateDomain({ onClose }: { onClose: () => void }) {
+/** Adds a domain to `customer`, or else to a new customer. */
+export function CreateDomain({
+  customer,
+  onClose,
+}: {
+  customer?: Schemas['Customer'];
+  onClose: () => void;
+}) {
+  const needsAdministrator = !customer?.administrator;
   const t = useT();
   const plans = usePlanOptions();
   const [created, setCreated] = useState<Schemas['CreatedDomain']>();
@@ -41,7 +49,7 @@ export function CreateDomain({ onClose }: { onClose: () => void }) {
       'invalid-domain': 'name',
       'prefix-taken': 'prefix',
       'invalid-prefix': 'prefix',
-      'plan-limit': 'plan',
+      'plan-limit': customer ? 'name' : 'plan',
     },
     submit: (values) => {
       const { password, onboarding } = onboardingBody(values);
@@ -52,10 +60,10 @@ export function CreateDomain({ onClose }: { onClose: () => void }) {
       };
       const body = {
         name: values.name.trim(),
-        plan: values.plan,
+        plan: customer ? undefined : values.plan,
+        customer: customer?.name,
         prefix: values.prefix.trim() || null,
-        new_administrator,
-        onboarding,
+        ...(needsAdministrator ? { new_administrator, onboarding } : {}),
       };
       return call(api.POST('/domains', { body }));
     },
@@ -100,24 +108,34 @@ export function CreateDomain({ onClose }: { onClose: () => void }) {
           autoFocus
           autoComplete="off"
         />
-        <Select {...form.field('plan')} label={t('plans-plan')} options={plans} required />
+        {!customer && (
+          <Select
+            {...form.field('plan')}
+            label={t('plans-plan')}
+            help={t('domains-plan-new-customer')}
+            options={plans}
+            required
+          />
+        )}
         <TextField
           {...form.field('prefix')}
           label={t('domains-prefix')}
           help={t('domains-prefix-help')}
           autoComplete="off"
         />
-        <Fieldset legend={t('domains-administrator')} help={t('domains-administrator-help')}>
-          <TextField
-            {...form.field('local')}
-            label={t('address')}
-            suffix={`@${form.values.name.trim() || '…'}`}
-            required
-            autoComplete="off"
-          />
-          <TextField {...form.field('real_name')} label={t('name')} autoComplete="off" />
-          <OnboardingFields form={form} />
-        </Fieldset>
+        {needsAdministrator && (
+          <Fieldset legend={t('domains-administrator')} help={t('domains-administrator-help')}>
+            <TextField
+              {...form.field('local')}
+              label={t('address')}
+              suffix={`@${form.values.name.trim() || '…'}`}
+              required
+              autoComplete="off"
+            />
+            <TextField {...form.field('real_name')} label={t('name')} autoComplete="off" />
+            <OnboardingFields form={form} />
+          </Fieldset>
+        )}
       </Form>
     </Dialog>
   );

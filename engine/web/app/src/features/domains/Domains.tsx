@@ -1,4 +1,4 @@
-import { api, call, useGet, type Schemas } from '@/api';
+import { api, ApiError, call, useGet, type Schemas } from '@/api';
 import { administers, path, useAccess, useNavigate, useSearchParam } from '@/app';
 import { useFormat, useT } from '@/i18n';
 import {
@@ -86,7 +86,10 @@ export default function Domains() {
   ];
   const suspension = (suspended: boolean) => ({
     label: t(suspended ? 'domains-suspend' : 'domains-resume'),
-    each: (row: Domain) => changeDomain(row.name, { suspended }),
+    each: ({ name, suspended_with }: Domain) => {
+      if (!suspended_with) return changeDomain(name, { suspended });
+      throw new ApiError(0, { code: 'suspended-with', values: { name: suspended_with } });
+    },
     undo: (row: Domain) => changeDomain(row.name, { suspended: row.suspended }),
   });
   return (
@@ -116,7 +119,7 @@ export default function Domains() {
           },
           {
             label: t(row.suspended ? 'domains-resume' : 'domains-suspend'),
-            hidden,
+            hidden: hidden || Boolean(row.suspended_with),
             onAction: () => suspendDomain(row.name, !row.suspended),
           },
           { label: t('delete'), danger: true, hidden, onAction: () => deleteDomain(row.name) },
@@ -139,6 +142,7 @@ function State({ domain }: { domain: Domain }) {
     domain.suspended && t('domains-suspended'),
     data?.storage_full && t('domains-warn-storage'),
     domain.nearly_full > 0 && t('domains-warn-full', { count: domain.nearly_full }),
+    data && data.dead_destinations.length > 0 && t('domains-warn-dead'),
     data && hasDnsFault(data) && t('domains-warn-dns'),
     data && data.stuck_messages > 0 && t('domains-warn-stuck', { count: data.stuck_messages }),
   ].filter((text) => typeof text === 'string');
@@ -154,9 +158,9 @@ function State({ domain }: { domain: Domain }) {
   );
 }
 
-/** One search over domains, accounts and aliases. */
+/** One search over customers, domains, accounts and aliases. */
 function Search() {
-  const t = useT();
+  const [t, { operator }] = [useT(), useAccess()];
   const [wanted, setWanted] = useSearchParam('find');
   const [typed, setTyped] = useState(wanted);
   useEffect(() => setTyped(wanted), [wanted]);
@@ -183,8 +187,19 @@ function Search() {
         />
         {search && (
           <Loaded query={found}>
-            {({ domains, accounts, aliases }) => (
-              <Grid columns={3}>
+            {({ customers, domains, accounts, aliases }) => (
+              <Grid columns={operator ? 4 : 3}>
+                {operator && (
+                  <Found
+                    title={t('customers-title')}
+                    more={customers.more}
+                    links={customers.items.map((one) => [
+                      one.name,
+                      path`/operator/customers/${one.name}`,
+                      one.plan,
+                    ])}
+                  />
+                )}
                 <Found
                   title={t('domains-title')}
                   more={domains.more}

@@ -12,7 +12,7 @@ interface Props {
   save: (changes: Record<string, number | 'default'>) => Promise<unknown>;
 }
 
-/** The sending limits of a domain or an account. An empty field inherits. */
+/** The sending limits of a customer, a domain or an account. An empty field inherits. */
 export function Limits({ limits, enforced, help, save }: Props) {
   const [t, f, { operator }] = [useT(), useFormat(), useAccess()];
   const isOwn = ({ source }: Schemas['SendingLimit']) =>
@@ -33,6 +33,12 @@ export function Limits({ limits, enforced, help, save }: Props) {
     value: form.values[name] ?? null,
     label: t(`limits-${name.replaceAll('_', '-')}`),
   });
+  const stateOf = ({ limit: own, shared_limit, used }: Schemas['SendingLimit']) => {
+    const lowest = shared_limit ?? own;
+    const limit = lowest === null ? t('unlimited') : f.number(lowest);
+    if (!enforced) return t('limits-idle', { limit });
+    return t(shared_limit == null ? 'limits-now' : 'limits-shared', { limit, used: used ?? 0 });
+  };
   const size = limits.find(({ name }) => name === SIZE);
   return (
     <Card title={t('limits-title')} description={help}>
@@ -49,16 +55,13 @@ export function Limits({ limits, enforced, help, save }: Props) {
         <Grid>
           {limits
             .filter((one) => one !== size)
-            .map(({ name, limit, ceiling, used }) => (
+            .map((one) => (
               <NumberField
-                key={name}
-                {...control(name)}
+                key={one.name}
+                {...control(one.name)}
                 min={1}
-                max={operator ? undefined : (ceiling ?? undefined)}
-                help={t('limits-now', {
-                  limit: limit === null ? t('unlimited') : f.number(limit),
-                  used: used ?? 0,
-                })}
+                max={operator ? undefined : (one.ceiling ?? undefined)}
+                help={stateOf(one)}
               />
             ))}
         </Grid>

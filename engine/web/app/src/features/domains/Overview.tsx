@@ -38,7 +38,9 @@ export default function Overview() {
           <Stack>
             {data.domain.suspended && (
               <Alert tone="danger" title={t('domains-suspended')}>
-                {t('domains-suspended-help')}
+                {t('domains-suspended-help')}{' '}
+                {data.domain.suspended_with &&
+                  t('domains-suspended-with', { name: data.domain.suspended_with })}
               </Alert>
             )}
             <Warnings domain={domain} may={may} />
@@ -82,6 +84,15 @@ function Warnings({ domain, may }: { domain: string; may: (right: Right) => bool
           action={show(may('accounts'), 'accounts?state=nearly-full', 'domains-show-accounts')}
         >
           {t('domains-warn-full-help')}
+        </Alert>
+      )}
+      {data.dead_destinations.length > 0 && (
+        <Alert
+          tone="warning"
+          title={t('domains-warn-dead')}
+          action={show(may('aliases'), 'aliases', 'domains-show-aliases')}
+        >
+          {t('domains-warn-dead-help', { names: f.list(data.dead_destinations) })}
         </Alert>
       )}
       {hasDnsFault(data) && (
@@ -135,12 +146,23 @@ function Usage({ details }: { details: Schemas['DomainDetails'] }) {
 
 function Facts({ domain }: { domain: Schemas['Domain'] }) {
   const [t, f] = [useT(), useFormat()];
-  const { subdomain_of: parent } = domain;
+  const { operator } = useAccess();
+  const { subdomain_of: parent, customer } = domain;
   const address = (name: string) => <AccountAddress name={name} domain={domain.name} />;
   return (
     <Card title={t('domain')} description={domain.description || undefined}>
       <Details
         items={[
+          [
+            t('customers-customer'),
+            operator ? (
+              <Link key="customer" to={path`/operator/customers/${customer}`}>
+                {customer}
+              </Link>
+            ) : (
+              customer
+            ),
+          ],
           [t('domains-prefix'), domain.prefix],
           [t('domains-default-quota'), f.size(domain.default_quota_bytes)],
           [t('domains-administrator'), address(domain.administrator)],

@@ -25,7 +25,8 @@ import { Package, Plus } from 'lucide-react';
 import { useState } from 'react';
 
 type Plan = Schemas['Plan'];
-const COUNTS = ['mailboxes', 'aliases', 'subdomains'] as const;
+const COUNTS = ['mailboxes', 'aliases', 'max_domains', 'subdomains'] as const;
+const labelOf = (id: string) => `plans-${id.replace('_', '-')}`;
 
 const fieldsOf = (plan?: Plan) => ({
   name: plan?.name ?? '',
@@ -33,6 +34,7 @@ const fieldsOf = (plan?: Plan) => ({
   mailboxes: plan?.mailboxes ?? null,
   aliases: plan?.aliases ?? null,
   subdomains: plan?.subdomains ?? null,
+  max_domains: plan?.max_domains ?? null,
   overcommit: plan?.overcommit ?? false,
 });
 const named = (plan: Plan) => ({ params: { path: { plan: plan.name } } });
@@ -57,14 +59,14 @@ export default function Plans() {
     },
     ...COUNTS.map((id): Column<Plan> => ({
       id,
-      header: t(`plans-${id}`),
-      sortable: true,
+      header: t(labelOf(id)),
+      sortable: id !== 'max_domains',
       align: 'end',
       cell: (plan) => (plan[id] === null ? t('unlimited') : f.number(plan[id])),
     })),
     {
       id: 'domains',
-      header: t('domains-title'),
+      header: t('plans-used-by'),
       sortable: true,
       align: 'end',
       cell: ({ name, domains }) =>
@@ -136,7 +138,7 @@ function PlanDialog({ plan, onClose }: { plan?: Plan; onClose: () => void }) {
               <NumberField
                 key={id}
                 {...form.field(id)}
-                label={t(`plans-${id}`)}
+                label={t(labelOf(id))}
                 min={0}
                 placeholder={t('unlimited')}
               />

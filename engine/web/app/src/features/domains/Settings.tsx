@@ -123,7 +123,12 @@ function General({ domain }: Props) {
           required
         />
         {operator && !domain.subdomain_of && (
-          <Select {...form.field('plan')} label={t('plans-plan')} options={plans} />
+          <Select
+            {...form.field('plan')}
+            label={t('plans-plan')}
+            help={t('domains-plan-shared')}
+            options={plans}
+          />
         )}
         <TextField
           {...form.field('administrator')}
@@ -148,15 +153,19 @@ function General({ domain }: Props) {
 }
 
 /** An administrator deletes a subdomain from the settings of its parent. */
-function Removal({ domain: { name, suspended } }: Props) {
+function Removal({ domain: { name, suspended, suspended_with } }: Props) {
   const [t, navigate, { operator }] = [useT(), useNavigate(), useAccess()];
   if (!operator) return null;
   return (
     <Card tone="danger" title={t('domains-removal')} description={t('domains-suspended-help')}>
       <Row>
-        <Button onPress={() => suspendDomain(name, !suspended)}>
-          {t(suspended ? 'domains-resume' : 'domains-suspend')}
-        </Button>
+        {suspended_with ? (
+          <p>{t('domains-suspended-with', { name: suspended_with })}</p>
+        ) : (
+          <Button onPress={() => suspendDomain(name, !suspended)}>
+            {t(suspended ? 'domains-resume' : 'domains-suspend')}
+          </Button>
+        )}
         <Button variant="danger" onPress={() => deleteDomain(name, () => navigate('/domains'))}>
           {t('domains-delete')}
         </Button>

@@ -39,6 +39,8 @@ domains-empty-help = Create a domain to start receiving mail.
 domains-active = Active
 domains-suspended = Suspended
 domains-suspended-help = While a domain is suspended, nobody can sign in to it, and senders are told to try again later.
+error-suspended-with = { domains-suspended-with }
+domains-suspended-with = This domain is suspended with { $name }, and cannot be resumed alone.
 domains-suspend = Suspend
 domains-resume = Resume
 domains-suspended-done = { $domain } is suspended.
@@ -48,7 +50,8 @@ domains-delete = Delete the domain
 domains-delete-title = Delete { $domain }?
 domains-delete-body = Its accounts ({ $accounts }) with all their mail and its aliases ({ $aliases }) go with it. Mail and sign-ins are refused at once.
 domains-plan-is = Plan “{ $plan }”
-domains-plan-shared = A domain and its subdomains share these limits.
+domains-plan-new-customer = The domain gets a customer of its own. To share a plan, add the domain on a customer’s page.
+domains-plan-shared = All domains of the customer share these limits. Its administrator does not count as a mailbox.
 domains-storage-used = Storage in use
 domains-storage-promised = Sum of the quotas
 domains-warn-storage = Storage used up
@@ -66,6 +69,9 @@ domains-warn-stuck = { $count ->
    *[other] { $count } messages stuck
 }
 domains-warn-stuck-help = Delivery has been pending for more than an hour. The message log gives the reason.
+domains-warn-dead = Dead destinations
+domains-warn-dead-help = A destination of { $names } is deleted or accepts no mail.
+domains-show-aliases = Show the aliases
 domains-show-accounts = Show the accounts
 domains-show-dns = Show the DNS records
 domains-show-log = Open the log
@@ -83,19 +89,21 @@ domains-left = { $count ->
    *[other] The plan allows { $count } more.
 }
 
-plans-help = A plan limits a domain together with its subdomains. A plan in use cannot be deleted.
+plans-help = A plan limits all domains of a customer together. A plan in use cannot be deleted.
 plans-plan = Plan
 plans-create = New plan
 plans-storage = Storage
 plans-mailboxes = Mailboxes
 plans-aliases = Aliases
+plans-max-domains = Domains per customer
 plans-subdomains = Subdomains
+plans-used-by = Used by
 plans-domains = { $count ->
     [one] { $count } domain
    *[other] { $count } domains
 }
 plans-limits = Limits
-plans-limits-help = An empty field sets no limit. A domain above a new limit keeps what it has.
+plans-limits-help = An empty field sets no limit. A customer above a new limit keeps what it has.
 plans-overcommit = Allow overcommitment
 plans-overcommitted = Overcommitment
 plans-overcommit-help = The quotas may add up to more than the storage. When real use reaches it, incoming mail is deferred.
@@ -103,11 +111,13 @@ plans-empty = No plans yet
 plans-empty-help = Every domain needs a plan. Create one first.
 
 limits-title = Sending limits
-limits-domain-help = They apply to all accounts of the domain together. An empty field keeps the inherited limit.
+limits-domain-help = They apply to the domain and its subdomains together, within the limits of the customer. An empty field keeps the inherited limit.
 limits-account-help = They apply to mail that leaves this server. An empty field keeps the inherited limit.
 limits-not-enforced = Limits on the amount of mail are switched off on this server.
 limits-held = This account’s outgoing mail is held
 limits-now = In force: { $limit }. Used: { $used }.
+limits-shared = In force: { $limit }, shared with other domains. Used here: { $used }.
+limits-idle = Once switched on: { $limit }.
 limits-max-message-size = Largest message
 limits-size-help = In force: { $size }, for incoming and outgoing mail. The operator sets it.
 limits-messages-per-hour = Messages per hour
@@ -116,6 +126,10 @@ limits-recipients-per-hour = Recipients per hour
 limits-recipients-per-day = Recipients per day
 limits-new-recipients-per-hour = New recipients per hour
 limits-new-recipients-per-day = New recipients per day
+limits-forwarded-recipients-per-hour = Forwarded recipients per hour
+limits-forwarded-recipients-per-day = Forwarded recipients per day
+limits-customer-help = They apply to all domains of the customer together. An empty field keeps the inherited limit.
+limits-scheduled = Messages scheduled for later: { $count }
 
 deleted-help = Deleted accounts and domains keep their mail and settings for a while, and can be restored.
 deleted-accounts = Deleted accounts

@@ -39,6 +39,8 @@ domains-empty-help = Créez un domaine pour commencer à recevoir du courrier.
 domains-active = Actif
 domains-suspended = Suspendu
 domains-suspended-help = Tant qu’un domaine est suspendu, personne ne peut s’y connecter et les expéditeurs sont invités à réessayer plus tard.
+error-suspended-with = { domains-suspended-with }
+domains-suspended-with = Ce domaine est suspendu avec { $name } et ne peut pas être réactivé seul.
 domains-suspend = Suspendre
 domains-resume = Réactiver
 domains-suspended-done = Le domaine { $domain } est suspendu.
@@ -48,7 +50,8 @@ domains-delete = Supprimer le domaine
 domains-delete-title = Supprimer { $domain } ?
 domains-delete-body = Ses comptes ({ $accounts }) avec tout leur courrier et ses alias ({ $aliases }) sont supprimés avec lui. Le courrier et les connexions sont aussitôt refusés.
 domains-plan-is = Offre « { $plan } »
-domains-plan-shared = Un domaine et ses sous-domaines se partagent ces limites.
+domains-plan-new-customer = Le domaine aura son propre client. Pour partager une offre, ajoutez le domaine depuis la page d’un client.
+domains-plan-shared = Tous les domaines du client se partagent ces limites. Son administrateur ne compte pas comme boîte aux lettres.
 domains-storage-used = Stockage utilisé
 domains-storage-promised = Somme des quotas
 domains-warn-storage = Stockage épuisé
@@ -66,6 +69,9 @@ domains-warn-stuck = { $count ->
    *[other] { $count } messages bloqués
 }
 domains-warn-stuck-help = La remise est en attente depuis plus d’une heure. Le journal des messages en donne la raison.
+domains-warn-dead = Destinations injoignables
+domains-warn-dead-help = Une destination de { $names } est supprimée ou n’accepte pas de courrier.
+domains-show-aliases = Voir les alias
 domains-show-accounts = Voir les comptes
 domains-show-dns = Voir les enregistrements DNS
 domains-show-log = Ouvrir le journal
@@ -83,19 +89,21 @@ domains-left = { $count ->
    *[other] L’offre en permet encore { $count }.
 }
 
-plans-help = Une offre limite un domaine et ses sous-domaines. Une offre utilisée ne peut pas être supprimée.
+plans-help = Une offre limite l’ensemble des domaines d’un client. Une offre utilisée ne peut pas être supprimée.
 plans-plan = Offre
 plans-create = Nouvelle offre
 plans-storage = Stockage
 plans-mailboxes = Boîtes
 plans-aliases = Alias
+plans-max-domains = Domaines par client
 plans-subdomains = Sous-domaines
+plans-used-by = Utilisée par
 plans-domains = { $count ->
     [one] { $count } domaine
    *[other] { $count } domaines
 }
 plans-limits = Limites
-plans-limits-help = Un champ vide ne fixe aucune limite. Un domaine qui dépasse une nouvelle limite garde ce qu’il a.
+plans-limits-help = Un champ vide ne fixe aucune limite. Un client qui dépasse une nouvelle limite garde ce qu’il a.
 plans-overcommit = Autoriser la surallocation
 plans-overcommitted = Surallocation
 plans-overcommit-help = La somme des quotas peut dépasser le stockage. Quand l’utilisation réelle l’atteint, le courrier entrant est différé.
@@ -103,11 +111,13 @@ plans-empty = Aucune offre pour l’instant
 plans-empty-help = Chaque domaine a besoin d’une offre. Commencez par en créer une.
 
 limits-title = Limites d’envoi
-limits-domain-help = Elles s’appliquent à l’ensemble des comptes du domaine. Un champ vide garde la limite héritée.
+limits-domain-help = Elles s’appliquent à l’ensemble du domaine et de ses sous-domaines, dans les limites du client. Un champ vide garde la limite héritée.
 limits-account-help = Elles s’appliquent au courrier qui quitte ce serveur. Un champ vide garde la limite héritée.
 limits-not-enforced = Les limites de volume sont désactivées sur ce serveur.
 limits-held = Le courrier sortant de ce compte est retenu
 limits-now = En vigueur : { $limit }. Consommé : { $used }.
+limits-shared = En vigueur : { $limit }, en commun avec d’autres domaines. Consommé ici : { $used }.
+limits-idle = Après activation : { $limit }.
 limits-max-message-size = Taille maximale d’un message
 limits-size-help = En vigueur : { $size }, en réception comme en envoi. L’opérateur la fixe.
 limits-messages-per-hour = Messages par heure
@@ -116,6 +126,10 @@ limits-recipients-per-hour = Destinataires par heure
 limits-recipients-per-day = Destinataires par jour
 limits-new-recipients-per-hour = Nouveaux destinataires par heure
 limits-new-recipients-per-day = Nouveaux destinataires par jour
+limits-forwarded-recipients-per-hour = Destinataires de transferts par heure
+limits-forwarded-recipients-per-day = Destinataires de transferts par jour
+limits-customer-help = Elles s’appliquent à l’ensemble des domaines du client. Un champ vide garde la limite héritée.
+limits-scheduled = Messages programmés : { $count }
 
 deleted-help = Les comptes et domaines supprimés gardent un temps leur courrier et leurs réglages, et peuvent être restaurés.
 deleted-accounts = Comptes supprimés

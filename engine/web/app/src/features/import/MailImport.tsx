@@ -25,6 +25,7 @@ type Job = Schemas['ImapImport'];
 
 const REFRESH = { refetchInterval: 2000 };
 const TONES: Record<Job['state'], Tone> = {
+  waiting: 'neutral',
   running: 'info',
   paused: 'warning',
   done: 'success',
@@ -68,6 +69,7 @@ export default function MailImport() {
       cell: (job) => (
         <div>
           <Badge tone={TONES[job.state]}>{t(`mail-import-state-${job.state}`)}</Badge>
+          {job.state === 'waiting' && <p className="muted">{t('mail-import-waiting-help')}</p>}
           {job.error && <p>{job.error}</p>}
           {job.folders.length > 0 && (
             <p>{t('mail-import-folder-errors', { count: job.folders.length })}</p>
@@ -112,7 +114,7 @@ export default function MailImport() {
               {
                 label: t('mail-import-pause'),
                 icon: Pause,
-                hidden: job.state !== 'running',
+                hidden: job.state !== 'running' && job.state !== 'waiting',
                 onAction: () => setPaused(job, true),
               },
               {

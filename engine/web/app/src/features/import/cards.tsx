@@ -1,25 +1,36 @@
 // The parts of other screens that export an account, rename a domain, and move an account.
 
-import { api, BASE_PATH, call } from '@/api';
+import { api, BASE_PATH, call, ensureRecentSignIn } from '@/api';
 import { path, useAccess, useAccount, useNavigate } from '@/app';
 import { useT } from '@/i18n';
 import { Button, Card, Form, Row, TextField, useForm } from '@/ui';
 import { Download } from 'lucide-react';
+import type { MouseEvent } from 'react';
 
 const FORMATS = ['mbox', 'eml', 'maildir'] as const;
+
+/** Follows a link once the sign-in is recent, because a download cannot ask for the password. */
+async function confirmDownload(event: MouseEvent) {
+  const link = (event.target as Element).closest('a');
+  if (!link) return;
+  event.preventDefault();
+  if (await ensureRecentSignIn()) (link.cloneNode() as HTMLAnchorElement).click();
+}
 
 export function ExportCard() {
   const [t, account] = [useT(), useAccount()];
   const url = `${BASE_PATH}/accounts/${encodeURIComponent(account)}/messages/export`;
   return (
     <Card title={t('mail-export')} description={t('mail-export-help')}>
-      <Row>
-        {FORMATS.map((format) => (
-          <Button key={format} icon={Download} href={`${url}?format=${format}`} download>
-            {t(`mail-export-${format}`)}
-          </Button>
-        ))}
-      </Row>
+      <div role="presentation" onClick={(event) => void confirmDownload(event)}>
+        <Row>
+          {FORMATS.map((format) => (
+            <Button key={format} icon={Download} href={`${url}?format=${format}`} download>
+              {t(`mail-export-${format}`)}
+            </Button>
+          ))}
+        </Row>
+      </div>
     </Card>
   );
 }

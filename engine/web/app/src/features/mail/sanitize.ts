@@ -6,6 +6,7 @@
 
 import { ApiError } from '@/api';
 import DOMPurify, { type WindowLike } from 'dompurify';
+import { rewriteSerialized, rewriteSheet } from './css';
 
 /** An empty page whose policy allows inline styles and embedded images, and nothing else. */
 export const FRAME_PATH = '/mail/frame';
@@ -16,8 +17,6 @@ export const FRAME_SANDBOX = 'allow-same-origin allow-popups allow-popups-to-esc
 const FORBIDDEN_TAGS = ['form', 'audio', 'video', 'source', 'track', 'template', 'dialog'];
 const FORBIDDEN_ATTRIBUTES = ['srcset', 'action', 'poster', 'autofocus', 'popover', 'download'];
 const LINK = /^(https?:\/\/|mailto:|tel:)/i;
-/** The frame grows with its content, so the height of the viewport is taken to be this. */
-const VIEWPORT_PX = 600;
 /** A narrower image has no room for its alternative text. */
 const ALT_MIN_PX = 64;
 /** A noncharacter, which mail does not contain. */
@@ -58,20 +57,6 @@ function blankFor(image: Element) {
   const size = `width="${width || 1}" height="${height || 0.01}"`;
   const svg = `<svg xmlns="http://www.w3.org/2000/svg" ${size}/>`;
   return `data:image/svg+xml,${encodeURIComponent(svg)}`;
-}
-
-function rewriteCss(css: string, resolve: (url: string) => string | undefined) {
-  return css
-    .replace(/<!--|-->/g, '')
-    .replace(/@import\s*(url\([^)]*\)|"[^"]*"|'[^']*')[^;{}]*;?/gi, '')
-    .replace(/image-set\(/gi, 'unsupported(')
-    .replace(/url\(\s*(?:"([^"]*)"\s*|'([^']*)'\s*|([^)]*))(?:\)|$)/gi, (_, a, b, c) => {
-      const url = resolve((a ?? b ?? c) as string);
-      return url ? `url("${url.replace(/["\\\n<>]/g, encodeURIComponent)}")` : 'none';
-    })
-    .replace(/(:\s*)(\d{1,3})[dsl]?vh\b/gi, (_, before: string, share: string) => {
-      return `${before}${(Number(share) * VIEWPORT_PX) / 100}px`;
-    });
 }
 
 /**
@@ -118,13 +103,15 @@ export function sanitize(view: Window, html: string, options: SanitizeOptions = 
       result.cids.add(name);
       return part;
     }
-    if (!/^https?:\/\//i.test(url)) return undefined;
+    if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) return undefined;
+    // A request to this server would carry the reader's session.
+    if (new URL(url).host === location.host && !options.keepCid) return undefined;
     result.hasRemote = true;
     return options.remote ? url : undefined;
   };
   const parsed = parse(view, html);
   for (const sheet of parsed.querySelectorAll('style')) {
-    sheet.textContent = rewriteCss(sheet.textContent ?? '', resolve);
+    sheet.textContent = rewriteSheet(view, sheet.textContent ?? '', resolve);
   }
   const purifier = DOMPurify(view as unknown as WindowLike);
   purifier.addHook('afterSanitizeAttributes', (element) => {
@@ -136,7 +123,7 @@ export function sanitize(view: Window, html: string, options: SanitizeOptions = 
     };
     rewrite('src', (url) => resolve(url) ?? (options.keepCid ? undefined : blankFor(element)));
     rewrite('background', resolve);
-    rewrite('style', (css) => rewriteCss(css, resolve));
+    rewrite('style', () => rewriteSerialized((element as HTMLElement).style.cssText, resolve));
     rewrite('href', (url) => (LINK.test(url.trim()) || url.startsWith('#') ? url : undefined));
     if (element.hasAttribute('href') && !options.keepCid) {
       element.setAttribute('target', '_blank');

@@ -2,6 +2,7 @@ import { api, batch, call, useGet, type Schemas } from '@/api';
 import { useT } from '@/i18n';
 import { Alert, Card, Checkbox, Form, ListField, Loaded, Page, Switch, useForm } from '@/ui';
 import {
+  DeadDestinations,
   ServiceOff,
   setServices,
   useDetails,
@@ -20,6 +21,7 @@ const LIST_ERRORS = {
   'nowhere-to-deliver': 'to',
   'too-many': 'to',
   'unknown-destination': 'to',
+  'unknown-recipient': 'to',
 } as const;
 
 export default function Forwarding() {
@@ -28,6 +30,7 @@ export default function Forwarding() {
   return (
     <Page title={t('own-forwarding')} help={t('own-forwarding-help')}>
       <ServiceOff service="forward" />
+      <DeadDestinations />
       {!may.forwardOutside && <Alert>{t('own-forward-inside-only')}</Alert>}
       <Loaded query={details}>
         {(account) => (

@@ -106,7 +106,10 @@ export function RuleDialog(props: {
   const { stored, onClose } = props;
   const [t, may, folders] = [useT(), useMay(), useFolderOptions()];
   const [previewed, setPreviewed] = useState<Rule>();
-  const fields: Record<string, keyof Values> = { 'forward-outside': 'forward_to' };
+  const fields: Record<string, keyof Values> = {
+    'forward-outside': 'forward_to',
+    'unknown-recipient': 'forward_to',
+  };
   const form = useForm<Values, Rule>({
     initial: valuesOf(stored, props.sender),
     async submit(values) {

@@ -36,7 +36,7 @@ import { useState } from 'react';
 import { RuleDialog } from './RuleDialog';
 import { RuleRunDialog } from './RuleRun';
 import { OtherScripts, RulesUnused } from './Scripts';
-import { folderName, useParamsOfAccount } from './shared';
+import { DeadDestinations, folderName, useParamsOfAccount } from './shared';
 
 type Rule = Schemas['Rule'];
 type Stored = Schemas['Rules'];
@@ -48,6 +48,7 @@ export default function Rules() {
   const rules = useGet('/accounts/{account}/rules', { params: useParamsOfAccount() });
   return (
     <Page title={t('own-rules')} help={t('own-rules-help')}>
+      <DeadDestinations />
       {rules.data && <RulesUnused stored={rules.data} />}
       <Loaded query={rules}>
         {(stored) => (

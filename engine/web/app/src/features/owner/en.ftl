@@ -79,10 +79,11 @@ own-forward-to = Forward to
 own-forward-to-missing = Enter at least one address, or switch this off.
 own-forward-no-copy = New mail will not appear in this mailbox. Check the addresses carefully.
 own-forward-inside-only = Your administrator does not allow forwarding to outside addresses.
+own-dead-destinations = No mail is passed on to { $names }. The destination is deleted or accepts no mail. Remove it from your forwards and rules.
 own-forward-save = Save the forwarding
 own-list-help = Type or paste addresses, separated by spaces or commas.
 own-keep-copy = Keep a copy in this mailbox
-own-keep-copy-help = Copies count towards the storage. If nobody deletes them, the mailbox fills up and refuses mail.
+own-keep-copy-help = Copies count towards the storage. When the mailbox is full, mail is still forwarded, but its copies wait for a limited time and are then dropped.
 own-keep-copy-off = The mailbox is switched off, so it keeps nothing.
 own-copies = Copies (Bcc)
 own-copies-help = Others receive a copy of what one address receives. Senders do not see this, and spam is never copied.
@@ -268,7 +269,7 @@ own-disposable-receives = Receives mail
 own-disposable-switch = { $address } receives mail
 own-disposable-expired = Expired
 own-disposable-created = { $address } is ready.
-own-disposable-delete-help = Someone else could then take the address and receive its mail. Switching it off keeps it reserved for you.
+own-disposable-delete-help = An administrator could then give the address to someone else. Switching it off keeps it reserved for you.
 own-no-end = No end
 
 ## Storage
@@ -362,6 +363,7 @@ error-script-limit = The limit of { $max } scripts is reached. Delete one first.
 error-script-quota = The scripts may take at most { $max_kib } KiB in all. Delete or shorten one first.
 error-reserved-name = This name is reserved. Choose another one.
 error-invalid-disposable-name = Use up to 64 letters without accents, digits, dots, hyphens and underscores, with no dot at either end.
+error-impersonal-name = The name must begin or end with your own, such as { $example }. Or leave it empty for a random one.
 error-disposable-limit = { $max ->
     [0] Your administrator has not allowed disposable addresses for this account.
    *[other] The limit of { $max } disposable addresses is reached. Delete one, or ask your administrator.

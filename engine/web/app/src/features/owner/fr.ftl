@@ -79,10 +79,11 @@ own-forward-to = Transférer à
 own-forward-to-missing = Saisissez au moins une adresse, ou désactivez cette fonction.
 own-forward-no-copy = Le nouveau courrier n’apparaîtra pas dans cette boîte. Vérifiez bien les adresses.
 own-forward-inside-only = Votre administrateur n’autorise pas le transfert vers des adresses extérieures.
+own-dead-destinations = Aucun courrier n’est transmis à { $names }. La destination est supprimée ou n’accepte pas de courrier. Retirez-la de vos transferts et de vos règles.
 own-forward-save = Enregistrer le transfert
 own-list-help = Saisissez ou collez des adresses, séparées par des espaces ou des virgules.
 own-keep-copy = Garder une copie dans cette boîte
-own-keep-copy-help = Les copies occupent de l’espace. Si personne ne les supprime, la boîte se remplit et refuse le courrier.
+own-keep-copy-help = Les copies occupent de l’espace. Quand la boîte est pleine, le courrier est toujours transféré, mais ses copies attendent un temps limité, puis sont abandonnées.
 own-keep-copy-off = La boîte aux lettres est désactivée : elle ne garde rien.
 own-copies = Copies (Cci)
 own-copies-help = D’autres personnes reçoivent une copie de ce que reçoit une adresse. Les expéditeurs ne le voient pas, et le spam n’est jamais copié.
@@ -268,7 +269,7 @@ own-disposable-receives = Reçoit le courrier
 own-disposable-switch = { $address } reçoit le courrier
 own-disposable-expired = Expirée
 own-disposable-created = { $address } est prête.
-own-disposable-delete-help = Quelqu’un d’autre pourrait alors prendre l’adresse et recevoir son courrier. Si vous la désactivez, elle vous reste réservée.
+own-disposable-delete-help = Un administrateur pourrait alors donner l’adresse à quelqu’un d’autre. Si vous la désactivez, elle vous reste réservée.
 own-no-end = Sans fin
 
 ## Storage
@@ -362,6 +363,7 @@ error-script-limit = La limite de { $max } scripts est atteinte. Supprimez-en un
 error-script-quota = Les scripts ne peuvent pas dépasser { $max_kib } Kio au total. Supprimez-en un, ou raccourcissez-le.
 error-reserved-name = Ce nom est réservé. Choisissez-en un autre.
 error-invalid-disposable-name = Utilisez au plus 64 lettres sans accent, chiffres, points, tirets et tirets bas, sans point au début ni à la fin.
+error-impersonal-name = Le nom doit commencer ou finir par le vôtre, comme { $example }. Vous pouvez aussi le laisser vide pour un nom aléatoire.
 error-disposable-limit = { $max ->
     [0] Votre administrateur n’a pas autorisé les adresses jetables pour ce compte.
    *[other] La limite de { $max } adresses jetables est atteinte. Supprimez-en une, ou adressez-vous à votre administrateur.

@@ -156,3 +156,10 @@ export function Messages({
     />
   );
 }
+
+/** Warns of the forwards, members, copies and rules whose destination receives no mail. */
+export function DeadDestinations() {
+  const [t, names] = [useT(), useDetails().data?.dead_destinations ?? []];
+  if (names.length === 0) return null;
+  return <Alert tone="warning">{t('own-dead-destinations', { names: names.join(', ') })}</Alert>;
+}

@@ -60,6 +60,7 @@ export function Busiest() {
     figure('hour', (row) => row.hour.recipients),
     figure('day', (row) => row.day.recipients),
     figure('new', (row) => row.day.new_recipients),
+    figure('forwarded', (row) => row.day.forwarded_recipients ?? 0),
     figure('bounces', (row) => row.day.bounces),
     {
       id: 'action',

@@ -45,6 +45,7 @@ queue-state-expired = Expired
 queue-count-hour = Recipients, last hour
 queue-count-day = Last 24 hours
 queue-count-new = New recipients
+queue-count-forwarded = Forwarded
 queue-count-bounces = Refused
 queue-stop = Stop
 queue-release = Let send

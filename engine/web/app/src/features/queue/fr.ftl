@@ -45,6 +45,7 @@ queue-state-expired = Expiré
 queue-count-hour = Destinataires sur 1 h
 queue-count-day = Sur 24 h
 queue-count-new = Nouveaux destinataires
+queue-count-forwarded = Transférés
 queue-count-bounces = Refusés
 queue-stop = Bloquer
 queue-release = Débloquer

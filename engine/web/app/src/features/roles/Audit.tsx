@@ -15,7 +15,7 @@ const GROUPS = [
   'delegate',
   'administrator',
 ];
-const OPERATOR_GROUPS = ['plan', 'operator', 'certificate', 'cluster'];
+const OPERATOR_GROUPS = ['customer', 'plan', 'operator', 'certificate', 'cluster'];
 
 /** The beginning of the day that follows a date by `days`, in milliseconds. */
 function dayStart(date: string | undefined, days = 0) {

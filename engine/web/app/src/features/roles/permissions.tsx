@@ -10,6 +10,7 @@ const SWITCHES = [
   'forward_outside',
   'switch_services',
   'change_filter',
+  'choose_alias_names',
 ] as const;
 const ALIASES_MAX = 1000;
 
@@ -18,10 +19,10 @@ interface Props {
   save: (body: Schemas['PermissionsUpdate']) => Promise<unknown>;
 }
 
-const slug = (name: string) => name.replace('_', '-');
+const slug = (name: string) => name.replaceAll('_', '-');
 const choice = (own?: boolean | null): string => (own == null ? 'inherit' : own ? 'yes' : 'no');
 
-function Editor({ settings: { own, inherited }, save }: Props) {
+function Editor({ settings: { own, inherited, effective }, save }: Props) {
   const t = useT();
   const form = useForm({
     initial: {
@@ -30,13 +31,16 @@ function Editor({ settings: { own, inherited }, save }: Props) {
       forward_outside: choice(own.forward_outside),
       switch_services: choice(own.switch_services),
       change_filter: choice(own.change_filter),
+      choose_alias_names: choice(own.choose_alias_names),
       aliases: own.aliases ?? null,
     },
     submit: async (values) => {
-      const switches = SWITCHES.map(
+      // An operator imposes each permission that it names, so only the changed ones are sent.
+      const switches = SWITCHES.filter((name) => values[name] !== choice(own[name])).map(
         (name) => [name, values[name] === 'inherit' ? null : values[name] === 'yes'] as const,
       );
-      await save({ ...Object.fromEntries(switches), aliases: values.aliases });
+      const aliases = values.aliases === (own.aliases ?? null) ? undefined : values.aliases;
+      await save({ ...Object.fromEntries(switches), aliases });
     },
     success: t('saved'),
   });
@@ -48,7 +52,11 @@ function Editor({ settings: { own, inherited }, save }: Props) {
             key={name}
             {...form.field(name)}
             label={t(`permission-${slug(name)}`)}
-            help={t(`permission-${slug(name)}-help`)}
+            help={t(
+              own[name] && !effective[name]
+                ? 'permissions-overruled'
+                : `permission-${slug(name)}-help`,
+            )}
             options={[
               {
                 value: 'inherit',
@@ -62,7 +70,11 @@ function Editor({ settings: { own, inherited }, save }: Props) {
         <NumberField
           {...form.field('aliases')}
           label={t('permission-aliases')}
-          help={t('permission-aliases-help', { count: inherited.aliases })}
+          help={
+            (own.aliases ?? 0) > effective.aliases
+              ? t('permissions-overruled-aliases', { count: effective.aliases })
+              : t('permission-aliases-help', { count: inherited.aliases })
+          }
           min={0}
           max={ALIASES_MAX}
         />

@@ -71,7 +71,7 @@ async fn mailboxes(
         items.dedup();
         Ok(Json(wire::Page::complete(items)))
     };
-    messages::scan(&api, work).await
+    messages::scan(&api, scope.at, work).await
 }
 
 fn page(
@@ -121,7 +121,7 @@ async fn list(
     QueryParams(query): QueryParams<wire::PastMessageQuery>,
 ) -> Result<Json<wire::Page<wire::PastMessage>>, ApiError> {
     let scope = Scope::of(&api, caller, &name).await?;
-    messages::scan(&api, move |mail| page(mail, scope, &query)).await.map(Json)
+    messages::scan(&api, scope.at, move |mail| page(mail, scope, &query)).await.map(Json)
 }
 
 /// Returns the text of a past message, without markup, images or attachments. Only the owner may do this.
@@ -150,5 +150,5 @@ async fn preview(
             attachments: attachments(&message),
         }))
     };
-    messages::scan(&api, work).await
+    messages::scan(&api, scope.at, work).await
 }

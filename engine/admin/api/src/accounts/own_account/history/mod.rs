@@ -203,7 +203,8 @@ async fn erase(
     let mut result = wire::HistoryErased::default();
     if let Some(ids) = input.messages {
         let found =
-            messages::scan(&api, move |mail| scope.open(mail.store(), None, None)?.named(&ids)).await?;
+            messages::scan(&api, scope.at, move |mail| scope.open(mail.store(), None, None)?.named(&ids))
+                .await?;
         for part in found.chunks(HISTORY_ITEMS_MAX) {
             let emails = part.iter().map(|message| message.email).collect();
             result.erased += commit(&api, scope.at, HistoryAction::Erase(emails)).await?.messages;

@@ -92,7 +92,7 @@ async fn restore(
     JsonBody(input): JsonBody<wire::HistoryRestore>,
 ) -> Result<Json<wire::HistoryRestored>, ApiError> {
     let (scope, reset_flags) = (Scope::of(&api, caller, &name).await?, input.reset_flags);
-    let (steps, next) = messages::scan(&api, move |mail| plan(mail.store(), scope, &input)).await?;
+    let (steps, next) = messages::scan(&api, scope.at, move |mail| plan(mail.store(), scope, &input)).await?;
     let mut restored = 0;
     for part in steps.chunks(STEPS_MAX) {
         let mut mailboxes: Vec<(MailboxName, Vec<(EmailId, Flags)>)> = Vec::new();

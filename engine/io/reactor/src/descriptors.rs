@@ -3,7 +3,7 @@
 //! Sessions never use the store's share. A store that fails to open a file accepts no mail until it
 //! is restarted, so a connection flood must not be able to cause that failure.
 
-use estafette_reactor::Io;
+use crate::Io;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The extra connection slots of each io_uring thread. The kernel distributes connections unevenly,
@@ -28,29 +28,29 @@ const UNLIMITED: u64 = 1 << 20;
 
 /// The division of the file descriptors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Descriptors {
+pub struct Descriptors {
     /// The descriptors for sessions.
-    pub(crate) sessions: usize,
+    pub sessions: usize,
     /// The descriptors for the store's table files.
-    pub(crate) store_files: i32,
+    pub store_files: i32,
     /// The direct descriptors of one ring, which do not count as open files.
     direct: usize,
 }
 
 /// The session limits that follow from the available descriptors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct SessionLimits {
+pub struct SessionLimits {
     /// The maximum number of sessions on all threads.
-    pub(crate) sessions: usize,
+    pub sessions: usize,
     /// The size of each io_uring thread's connection table; 0 for epoll.
-    pub(crate) connections: u32,
+    pub connections: u32,
     /// The maximum number of proxied sessions in each direction.
-    pub(crate) streams: usize,
+    pub streams: usize,
 }
 
 impl Descriptors {
     /// Raises the soft limit on open files to the hard limit, and divides it.
-    pub(crate) fn of_system() -> Descriptors {
+    pub fn of_system() -> Descriptors {
         let limit = getrlimit(Resource::Nofile);
         let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
         let current = if raised.is_ok() { limit.maximum } else { limit.current };
@@ -59,7 +59,7 @@ impl Descriptors {
 
     /// Computes how many of the `wanted` sessions fit on `threads` threads. If `joined` is true,
     /// the node is a cluster member and reserves descriptors for proxied sessions.
-    pub(crate) fn limits(self, io: Io, threads: usize, wanted: usize, joined: bool) -> SessionLimits {
+    pub fn limits(self, io: Io, threads: usize, wanted: usize, joined: bool) -> SessionLimits {
         let for_streams = if joined { self.sessions / 4 } else { 0 };
         let (sessions, connections) = match io {
             Io::Epoll => (wanted.min(self.sessions - for_streams), 0),

@@ -5,13 +5,15 @@
 //! index after a crash. Responses are sent only after the transaction is written and the state
 //! machine has published it.
 
+mod stall;
+
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
-use bytes::Bytes;
 use estafette_storage::{Batch, Family, Read, RowCache, Transaction, View};
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
@@ -19,8 +21,11 @@ use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+pub(crate) use self::stall::Standing;
 use crate::blocking::{Cancelled, blocking};
 use crate::codec::{self, Applied};
+use crate::containment::trial::Suspects;
+use crate::containment::{self, Directive, Failure, Position, SetAside};
 use crate::error::Error;
 use crate::invariants;
 use crate::keys::{self, Meta};
@@ -36,6 +41,13 @@ pub(crate) struct StateMachine {
     /// The mutex is never locked. It exists because openraft requires `Sync`.
     machine: Mutex<Box<dyn Machine>>,
     applied: Applied,
+    /// The last entry that openraft has handed over. It is ahead of `applied` during a stall.
+    fed: Option<LogId>,
+    /// The callers that wait for entries, by ascending index. This mutex is never locked either.
+    callers: Mutex<VecDeque<(u64, ApplyResponder<Types>)>>,
+    /// The recent verdicts by their commands, each with the index of its own entry.
+    verdicts: BTreeMap<Position, (u64, SetAside)>,
+    suspects: Suspects,
     /// The cache stays valid because only this state machine writes its rows.
     row_cache: RowCache,
     snapshots: PathBuf,
@@ -66,7 +78,10 @@ struct Round {
     commands: usize,
     bytes: usize,
     last: Option<LogId>,
-    responses: Vec<(ApplyResponder<Types>, Responses)>,
+    /// The responses to the entries, by ascending index.
+    responses: Vec<(u64, Responses)>,
+    /// Whether a command is set aside or discarded.
+    changes_suspects: bool,
 }
 
 impl Round {
@@ -78,6 +93,7 @@ impl Round {
             bytes: 0,
             last: None,
             responses: Vec::new(),
+            changes_suspects: false,
         }
     }
 
@@ -96,8 +112,18 @@ impl StateMachine {
         alive: Alive,
     ) -> Result<Self, Error> {
         let row_cache = RowCache::new(machine.ranges(), shared.row_cache_bytes);
-        let (machine, applied) = (Mutex::new(machine), Applied::default());
-        let mut state = Self { shared, machine, applied, row_cache, snapshots, alive };
+        let mut state = Self {
+            shared,
+            machine: Mutex::new(machine),
+            applied: Applied::default(),
+            fed: None,
+            callers: Mutex::default(),
+            verdicts: BTreeMap::new(),
+            suspects: Suspects::default(),
+            row_cache,
+            snapshots,
+            alive,
+        };
         let key = keys::meta(state.shared.group, Meta::Installing);
         if let Some(name) = state.shared.store.read(Family::RaftMeta, &key)? {
             let name = String::from_utf8_lossy(&name).into_owned();
@@ -105,12 +131,15 @@ impl StateMachine {
             let path = state.snapshots.join(name);
             let reader = snapshot::Reader::open(&path, state.shared.group)?;
             let applied = reader.applied.clone();
-            let machine = state.machine.get_mut();
-            snapshot::replace_rows(&state.shared, reader, &machine.ranges())?;
-            snapshot::replace_references(&state.shared, machine.references())?;
+            let (ranges, references) = (state.ranges(), state.references());
+            snapshot::replace_rows(&state.shared, reader, &ranges)?;
+            snapshot::replace_references(&state.shared, references)?;
             state.shared.store.apply_batch(snapshot::installed(state.shared.group, &applied))?;
         }
         state.load()?;
+        state.fed = state.applied.log_id;
+        let failure = containment::rows::stalled_at(&state.shared.store, state.shared.group)?;
+        state.shared.containment.failure.send_replace(failure);
         Ok(state)
     }
 
@@ -125,18 +154,30 @@ impl StateMachine {
             None => Applied::default(),
         };
         self.guard(0, |machine| machine.load(&view))?;
+        self.load_suspects()?;
         self.shared.readable.send_replace(self.applied.log_id.map_or(0, |id| id.index));
         Ok(())
     }
 
     /// Returns a view of the state at the last applied index.
     pub(crate) fn rows(&mut self) -> Rows {
-        let ranges = self.machine.get_mut().ranges();
+        let ranges = self.ranges();
         Rows { view: self.shared.store.view(), applied: self.applied.clone(), ranges }
     }
 
+    fn ranges(&mut self) -> Ranges {
+        let mut ranges = self.machine.get_mut().ranges();
+        ranges.push(containment::rows::range(self.shared.group));
+        ranges
+    }
+
+    fn scope(&mut self) -> Option<u32> {
+        self.machine.get_mut().references().map(|references| references.scope)
+    }
+
     pub(crate) fn references(&mut self) -> Option<crate::References> {
-        self.machine.get_mut().references()
+        let references = self.machine.get_mut().references()?;
+        Some(containment::rows::with_references(self.shared.group, references))
     }
 
     /// Calls the state machine, and converts a panic into an error.
@@ -154,18 +195,57 @@ impl StateMachine {
         })
     }
 
-    fn apply_entry(&mut self, round: &mut Round, entry: Entry) -> Result<Responses, Error> {
-        let responses = match entry.payload {
-            Payload::Blank => Responses::default(),
+    /// Takes a committed entry from openraft, and applies it unless the replica is stalled.
+    async fn feed(&mut self, round: &mut Round, (entry, caller): EntryResponder<Types>) -> Result<(), Error> {
+        let (index, is_stalled) = (entry.log_id.index, self.shared.containment.is_stalled());
+        if is_stalled && let Some(fault) = self.shared.fault.seen() {
+            return Err(fault);
+        }
+        self.fed = Some(entry.log_id);
+        let commands = match &entry.payload {
+            Payload::Normal(data) => Some(&*data.commands),
+            Payload::Blank | Payload::Membership(_) => None,
+        };
+        match caller {
+            // Verdicts and membership changes must complete during a stall, because they can end it.
+            Some(caller) if is_stalled && commands.is_none_or(|commands| commands.list.is_empty()) => {
+                caller.send(Responses::default());
+            }
+            Some(caller) => self.callers.get_mut().push_back((index, caller)),
+            None => {}
+        }
+        if let Some(Directive::Verdict(verdict)) = commands.and_then(|commands| commands.directive.as_ref()) {
+            self.verdicts.entry(verdict.failure.position).or_insert_with(|| (index, verdict.clone()));
+            self.finish(round).await?;
+            return Box::pin(self.reconsider(false)).await;
+        }
+        if !is_stalled && let Some(failure) = self.step(round, entry).await? {
+            *round = Round::new(&self.shared, &self.row_cache);
+            Box::pin(self.replay(Some(failure))).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds an entry to the round, and writes a full round. After a failure, the round must be dropped.
+    async fn step(&mut self, round: &mut Round, entry: Entry) -> Result<Option<Failure>, Error> {
+        let mut responses = Responses::default();
+        match entry.payload {
+            Payload::Blank => {}
             Payload::Membership(membership) => {
                 self.applied.membership = StoredMembership::new(Some(entry.log_id), membership);
-                Responses::default()
             }
-            Payload::Normal(data) => self.apply_commands(round, entry.log_id.index, &data.commands)?,
-        };
+            Payload::Normal(data) => match self.apply_commands(round, entry.log_id.index, &data.commands)? {
+                Ok(applied) => responses = applied,
+                Err(failure) => return Ok(Some(failure)),
+            },
+        }
+        round.responses.push((entry.log_id.index, responses));
         round.last = Some(entry.log_id);
         self.applied.log_id = round.last;
-        Ok(responses)
+        if round.is_full() {
+            self.finish(round).await?;
+        }
+        Ok(None)
     }
 
     fn apply_commands(
@@ -173,32 +253,52 @@ impl StateMachine {
         round: &mut Round,
         index: u64,
         commands: &Commands,
-    ) -> Result<Responses, Error> {
+    ) -> Result<Result<Responses, Failure>, Error> {
         // A new leader's clock may be behind its predecessor's.
         self.applied.time_ms = self.applied.time_ms.max(commands.time_ms);
         let time_ms = self.applied.time_ms;
         #[cfg(feature = "planted")]
         let time_ms = planted_time_ms().unwrap_or(time_ms);
-        let mut responses: Vec<Bytes> = Vec::with_capacity(commands.list.len());
-        let tx = &mut round.tx;
-        self.guard(index, |machine| {
-            for (ordinal, command) in (0_u32..).zip(&commands.list) {
-                let context = Context::new(time_ms, index, ordinal, commands.seed);
-                responses.push(machine.apply(&context, &command.payload, &command.blobs, tx)?);
+        let (group, mut responses) = (self.shared.group, Vec::with_capacity(commands.list.len()));
+        for (ordinal, command) in (0_u32..).zip(&commands.list) {
+            let position = Position { index, ordinal };
+            if let Some((_, verdict)) = self.verdicts.get(&position).cloned() {
+                tracing::warn!(%group, entry = %position, "failed command set aside");
+                containment::rows::add(&mut round.tx, group, self.scope(), &verdict, &command.payload);
+                round.changes_suspects = true;
+                responses.push(None);
+                continue;
             }
-            Ok(())
-        })?;
+            let context = Context::new(time_ms, index, ordinal, commands.seed);
+            match stall::attempt(
+                &self.shared,
+                &mut **self.machine.get_mut(),
+                &context,
+                command,
+                &mut round.tx,
+            ) {
+                Ok(response) => responses.push(Some(response)),
+                Err(cause) => return self.describe(position, &command.payload, cause).map(Err),
+            }
+        }
+        if let Some(Directive::Discard(position)) = &commands.directive {
+            containment::rows::remove(&mut round.tx, group, self.scope(), *position)?;
+            round.changes_suspects = true;
+        }
         let holder = keys::entry(self.shared.group, index);
         commands.blobs().into_iter().for_each(|hash| round.tx.release_blob(hash, &holder));
         round.commands += commands.list.len();
         round.bytes += commands.bytes();
-        Ok(Responses(responses))
+        Ok(Ok(Responses(responses)))
     }
 
     /// Writes the round, lets the state machine publish it, and sends the responses. Waits for free
-    /// space if the disk is full.
-    async fn finish(&mut self, mut round: Round) -> Result<(), Error> {
+    /// space if the disk is full. `round` is empty afterwards.
+    async fn finish(&mut self, round: &mut Round) -> Result<(), Error> {
         let Some(last) = round.last else { return Ok(()) };
+        if self.shared.containment.is_stalled() {
+            round.tx.delete(Family::RaftMeta, keys::meta(self.shared.group, Meta::Stalled));
+        }
         let key = keys::meta(self.shared.group, Meta::Applied);
         #[cfg(feature = "planted")]
         let key = if estafette_storage::planted::is("applied-not-noted") && last.index % 8 != 0 {
@@ -213,13 +313,23 @@ impl StateMachine {
             written = self.shared.store.try_apply(&round.tx);
         }
         written?;
-        self.guard(last.index, |machine| {
+        let round = std::mem::replace(round, Round::new(&self.shared, &self.row_cache));
+        let published = self.guard(last.index, |machine| {
             machine.written();
             Ok(())
-        })?;
+        });
+        if let Err(error) = published {
+            tracing::error!(%error, "reloading the state machine from its rows");
+            self.load()?;
+        } else if round.changes_suspects {
+            self.load_suspects()?;
+        }
         self.shared.applied(last.index);
-        for (responder, responses) in round.responses {
-            responder.send(responses);
+        let callers = self.callers.get_mut();
+        for (index, responses) in round.responses {
+            if let Some((_, caller)) = callers.pop_front_if(|(awaited, _)| *awaited == index) {
+                caller.send(responses);
+            }
         }
         self.shared.gauges.applied(last.index, round.commands, round.started.elapsed());
         Ok(())
@@ -246,18 +356,11 @@ impl RaftStateMachine<Types> for StateMachine {
         tokio::task::yield_now().await;
         let mut round = Round::new(&self.shared, &self.row_cache);
         while let Some((entry, responder)) = entries.try_next().await? {
-            self.shared.enforce(invariants::consecutive(self.applied.log_id, entry.log_id))?;
+            self.shared.enforce(invariants::consecutive(self.fed, entry.log_id))?;
             self.shared.written_to(entry.log_id.index).await;
-            let responses = self.apply_entry(&mut round, entry).map_err(|error| self.shared.raise(error))?;
-            if let Some(responder) = responder {
-                round.responses.push((responder, responses));
-            }
-            if round.is_full() {
-                let full = std::mem::replace(&mut round, Round::new(&self.shared, &self.row_cache));
-                self.finish(full).await.map_err(|error| self.shared.raise(error))?;
-            }
+            self.feed(&mut round, (entry, responder)).await.map_err(|error| self.shared.raise(error))?;
         }
-        self.finish(round).await.map_err(|error| self.shared.raise(error))
+        self.finish(&mut round).await.map_err(|error| self.shared.raise(error))
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
@@ -273,6 +376,7 @@ impl RaftStateMachine<Types> for StateMachine {
         // A view of this node's own store needs no installation.
         let Source::File(path) = source else { return Ok(()) };
         self.shared.enforce(invariants::snapshot_advances(self.applied.log_id, meta.last_log_id))?;
+        self.fed = meta.last_log_id;
         let result = self.install(meta, path).await;
         result.map_err(|error| self.shared.raise(error))
     }
@@ -302,8 +406,7 @@ impl StateMachine {
         begin.put(Family::RaftMeta, keys::meta(group, Meta::Installing), name);
         self.release_skipped(&applied, &mut begin)?;
         durable(&self.shared, begin).await?;
-        let machine = self.machine.get_mut();
-        let (ranges, references) = (machine.ranges(), machine.references());
+        let (ranges, references) = (self.ranges(), self.references());
         let shared = Arc::clone(&self.shared);
         let work = move || {
             snapshot::replace_rows(&shared, reader, &ranges)?;
@@ -311,7 +414,9 @@ impl StateMachine {
         };
         blocking(&self.shared.store, work).await.map_err(interrupted)??;
         durable(&self.shared, snapshot::installed(group, &applied)).await?;
-        self.load()
+        self.load()?;
+        self.release_callers();
+        Box::pin(self.reconsider(true)).await
     }
 }
 

@@ -1,0 +1,126 @@
+//! The handler that takes a hijacked account back (decision 089).
+//!
+//! Invariants:
+//! - One command revokes all credentials, before the outgoing mail is purged.
+//! - The steps run in a task of their own, so a client that disconnects interrupts none of them.
+//! - Every later step is attempted, and the response names those that failed.
+//! - Holds and sending counts stay as they are, because only an operator may lift them.
+
+use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
+use crate::http::extract::PathParams;
+use crate::login::passwords::NewPassword;
+use crate::login::sessions::end_mail_sessions;
+use crate::mail::sending::purge_outgoing;
+use crate::{Api, ApiError, audit};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{AUDIT_PAGE_MAX, AuditQuery, AuditScope, CredentialEdit, Directory, Refusal};
+use estafette_jmap_server::identity_destinations;
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use std::collections::BTreeSet;
+use utoipa_axum::router::OpenApiRouter;
+
+/// The period whose changes are shown for review.
+const REVIEW_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+/// The actions by which an intruder can go on reading or hiding mail.
+const REVIEWED_ACTIONS: [&str; 9] = [
+    "account.forward",
+    "account.bcc",
+    "account.auto-reply",
+    "account.rules",
+    "account.services",
+    "account.acl",
+    "account.send-as",
+    "group.members",
+    "filter.change",
+];
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(take_back))
+}
+
+/// Takes another account back from an intruder.
+///
+/// The account gets a generated password. Its sessions, API tokens, app passwords, links, second
+/// factor and recovery address end, and its queued and scheduled mail is deleted. Its forwards,
+/// rules, shared folders and identities stay, and are returned for review. The request can be repeated.
+#[utoipa::path(
+    post, path = "/accounts/{account}/take-back", operation_id = "take_back_account", tag = "credentials",
+    responses((status = 200, description = "The credentials are revoked.", body = wire::TakenBack)),
+)]
+async fn take_back(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::TakenBack>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?;
+    // An intruder could otherwise replace the password and the second factor without knowing them.
+    if caller.own() == Some(account.id) {
+        return Err(Refusal::NotAllowed.into());
+    }
+    let password = api.password_of(&account, None).await?;
+    let result = tokio::spawn(run(api, caller, account.id, password)).await??;
+    Ok(Json(wire::TakenBack { username: account.username.to_string(), ..result }))
+}
+
+async fn run(
+    api: Api,
+    caller: Caller,
+    id: AccountId,
+    password: NewPassword,
+) -> Result<wire::TakenBack, ApiError> {
+    let (hash, generated) =
+        password.hash.clone().zip(password.generated.clone()).ok_or(ApiError::Unexpected)?;
+    api.edit_credentials(caller, id, CredentialEdit::TakeBack(hash)).await?;
+    let unreachable_nodes = end_mail_sessions(&api, caller, id).await;
+    let mut result = wire::TakenBack { password: generated, unreachable_nodes, ..wire::TakenBack::default() };
+    match purge_outgoing(&api, id).await {
+        Ok(purge) => {
+            (result.queued, result.scheduled) = (purge.entries, purge.scheduled);
+            result.purged = purge.missing_shards.is_empty();
+        }
+        Err(error) => tracing::warn!(%error, account = id.0, "cannot purge the outgoing mail"),
+    }
+    api.store_scram_verifier(id, &password).await;
+    let query = AuditQuery {
+        from_ms: now_ms().saturating_sub(REVIEW_MS),
+        scope: Some(AuditScope::Account(id)),
+        limit: AUDIT_PAGE_MAX,
+        ..AuditQuery::default()
+    };
+    match audit::read(&api, query).await {
+        Ok((mut entries, next)) => {
+            entries.retain(|entry| REVIEWED_ACTIONS.contains(&entry.action.as_str()));
+            (result.recent_changes, result.more_changes) = (Some(entries), next.is_some());
+        }
+        Err(error) => tracing::warn!(%error, account = id.0, "cannot read the recent changes"),
+    }
+    add_settings(&api.directory(), id, &mut result);
+    if let Ok(destinations) = identity_destinations(&api.mail, id).await {
+        result.forwards.extend(destinations.into_iter().map(|(kind, to)| in_effect(kind, to)));
+        result.identities_read = true;
+    }
+    let is_reviewed = result.identities_read && result.recent_changes.is_some();
+    result.complete = result.purged && result.unreachable_nodes.is_empty() && is_reviewed;
+    let by = caller.name(&api.directory());
+    tracing::info!(account = id.0, by, complete = result.complete, "account taken back");
+    Ok(result)
+}
+
+fn in_effect(kind: wire::ForwardKind, to: String) -> wire::ReviewedForward {
+    wire::ReviewedForward { kind, to, enabled: true }
+}
+
+fn add_settings(directory: &Directory, id: AccountId, result: &mut wire::TakenBack) {
+    let forwards = directory.account(id).into_iter().flat_map(|account| directory.forwards_of(account));
+    result.forwards =
+        forwards.map(|(kind, to, enabled)| wire::ReviewedForward { kind, to, enabled }).collect();
+    let grantees: BTreeSet<_> = directory.mailbox_grants(id).map(|(_, grantee, _)| grantee).collect();
+    let readers = grantees.into_iter().filter_map(|grantee| directory.grantee_name(grantee));
+    result.forwards.extend(readers.map(|to| in_effect(wire::ForwardKind::SharedFolder, to)));
+    result.active_script = directory.sieve_scripts(id).active_name().map(str::to_owned);
+    result.held = directory.sending_hold(id).is_some();
+}

@@ -1,0 +1,142 @@
+//! `estafette customer`: manages customers.
+
+use crate::client::escape;
+use crate::domain::usage;
+use crate::lists::ListOptions;
+use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
+use crate::{CliError, Context, units};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+
+#[derive(Debug, Subcommand)]
+pub enum CustomerCommand {
+    /// Create a customer; `estafette domain create --customer` then adds its domains
+    Create {
+        /// The name of the customer
+        name: String,
+        /// The plan (see `estafette plan list`)
+        #[arg(long)]
+        plan: String,
+        #[command(flatten)]
+        extras: Extras,
+    },
+    /// List the customers
+    ///
+    /// The sort keys are created and name.
+    List(ListOptions),
+    /// Show or change the sending limits on all domains of a customer together
+    Sending(Box<crate::sending::CustomerSending>),
+    /// Show a customer, its domains and its use of the plan
+    Show {
+        /// The name of the customer
+        name: String,
+    },
+    /// Change a customer; omitted options are unchanged
+    Change {
+        /// The name of the customer
+        name: String,
+        /// The new name
+        #[arg(long)]
+        rename: Option<String>,
+        /// The new plan
+        #[arg(long)]
+        plan: Option<String>,
+        #[command(flatten)]
+        extras: Extras,
+    },
+    /// Defer the mail, reject the logins and end the sessions of all domains of a customer
+    Suspend {
+        /// The name of the customer
+        name: String,
+    },
+    /// End the suspension of a customer; a domain that is suspended by itself stays so
+    Resume {
+        /// The name of the customer
+        name: String,
+    },
+    /// Delete a customer whose domains have all been purged
+    Delete {
+        /// The name of the customer
+        name: String,
+    },
+}
+
+#[derive(Args, Debug)]
+pub struct Extras {
+    /// Storage in addition to that of the plan
+    #[arg(long, value_name = "SIZE", value_parser = units::size)]
+    extra_storage: Option<u64>,
+    /// Mailboxes in addition to those of the plan
+    #[arg(long, value_name = "N")]
+    extra_mailboxes: Option<u32>,
+}
+
+const COLUMNS: [Column<wire::CustomerInfo>; 6] = [
+    ("NAME", |v| v.name.clone()),
+    ("PLAN", |v| v.plan.clone()),
+    ("DOMAINS", |v| count(v.domains)),
+    ("MAILBOXES", |v| count(v.mailboxes)),
+    ("STORAGE", |v| usage(v.storage_bytes, bytes)),
+    ("SUSPENDED", |v| yes_no(v.suspended)),
+];
+
+const FIELDS: [Column<wire::CustomerInfo>; 14] = [
+    ("name", |v| v.name.clone()),
+    ("plan", |v| v.plan.clone()),
+    ("extra storage", |v| bytes(v.extra_storage_bytes)),
+    ("extra mailboxes", |v| v.extra_mailboxes.to_string()),
+    ("administrator", |v| optional(v.administrator.as_ref())),
+    ("suspended", |v| yes_no(v.suspended)),
+    ("created", |v| timestamp(v.created_ms)),
+    ("domain names", |v| joined(&v.domain_names)),
+    ("domains", |v| count(v.domains)),
+    ("subdomains", |v| count(v.subdomains)),
+    ("mailboxes", |v| count(v.mailboxes)),
+    ("aliases", |v| count(v.aliases)),
+    ("storage", |v| usage(v.storage_bytes, bytes)),
+    ("storage used up", |v| yes_no(v.storage_full)),
+];
+
+fn count(used: wire::PlanUsage) -> String {
+    usage(used, |count| count.to_string())
+}
+
+impl CustomerCommand {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client()?;
+        let path = |name: &str| format!("/customers/{}", escape(name));
+        let suspended = |value| wire::CustomerUpdate { suspended: Some(value), ..Default::default() };
+        let (customer, verb): (wire::CustomerInfo, &str) = match self {
+            CustomerCommand::List(options) => {
+                let customers = client.list("/customers", options.query(None))?;
+                return context.output.list(&customers, &COLUMNS);
+            }
+            CustomerCommand::Sending(sending) => return sending.run(context, &mut client),
+            CustomerCommand::Show { name } => {
+                return context.output.fields(&client.get(&path(&name))?, &FIELDS);
+            }
+            CustomerCommand::Delete { name } => {
+                let response: wire::Empty = client.delete(&path(&name))?;
+                return context.output.done(&response, &format!("customer {name} deleted"));
+            }
+            CustomerCommand::Create { name, plan, extras } => {
+                let Extras { extra_storage: extra_storage_bytes, extra_mailboxes } = extras;
+                let body = wire::NewCustomer { name, plan, extra_storage_bytes, extra_mailboxes };
+                (client.post("/customers", &body)?, "created")
+            }
+            CustomerCommand::Change { name, rename, plan, extras } => {
+                let update = wire::CustomerUpdate {
+                    name: rename,
+                    plan,
+                    extra_storage_bytes: extras.extra_storage,
+                    extra_mailboxes: extras.extra_mailboxes,
+                    suspended: None,
+                };
+                (client.patch(&path(&name), &update)?, "changed")
+            }
+            CustomerCommand::Suspend { name } => (client.patch(&path(&name), &suspended(true))?, "suspended"),
+            CustomerCommand::Resume { name } => (client.patch(&path(&name), &suspended(false))?, "resumed"),
+        };
+        context.output.done(&customer, &format!("customer {} {verb}", customer.name))
+    }
+}

@@ -1,0 +1,185 @@
+//! The one check of holds, limits and suspension for mail to other servers (decision 087).
+//!
+//! [`QueueClient::clear`] applies the limits, and records who is responsible for each remote
+//! recipient. [`Stop::of`] applies the holds and suspensions of those accounts before every attempt.
+//!
+//! Invariants:
+//! - A queue entry needs a [`Clearance`] that names each of its remote recipients, and only
+//!   [`QueueClient::clear`] makes one that names any.
+//! - Forwards and auto-replies count against limits of their own, so a stranger's mail never uses up
+//!   the limits on an account's submissions.
+
+use crate::QueueClient;
+use estafette_directory::Directory;
+use estafette_queue::{Entry, Forwarder, Forwarders};
+use estafette_raft::NewBlob;
+use estafette_types::{AccountId, Address};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+/// The account on whose behalf a message is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Author {
+    /// Another server sent the message, or this server wrote it without any user's text.
+    Nobody,
+    /// The account submitted the message. Its session has reserved the limits for the whole envelope.
+    Submitter(AccountId),
+    /// The server wrote the message with the account's text. It counts like a submission.
+    Account(AccountId),
+    /// The server wrote an auto-reply or a standard text for the account. It counts like a forward.
+    Automatic(AccountId),
+}
+
+impl Author {
+    /// The account whose hold stops the message.
+    pub fn account(self) -> Option<AccountId> {
+        match self {
+            Author::Nobody => None,
+            Author::Submitter(id) | Author::Account(id) | Author::Automatic(id) => Some(id),
+        }
+    }
+}
+
+/// The amounts that one message adds to the sending limits.
+#[derive(Debug, Default)]
+pub struct Charge<'a> {
+    /// The account for which it counts as a message, with the recipients that this account chose.
+    pub written: Option<(AccountId, Vec<&'a Address>)>,
+    /// The number of forwarded recipients of each forwarder.
+    pub forwarded: BTreeMap<Forwarder, u32>,
+}
+
+/// The sending limits, which a higher layer implements. No method may be called under the
+/// directory's lock.
+pub trait RateLimits: Send + Sync {
+    /// Returns the forwarders that have no room for their numbers of recipients. Earlier ones take
+    /// precedence in a limit that they share. Nothing is counted.
+    fn exceeding(&self, forwarded: &[(Forwarder, u32)]) -> Vec<Forwarder>;
+
+    /// Reserves all of a charge. Returns `None`, and reserves nothing, if it exceeds a limit.
+    fn reserve(self: Arc<Self>, charge: &Charge<'_>) -> Option<Box<dyn Reservation>>;
+}
+
+/// A share of the sending limits, which is returned if this value is dropped.
+pub trait Reservation: Send + Sync {
+    /// Counts the share for good, because `message` was queued.
+    fn confirm(self: Box<Self>, message: NewBlob);
+}
+
+/// The proof that remote recipients have passed [`QueueClient::clear`]. The default covers none, and
+/// so suits an entry for local recipients.
+#[derive(Clone, Debug, Default)]
+pub struct Clearance {
+    pub(crate) author: Option<AccountId>,
+    pub(crate) recipients: BTreeMap<Address, Option<Forwarders>>,
+}
+
+/// The result of [`QueueClient::clear`].
+#[derive(Default)]
+pub struct Cleared {
+    /// The clearance for the queue entries of the message.
+    pub clearance: Clearance,
+    /// To be confirmed when the entries are committed.
+    pub reservation: Option<Box<dyn Reservation>>,
+}
+
+impl QueueClient {
+    /// Installs the sending limits for all clients of these shards. Only the first call has an effect.
+    pub fn set_limits(&self, limits: Weak<dyn RateLimits>) {
+        let _ = self.shards.limits.set(limits);
+    }
+
+    /// See [`RateLimits::exceeding`].
+    pub fn exceeding(&self, forwarded: &[(Forwarder, u32)]) -> Vec<Forwarder> {
+        self.limits().map(|limits| limits.exceeding(forwarded)).unwrap_or_default()
+    }
+
+    fn limits(&self) -> Option<Arc<dyn RateLimits>> {
+        self.shards.limits.get()?.upgrade()
+    }
+
+    /// Checks the remote recipients of a message, each with its forwarders unless the sender named it.
+    /// Returns `None` if the message would exceed a limit.
+    pub fn clear(
+        &self,
+        author: Author,
+        recipients: BTreeMap<Address, Option<Forwarders>>,
+    ) -> Option<Cleared> {
+        let charge = charge(author, &recipients);
+        let reservation = match self.limits() {
+            Some(limits) if charge.written.is_some() || !charge.forwarded.is_empty() => {
+                Some(limits.reserve(&charge)?)
+            }
+            _ => None,
+        };
+        Some(Cleared { clearance: Clearance { author: author.account(), recipients }, reservation })
+    }
+}
+
+fn charge(author: Author, recipients: &BTreeMap<Address, Option<Forwarders>>) -> Charge<'_> {
+    let mut charge = Charge::default();
+    for (address, hops) in recipients {
+        let mut forwarder = hops.as_ref().map(|hops| hops.last);
+        match author {
+            Author::Nobody | Author::Submitter(_) => {}
+            Author::Account(account) => {
+                // The size of somebody else's forward must not use up the author's limits.
+                let is_chosen = forwarder.is_none_or(|last| last.account == Some(account));
+                let (_, chosen) = charge.written.get_or_insert((account, Vec::new()));
+                chosen.extend(is_chosen.then_some(address));
+            }
+            Author::Automatic(account) => {
+                forwarder = forwarder.or(Some(Forwarder { account: Some(account), domain: None }));
+            }
+        }
+        if let Some(forwarder) = forwarder {
+            let count = charge.forwarded.entry(forwarder).or_default();
+            *count = count.saturating_add(1);
+        }
+    }
+    charge
+}
+
+/// The reason why queued mail may not leave now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// The author is held or suspended. The entry is held, and does not expire.
+    Author,
+    /// A forwarder is held, suspended or deleted. The recipient is deferred, and expires with a DSN.
+    Forwarder,
+}
+
+impl Stop {
+    /// Checks the remote recipient at `index` against the present state of the directory.
+    pub fn of(directory: &Directory, entry: &Entry, index: u32) -> Option<Stop> {
+        if entry.author().is_some_and(|author| directory.is_sending_stopped(author)) {
+            return Some(Stop::Author);
+        }
+        let hops = entry.control.forwarders.get(&index)?;
+        fail::fail_point!("planted::forward-without-hold", |_| None);
+        // Deleting a held account must not release its forwards.
+        let is_stopped =
+            |id: &AccountId| directory.account(*id).is_none() || directory.is_sending_stopped(*id);
+        let is_suspended = hops.last.domain.is_some_and(|domain| directory.is_suspended(domain));
+        (is_suspended || hops.accounts.iter().any(is_stopped)).then_some(Stop::Forwarder)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_author_is_not_charged_for_the_forward_of_another_account() {
+        let (author, other) = (AccountId(1), AccountId(2));
+        let last = Forwarder { account: Some(other), domain: None };
+        let [named, forwarded] = ["a@x.example", "b@x.example"].map(|text| Address::parse(text).unwrap());
+        let hops = Forwarders { accounts: vec![other], last };
+        let recipients = BTreeMap::from([(named.clone(), None), (forwarded, Some(hops))]);
+        let notice = charge(Author::Account(author), &recipients);
+        assert_eq!(notice.written, Some((author, vec![&named])));
+        assert_eq!(notice.forwarded, BTreeMap::from([(last, 1)]));
+        let reply = charge(Author::Automatic(author), &recipients);
+        assert_eq!((reply.written, reply.forwarded.len()), (None, 2));
+    }
+}

@@ -1,0 +1,69 @@
+//! Limits how fast one account changes the directory, whose log all customers share.
+//!
+//! An owner who is over the limit is refused. A change that must not fail is slowed down instead: staff
+//! make changes in bulk, the webmail saves its preferences unasked, and an intruder who has used up the
+//! limit must not keep the owner from securing the account. Operators have no limit.
+
+use super::{Claimant, Pool, RateLimit, Shares};
+use crate::Error;
+use estafette_directory::{
+    Actor, Change, Command, CredentialChange, CredentialEdit, OwnerChange, Role, SignInChange, View,
+};
+use std::time::Duration;
+
+/// The changes that can be made in a row before one is refused, and before one is slowed down.
+const REFUSED_BURST: u32 = 200;
+const PACED_BURST: u32 = 1000;
+/// The interval at which either allowance grows by one.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// The changes that are being slowed down, and the time for which each keeps its place.
+const PAUSES: Shares = Shares::new(1024, 4).per_account(1);
+const PAUSE: Duration = Duration::from_millis(20);
+
+fn may_be_refused(change: &Change) -> bool {
+    match change {
+        Change::Credential(change) => {
+            matches!(change, CredentialChange::Account(_, CredentialEdit::CreateAppPassword { .. }))
+        }
+        Change::SetPassword { .. }
+        | Change::SignIn { change: SignInChange::RevokeToken { .. }, .. }
+        | Change::Owner { change: OwnerChange::ChangeWebmail(_), .. } => false,
+        _ => true,
+    }
+}
+
+pub(crate) struct ChangeLimits {
+    refused: RateLimit,
+    paced: RateLimit,
+    pauses: Pool,
+}
+
+impl ChangeLimits {
+    pub(crate) fn new() -> ChangeLimits {
+        ChangeLimits {
+            refused: RateLimit::new("directory-changes", REFUSED_BURST, INTERVAL),
+            paced: RateLimit::new("paced-changes", PACED_BURST, INTERVAL),
+            pauses: Pool::new("paced-changes", PAUSES),
+        }
+    }
+
+    /// Waits until the command may be proposed.
+    pub(crate) async fn admit(&self, directory: &View, command: &Command) -> Result<(), Error> {
+        let Actor::Account(account) = command.actor else { return Ok(()) };
+        let claimant = {
+            let directory = directory.read();
+            if directory.account(account).is_some_and(|own| own.role == Role::Operator) {
+                return Ok(());
+            }
+            if may_be_refused(&command.change) && !directory.is_staff(account) {
+                return if self.refused.admit(account) { Ok(()) } else { Err(Error::TooManyChanges) };
+            }
+            Claimant::account(&directory, account)
+        };
+        if !self.paced.admit(account) {
+            let _place = self.pauses.acquire(claimant).await;
+            tokio::time::sleep(PAUSE).await;
+        }
+        Ok(())
+    }
+}

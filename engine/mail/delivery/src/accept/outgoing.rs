@@ -1,0 +1,212 @@
+//! Prepares the remote copies of a message for the check of outgoing mail (decision 087).
+//!
+//! Resolution and Sieve look at the limits early, while a mailbox can still take the place of a
+//! forward. [`Acceptor::clear`] makes the binding check, before any copy is delivered.
+//!
+//! Invariant: a limit loses no received mail. The message stays in the mailbox of the forwarding
+//! account, or its recipient is deferred.
+
+use super::{Acceptor, Incoming, Problem, Source};
+use crate::plan::{Owners, Plan};
+use estafette_directory::{DEPTH_MAX, Directory, MailboxTarget, Targets, Via};
+use estafette_mailstore::{Author, Cleared};
+use estafette_queue::{Forwarder, Forwarders};
+use estafette_types::{AccountId, Address, ForwardPath, ShardId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most accounts that are recorded for one remote copy, counted from its last hop.
+const FORWARDERS_MAX: usize = 2 * DEPTH_MAX;
+
+fn forwarder(directory: &Directory, via: Via) -> Forwarder {
+    match via {
+        Via::Forwarding(id) | Via::Group(id) | Via::Copy(id) => Forwarder { account: Some(id), domain: None },
+        Via::Alias(id) => Forwarder { account: None, domain: directory.alias(id).map(|alias| alias.domain) },
+        Via::Srs => Forwarder::default(),
+    }
+}
+
+fn mailbox_shard(directory: &Directory, account: AccountId) -> Option<ShardId> {
+    directory.account(account).filter(|account| account.services.mailbox)?.shard
+}
+
+/// The hops by which a message reaches its accounts and remote addresses. The first route counts.
+#[derive(Debug, Default)]
+pub(crate) struct Hops {
+    /// The account from which each account got the message.
+    passed_by: BTreeMap<AccountId, AccountId>,
+    /// The last account on the way to each forwarded address, and the forwarder that names it.
+    remote: BTreeMap<Address, (Option<AccountId>, Forwarder)>,
+    /// The number of addresses of each forwarder.
+    counts: BTreeMap<Forwarder, u32>,
+}
+
+impl Hops {
+    /// Adds the hops to `targets`, which come after the account `by` if it has redirected the message.
+    pub(crate) fn add(&mut self, targets: &Targets, by: Option<AccountId>, directory: &Directory) {
+        for (account, before) in &targets.passed_by {
+            self.passed_by.entry(*account).or_insert(*before);
+        }
+        for target in &targets.outside {
+            self.add_remote(&target.address, target.passed_by.or(by), forwarder(directory, target.via));
+        }
+        let Some(by) = by else { return };
+        let accounts = targets.mailboxes.iter().map(|mailbox| mailbox.account);
+        let accounts = accounts.chain(targets.passed_by.iter().map(|(_, before)| *before));
+        for account in accounts.chain(targets.outside.iter().filter_map(|target| target.passed_by)) {
+            self.passed_by.entry(account).or_insert(by);
+        }
+    }
+
+    fn add_remote(&mut self, address: &Address, passed_by: Option<AccountId>, last: Forwarder) {
+        if !self.remote.contains_key(address) {
+            self.remote.insert(address.clone(), (passed_by, last));
+            *self.counts.entry(last).or_default() += 1;
+        }
+    }
+
+    /// Follows the hops back from an address, up to an account that the sender has addressed itself.
+    fn forwarders(&self, address: &Address, addressed: &BTreeSet<AccountId>) -> Option<Forwarders> {
+        let (mut next, last) = *self.remote.get(address)?;
+        let mut accounts = Vec::new();
+        while let Some(account) = next.filter(|id| !accounts.contains(id) && accounts.len() < FORWARDERS_MAX)
+        {
+            accounts.push(account);
+            next = self.passed_by.get(&account).copied().filter(|_| !addressed.contains(&account));
+        }
+        Some(Forwarders { accounts, last })
+    }
+}
+
+impl Incoming {
+    /// The accounts whose own addresses are in the envelope.
+    fn addressed(&self, directory: &Directory) -> BTreeSet<AccountId> {
+        let accounts = self.envelope.recipients.iter().filter_map(|recipient| match &recipient.path {
+            ForwardPath::Address(address) => directory.account_at(address).map(|account| account.id),
+            ForwardPath::Postmaster => None,
+        });
+        accounts.collect()
+    }
+
+    pub(super) fn author(&self) -> Author {
+        match self.source {
+            Source::Received { .. } => self.submitter.map_or(Author::Nobody, Author::Submitter),
+            Source::Generated { author, .. } => author,
+        }
+    }
+}
+
+impl Acceptor {
+    /// Replaces the forwards that exceed a limit by the mailboxes of their accounts, and leaves out such
+    /// Bcc copies.
+    ///
+    /// # Errors
+    /// [`Problem::SendingLimit`] if no mailbox can take the place of a remote copy.
+    pub(super) fn limit_forwards(&self, mut targets: Targets) -> Result<Targets, Problem> {
+        if targets.outside.is_empty() {
+            return Ok(targets);
+        }
+        let mut counts: BTreeMap<Forwarder, u32> = BTreeMap::new();
+        for target in &targets.outside {
+            *counts.entry(forwarder(&self.directory().read(), target.via)).or_default() += 1;
+        }
+        let exceeding = BTreeSet::from_iter(self.queue.exceeding(&Vec::from_iter(counts)));
+        let directory = self.directory().read();
+        for target in std::mem::take(&mut targets.outside) {
+            if !exceeding.contains(&forwarder(&directory, target.via)) {
+                targets.outside.push(target);
+                continue;
+            }
+            if targets.limited.last() == Some(&target.via) {
+                continue;
+            }
+            targets.limited.push(target.via);
+            let mailbox = match target.via {
+                Via::Forwarding(account) => mailbox_shard(&directory, account).map(|shard| (account, shard)),
+                Via::Alias(_) | Via::Group(_) | Via::Copy(_) | Via::Srs => None,
+            };
+            match mailbox {
+                Some((account, shard)) if targets.mailboxes.iter().all(|known| known.account != account) => {
+                    targets.mailboxes.push(MailboxTarget {
+                        account,
+                        shard,
+                        detail: None,
+                        is_bcc: target.is_bcc,
+                    });
+                }
+                None if !target.is_bcc => return Err(Problem::SendingLimit),
+                _ => {}
+            }
+        }
+        // Empty targets would stand for a remote recipient.
+        if targets.is_empty() { Err(Problem::SendingLimit) } else { Ok(targets) }
+    }
+
+    /// Adds the hops of a redirect by an account to `address`, whose `targets` are empty if it is remote.
+    /// Returns false, and adds nothing, if the redirect would exceed a limit.
+    pub(crate) fn admit_redirect(
+        &self,
+        by: AccountId,
+        (address, targets): (&Address, &Targets),
+        hops: &mut Hops,
+    ) -> bool {
+        let own = targets.is_empty().then_some((address, Via::Forwarding(by)));
+        let remote = targets.outside.iter().map(|target| (&target.address, target.via)).chain(own);
+        let mut counts: BTreeMap<Forwarder, u32> = BTreeMap::new();
+        for (_, via) in remote.filter(|(address, _)| !hops.remote.contains_key(*address)) {
+            let last = forwarder(&self.directory().read(), via);
+            *counts.entry(last).or_insert_with(|| hops.counts.get(&last).copied().unwrap_or(0)) += 1;
+        }
+        if !self.queue.exceeding(&Vec::from_iter(counts)).is_empty() {
+            return false;
+        }
+        if own.is_some() {
+            hops.add_remote(address, Some(by), Forwarder { account: Some(by), domain: None });
+        }
+        hops.add(targets, Some(by), &self.directory().read());
+        true
+    }
+
+    /// Clears the remote copies of a complete plan, apart from those that are `queued` already. At a
+    /// limit, their recipients are deferred. Mail that the server writes for an account is not retried,
+    /// and so still goes to the local mailboxes.
+    pub(super) fn clear(&self, incoming: &Incoming, queued: &[Address], plan: &mut Plan) -> Cleared {
+        if plan.outside.is_empty() {
+            return Cleared::default();
+        }
+        // The only mailbox behind an alias does not count, because a held account may lie on the way.
+        let addressed = incoming.addressed(&self.directory().read());
+        let mut recipients = BTreeMap::new();
+        for (new, _) in plan.outside.iter().filter(|(_, owners)| plan.is_wanted(owners)) {
+            let forwarders = plan.hops.forwarders(&new.address, &addressed).filter(|_| new.forwarded);
+            recipients.insert(new.address.clone(), forwarders);
+        }
+        for address in queued {
+            recipients.remove(address);
+        }
+        let author = incoming.author();
+        self.queue.clear(author, recipients).unwrap_or_else(|| {
+            tracing::info!(queue_id = %incoming.id, ?author, "remote copies exceed a sending limit");
+            let owners: Owners =
+                std::mem::take(&mut plan.outside).into_iter().flat_map(|(_, of)| of).collect();
+            plan.redirected.clear();
+            if matches!(author, Author::Nobody | Author::Submitter(_)) || plan.mailboxes.is_empty() {
+                plan.settle(&owners, Some(Problem::SendingLimit));
+            }
+            Cleared::default()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hops_end_at_a_loop_or_at_an_addressed_account() {
+        let ([ann, bob, carl], to) = ([1, 2, 3].map(AccountId), Address::parse("a@x.example").unwrap());
+        let mut hops = Hops { passed_by: [(carl, bob), (bob, ann), (ann, carl)].into(), ..Hops::default() };
+        hops.add_remote(&to, Some(carl), Forwarder::default());
+        assert_eq!(hops.forwarders(&to, &BTreeSet::new()).unwrap().accounts, [carl, bob, ann]);
+        assert_eq!(hops.forwarders(&to, &BTreeSet::from([bob])).unwrap().accounts, [carl, bob]);
+    }
+}

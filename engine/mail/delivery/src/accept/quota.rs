@@ -1,0 +1,206 @@
+//! Quotas: the check at RCPT, and the copies that wait for a full or suspended mailbox.
+//!
+//! Invariants:
+//! - Only the mailbox state machine makes the binding check. The checks here may read stale rows.
+//! - A copy that a mailbox refuses for its quota either defers its recipient or is queued.
+//! - Mail to `postmaster` is deferred only if no copy of it can wait (RFC 5321 §4.5.1).
+//! - A waiting copy is queued in the shard of its account, which bounds their number (decision 086).
+
+use super::{Acceptor, Job, Place, Problem, fault, low};
+use crate::edits::Version;
+use crate::plan::{self, Mailbox, Owners, Plan};
+use crate::report_address::ReportAddress;
+use estafette_directory::{Account, Directory, Targets};
+use estafette_mailbox::AccountRef;
+use estafette_mailstore::NewRecipient;
+use estafette_queue::{LocalAction, WaitingCopy};
+use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
+use std::collections::BTreeMap;
+
+/// The space beyond the quota for mail that the server alone writes. An owner can cause any number of DSNs.
+const GRACE_BYTES: u64 = 1024 * 1024;
+/// About the size of our trace headers with an empty message. Use stops short of the quota, so a mailbox
+/// with less room than this counts as full. `accounts/shared.tsx` in the web app has the same value.
+const MESSAGE_MIN_BYTES: u64 = 300;
+
+/// Returns the quota in bytes under which mail is delivered to an account; `None` if it is unlimited.
+/// The quota is 0 while the account is suspended or the storage of its plan is used up. Mail that
+/// `has_grace`, such as a DSN, ignores the plan, and may exceed the account's quota by 1 MiB.
+pub fn delivery_quota(directory: &Directory, account: AccountId, has_grace: bool) -> Option<u64> {
+    let account = directory.account(account)?;
+    let is_suspended = account.domain.is_some_and(|domain| directory.is_suspended(domain));
+    if is_suspended { Some(0) } else { storage_quota(directory, account, has_grace) }
+}
+
+/// Like [`delivery_quota`], regardless of a suspension.
+pub(crate) fn storage_quota(directory: &Directory, account: &Account, has_grace: bool) -> Option<u64> {
+    if has_grace {
+        return account.quota_bytes.map(|quota| quota.saturating_add(GRACE_BYTES));
+    }
+    let is_used_up = account.domain.is_some_and(|domain| directory.is_storage_full(domain));
+    if is_used_up { Some(0) } else { account.quota_bytes }
+}
+
+fn is_postmaster(path: &ForwardPath) -> bool {
+    let ForwardPath::Address(address) = path else { return true };
+    address.local.as_str().eq_ignore_ascii_case("postmaster")
+}
+
+fn exceeds(used: u64, size: u64, quota: u64) -> bool {
+    used.saturating_add(size.max(MESSAGE_MIN_BYTES)) > quota
+}
+
+impl Acceptor {
+    /// Checks that some destination of a recipient can take a message of `size` bytes, which is 0 if
+    /// unknown. Bcc recipients do not count.
+    ///
+    /// # Errors
+    /// [`Problem::OverQuota`].
+    #[crate::boxed]
+    pub async fn check_room(&self, path: &ForwardPath, targets: &Targets, size: u64) -> Result<(), Problem> {
+        // A report needs no room in the postmaster's mailbox.
+        let is_report = matches!(path, ForwardPath::Address(address) if ReportAddress::is_named(address)
+            && ReportAddress::of(&self.directory().read(), address) == Some(ReportAddress::Implicit));
+        let has_mailbox = targets.mailboxes.iter().any(|mailbox| !mailbox.is_bcc);
+        let is_forwarded = targets.outside.iter().any(|target| !target.is_bcc);
+        if is_report || is_forwarded || !has_mailbox || targets.is_last_resort {
+            return Ok(());
+        }
+        let mut elsewhere = Vec::new();
+        for mailbox in &targets.mailboxes {
+            match self.is_full_here(mailbox.account, size) {
+                _ if mailbox.is_bcc => {}
+                Some(false) => return Ok(()),
+                Some(true) => {}
+                None => elsewhere.push(mailbox.account),
+            }
+        }
+        let full = self.full_mailboxes(&elsewhere, size).await;
+        let has_room =
+            full.len() < elsewhere.len() || (is_postmaster(path) && self.can_wait(targets.accounts()).await);
+        if has_room { Ok(()) } else { Err(Problem::OverQuota) }
+    }
+
+    /// Returns whether a copy can wait for any of `accounts`.
+    async fn can_wait(&self, accounts: Vec<AccountId>) -> bool {
+        let Some(mail) = self.mail_store() else { return false };
+        let accounts: Vec<_> = accounts.into_iter().filter_map(|account| self.locator.of(account)).collect();
+        mail.can_wait(&accounts).await
+    }
+
+    /// Defers the recipients whose mailboxes are all full, apart from a postmaster whose mail can wait.
+    pub(super) async fn defer_full(&self, envelope: &Envelope, plan: &mut Plan) {
+        for (owner, recipient) in envelope.recipients.iter().enumerate() {
+            if !is_postmaster(&recipient.path) {
+                continue;
+            }
+            let is_own = |to: &Mailbox| to.can_defer && to.owners.contains(&owner);
+            let accounts = plan.full.iter().filter(|(_, to)| is_own(to)).map(|(_, to)| to.account).collect();
+            if self.can_wait(accounts).await {
+                plan.full.iter_mut().filter(|(_, to)| is_own(to)).for_each(|(_, to)| to.can_defer = false);
+            }
+        }
+        plan.defer_full();
+    }
+
+    /// Returns those of `accounts` that cannot take `size` bytes. A mailbox whose shard does not respond
+    /// counts as having room.
+    #[crate::boxed]
+    pub async fn full_mailboxes(&self, accounts: &[AccountId], size: u64) -> Vec<AccountId> {
+        let (mut full, mut elsewhere) = (Vec::new(), Vec::new());
+        for account in accounts {
+            match self.is_full_here(*account, size) {
+                Some(is_full) => full.extend(is_full.then_some(*account)),
+                None => elsewhere.extend(self.locator.of(*account)),
+            }
+        }
+        let Some(mail) = self.mail_store().filter(|_| !elsewhere.is_empty()) else { return full };
+        let usage = mail.usage(&elsewhere).await;
+        for (at, usage) in elsewhere.iter().zip(usage) {
+            if usage.zip(mail.quota(at.account)).is_some_and(|((used, _), quota)| exceeds(used, size, quota))
+            {
+                full.push(at.account);
+            }
+        }
+        full
+    }
+
+    /// Returns `None` if only another node can tell.
+    fn is_full_here(&self, account: AccountId, size: u64) -> Option<bool> {
+        let quota = delivery_quota(&self.directory().read(), account, false);
+        let Some(quota) = quota else { return Some(false) };
+        self.exceeds_here(self.locator.of(account)?, size, quota)
+    }
+
+    fn exceeds_here(&self, at: AccountRef, size: u64, quota: u64) -> Option<bool> {
+        if exceeds(0, size, quota) {
+            return Some(true);
+        }
+        self.shards().is_local(at.shard).then(|| {
+            estafette_mailbox::read::usage(self.locator.store(), at)
+                .is_ok_and(|(used, _)| exceeds(used, size, quota))
+        })
+    }
+
+    /// Sets full mailboxes aside before a large message is proposed, because its blob would occupy the
+    /// store until garbage collection.
+    pub(super) fn skip_full(
+        &self,
+        size: u64,
+        mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>,
+        plan: &mut Plan,
+    ) {
+        for (shard, of_shard) in mailboxes.iter_mut() {
+            let full = of_shard.extract_if(.., |mailbox| {
+                let at = AccountRef { shard: *shard, account: mailbox.account };
+                mailbox.quota.and_then(|quota| self.exceeds_here(at, size, quota)) == Some(true)
+            });
+            plan.full.extend(full.map(|mailbox| (*shard, mailbox)));
+        }
+        mailboxes.retain(|_, of_shard| !of_shard.is_empty());
+    }
+
+    /// Queues the copies that found no room, in one entry for each shard and version.
+    pub(super) async fn enqueue_waiting(&self, job: &Job<'_>, may_notify: bool, plan: &mut Plan) {
+        let mut entries: BTreeMap<(ShardId, Version), Vec<Mailbox>> = BTreeMap::new();
+        for (shard, mailbox) in std::mem::take(&mut plan.full) {
+            if plan.is_wanted(&mailbox.owners) {
+                entries.entry((shard, job.version(&mailbox))).or_default().push(mailbox);
+            }
+        }
+        for ((shard, version), mailboxes) in entries {
+            let copies: Vec<u32> =
+                mailboxes.iter().flat_map(|to| [low(to.account), to.filing.copy]).collect();
+            let queued: Vec<_> =
+                mailboxes.iter().filter_map(|to| self.waiting(job, to, may_notify)).collect();
+            let record = job.receipt(version, job.log.of_rest(&queued, false, plan));
+            let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
+            let (mut entry, first) = (job.entry(version, recipients), job.options.first);
+            // The ID follows from the copies, so that a retry or another variant does not add them again.
+            (entry.message, entry.part) = (first.0, first.derived("waiting", &copies).spread(0));
+            entry.shard = Some(shard);
+            let bodies = vec![job.body(version).clone()];
+            if let Err(error) =
+                self.queue.enqueue_avoiding(entry, record, bodies, &[], job.options.wait).await
+            {
+                tracing::warn!(queue_id = %job.options.message, %error, "cannot queue the copy for a full mailbox");
+                plan.settle(&owners.concat(), Some(fault(error)));
+            }
+        }
+    }
+
+    /// Turns a mailbox into a queue recipient. The sender learns nothing of spam, of a Bcc recipient,
+    /// or of the further copies of a Sieve script, on which no outcome depends.
+    fn waiting(&self, job: &Job<'_>, to: &Mailbox, may_notify: bool) -> Option<(NewRecipient, Owners)> {
+        let (place, is_first) = (&job.options.place, to.filing.copy == 0);
+        let mut new = plan::queued(to, *to.owners.first()?, job.envelope, place, &self.directory().read())?;
+        let tells_owner = is_first && *to.place(place) == Place::Inbox;
+        if !(tells_owner && may_notify) || to.is_bcc {
+            new.notify = Some(DsnNotify::Never);
+        }
+        new.notify.get_or_insert(DsnNotify::On { success: false, failure: true, delay: false });
+        let copy = WaitingCopy { filing: to.file_target(place), tells_owner, is_excess: false };
+        new.local_action = Some(LocalAction::Wait(copy));
+        Some((new, if is_first { to.owners.clone() } else { Owners::new() }))
+    }
+}

@@ -1,0 +1,59 @@
+//! Tells the owner of a mailbox that a message has waited for it in vain.
+//!
+//! The notice is stored directly, because the mailbox accepts no mail. It takes space beyond the quota,
+//! so the account's shard allows one in 24 hours. The message log lists every message.
+
+use super::{Notice, language, text};
+use crate::{Acceptor, delivery, summary_of_blob};
+use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response, Target, ThreadLinks};
+use estafette_mailstore::Error;
+use estafette_queue::{Entry, EntryId, FileTarget};
+use estafette_raft::NewBlob;
+use estafette_types::AccountId;
+
+/// The name under which the shard limits the notices, as it does the replies of a responder.
+const RESPONDER: [u8; 16] = *b"undelivered mail";
+const LIMITS: AutoReplyLimits = AutoReplyLimits { per_day: 1, interval_ms: 24 * 3600 * 1000, remembered: 1 };
+
+impl Acceptor {
+    /// Reports that the message `body` of `entry` will not be delivered. A repetition adds nothing.
+    ///
+    /// # Errors
+    /// Fails if the account's shard is unavailable.
+    #[crate::boxed]
+    pub async fn report_undelivered(
+        &self,
+        at: AccountRef,
+        entry: &Entry,
+        body: &NewBlob,
+    ) -> Result<(), Error> {
+        let id = EntryId(entry.message).derived("undelivered", &[]);
+        let name = AutoReplyKey { by: RESPONDER, to: [0; 16], reply_id: id.0 };
+        let (at, response) =
+            self.locator().mailbox(at, Action::AutoReply { name, limits: LIMITS }, Vec::new()).await?;
+        if response == Response::Done
+            && let Some(notice) = self.undelivered_notice(id, at.account, entry, body)
+        {
+            let blob = (notice.hash(), notice.len(), ThreadLinks::of_blob(&notice).unwrap_or_default());
+            let action = delivery(id.0, at.account, blob, None, &FileTarget::default(), &Target::Inbox);
+            self.locator().mailbox(at, action, vec![notice]).await?;
+        }
+        Ok(())
+    }
+
+    fn undelivered_notice(
+        &self,
+        id: EntryId,
+        to: AccountId,
+        entry: &Entry,
+        body: &NewBlob,
+    ) -> Option<NewBlob> {
+        let values = vec![("sender", entry.reverse_path.to_string()), ("subject", summary_of_blob(body).0)];
+        let directory = self.directory().read();
+        let account = directory.account(to)?;
+        let (to, about, domain) = (directory.primary_address(account)?, Some(to), account.domain);
+        let notice = Notice { to, about, domain, template: "undelivered", values };
+        let language = language(&directory, about, domain);
+        Some(NewBlob::of(text::compose(&notice, language, &notice.to.domain.to_ascii(), id).1))
+    }
+}

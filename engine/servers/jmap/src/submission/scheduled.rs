@@ -1,0 +1,110 @@
+//! Lists and cancels the scheduled mail of an account, from any node.
+//!
+//! Invariant: a cancellation also covers the submissions that wait for another attempt, as they do at
+//! a sending limit. Only an attempt that is running at that moment can still reach the queue.
+
+use super::{ATTEMPTS_MAX, Record, SUBMISSIONS, Stage, all};
+use crate::Jmap;
+use crate::account_call::{AccountCall, answer, ask};
+use crate::context::Context;
+use crate::error::unavailable;
+use estafette_jmap::Error;
+use estafette_mailbox::{AccountView, Edit, ObjectKind, Outcome};
+use estafette_mailstore::MailStore;
+use estafette_model::ScheduledMessage;
+use estafette_node::admission::Claimant;
+use estafette_node::{Channel, PeerCall};
+use estafette_record::{Decode, Encode};
+use estafette_types::{AccountId, ShardId};
+use futures_util::future::BoxFuture;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The most messages that are described.
+const LISTED_MAX: usize = 100;
+/// The most recipients that are named for one message.
+const RECIPIENTS_MAX: usize = 10;
+
+type Call = AccountCall<Scheduled>;
+
+const LIST: Call = PeerCall::new("scheduled-mail-list", Channel::Entries, Duration::from_secs(5));
+const CANCEL: Call = PeerCall::new("scheduled-mail-cancel", Channel::Bulk, Duration::from_secs(30));
+
+/// The submissions of an account that have not been sent.
+#[rustfmt::skip]
+#[derive(Debug, Default, Encode, Decode)]
+pub struct Scheduled {
+    /// Their number.
+    #[n(0)] pub count: u64,
+    /// The earliest of them, in order of time.
+    #[n(1)] pub first: Vec<ScheduledMessage>,
+}
+
+/// Lists the scheduled mail of an account.
+///
+/// # Errors
+/// The account's shard, if none of its replicas responds.
+pub fn list_scheduled(mail: &MailStore, account: AccountId) -> BoxFuture<'_, Result<Scheduled, ShardId>> {
+    Box::pin(ask(mail, LIST, account))
+}
+
+/// Cancels the scheduled mail of an account, and returns it. The emails stay in their mailboxes.
+///
+/// # Errors
+/// The account's shard, if none of its replicas could commit the change.
+pub fn cancel_scheduled(mail: &MailStore, account: AccountId) -> BoxFuture<'_, Result<Scheduled, ShardId>> {
+    Box::pin(ask(mail, CANCEL, account))
+}
+
+/// Answers the calls of all nodes, including this one.
+pub(crate) fn serve_scheduled(jmap: &Arc<Jmap>) {
+    jmap.mail.peers().serve(LIST, jmap, |jmap, _, account| {
+        let claimant = Claimant::account(&jmap.mail.directory().read(), account);
+        answer(jmap, claimant, account, list)
+    });
+    // A hijacker may have used up the share of the account.
+    jmap.mail.peers().serve(CANCEL, jmap, |jmap, _, account| answer(jmap, Claimant::SERVER, account, cancel));
+}
+
+fn unsent(view: &AccountView) -> Result<Vec<(u64, Record)>, Error> {
+    let mut records = all(view)?;
+    records.retain(|(_, record)| record.due_ms().is_some());
+    records.sort_by_key(|(_, record)| record.send_ms);
+    Ok(records)
+}
+
+fn describe(records: &[(u64, Record)]) -> Scheduled {
+    let message = |(_, Record { envelope, send_ms, .. }): &(u64, Record)| ScheduledMessage {
+        send_ms: *send_ms,
+        sender: envelope.mail_from.email.clone(),
+        recipients: envelope.rcpt_to.iter().take(RECIPIENTS_MAX).map(|to| to.email.clone()).collect(),
+        recipient_count: envelope.rcpt_to.len() as u64,
+    };
+    Scheduled { count: records.len() as u64, first: records.iter().take(LISTED_MAX).map(message).collect() }
+}
+
+fn list(context: &mut Context) -> Result<Scheduled, Error> {
+    Ok(describe(&unsent(&context.view()?)?))
+}
+
+fn cancel(context: &mut Context) -> Result<Scheduled, Error> {
+    for _ in 0..ATTEMPTS_MAX {
+        let view = context.view()?;
+        context.begin(&view, SUBMISSIONS, true);
+        let mut records = unsent(&view)?;
+        records.iter_mut().for_each(|(_, record)| record.stage = Stage::Cancelled);
+        let edits = records.iter().map(|(id, record)| record.put(*id)).collect();
+        let outcomes = match context.edit(None, edits, Vec::new()) {
+            Err(error) if error.kind == "stateMismatch" => continue,
+            outcomes => outcomes?,
+        };
+        // A record may be refused because the account's objects are at their size limit.
+        for ((id, _), outcome) in records.iter().zip(outcomes) {
+            if matches!(outcome, Outcome::Refused(_)) {
+                context.edit_one(None, Edit::DestroyObject { kind: ObjectKind::Submission, id: *id })?;
+            }
+        }
+        return Ok(describe(&records));
+    }
+    Err(unavailable("the submissions are changing too fast"))
+}

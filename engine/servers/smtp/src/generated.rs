@@ -1,0 +1,70 @@
+//! Filters the mail that the server writes for an account: auto-replies, Sieve notifications and
+//! rejections, notices and DSNs.
+//!
+//! Invariants:
+//! - Copies for other customers pass the same filter as a submission. All others stay as they were composed.
+//! - Only mail with an author is scanned for viruses, so a failed scanner delays no DSN or security notice.
+
+use crate::deliver::Variant;
+use crate::log::new_queue_id;
+use crate::mailbox_filter::{Scanned, VariantFilter};
+use crate::pipeline::{Content, Pipeline};
+use crate::{Inbound, Kind};
+use estafette_delivery::compose::Text;
+use estafette_delivery::{Accepted, GeneratedFilter, Incoming, Problem, Reception};
+use estafette_smtp::server::{Identity, Peer as Client};
+use estafette_types::AccountId;
+use futures_util::future::BoxFuture;
+use std::net::Ipv4Addr;
+use std::sync::{Arc, OnceLock};
+
+/// Holds a function that returns the present services, or `None` once the node has stopped.
+pub(crate) struct Filter<F>(pub(crate) F);
+
+impl<F: Fn() -> Option<Arc<Inbound>> + Send + Sync> GeneratedFilter for Filter<F> {
+    fn accept(&self, account: AccountId, incoming: Incoming) -> BoxFuture<'_, Result<Accepted, Problem>> {
+        let inbound = self.0().ok_or(Problem::Unfiltered);
+        Box::pin(async move { Box::pin(accept(&*inbound?, account, incoming)).await })
+    }
+}
+
+async fn accept(inbound: &Inbound, account: AccountId, incoming: Incoming) -> Result<Accepted, Problem> {
+    if !inbound.spam_filter.settings().enabled {
+        return Ok(inbound.acceptor.accept_received(incoming, &Reception::default()).await);
+    }
+    let username = inbound.mail.directory().read().account(account).map(|author| author.username.clone());
+    let identity = Some(Identity { account, username: username.ok_or(Problem::Unfiltered)? });
+    let client = Client { hello: inbound.hostname.to_string(), identity, ..Client::default() };
+    let (envelope, queue_id) = (incoming.envelope.clone(), incoming.id.to_string());
+    let pipeline = Pipeline {
+        inbound,
+        kind: Kind::Submission,
+        remote: Ipv4Addr::LOCALHOST.into(),
+        client: &client,
+        envelope: &envelope,
+        // The record of a refusal takes its time from this ID, and a derived ID has none.
+        id: new_queue_id().map_err(|_| Problem::Unfiltered)?,
+        queue_id: &queue_id,
+        message: OnceLock::new(),
+        unscanned: OnceLock::new(),
+        refusal: OnceLock::new(),
+    };
+    let (variant, size) = (Variant { group: None, blob: incoming.body.clone() }, incoming.body.len());
+    let mut text = Text::split(variant.blob.read(0..size).map_err(|_| Problem::Unfiltered)?);
+    text.remove_fields(|field| field.is("Return-Path"));
+    pipeline.remove_forged(&mut text);
+    let (mut content, recipients) = (Content::Memory(text), pipeline.resolve(Vec::new()));
+    let indexes: Vec<usize> = (0..envelope.recipients.len()).collect();
+    let has_author = incoming.log.author.is_some();
+    let scan = if has_author { pipeline.scan(&mut content, &recipients).await } else { Ok(None) };
+    let scan = scan.map_err(|reply| {
+        pipeline.message.get_or_init(|| pipeline.describe(&content, None, size));
+        pipeline.log_refused(&reply, indexes.iter().copied());
+        if reply.code < 500 { Problem::Unfiltered } else { Problem::Rejected(reply.text.to_string()) }
+    })?;
+    let scanned = Scanned::new(&content, &recipients, scan.as_deref());
+    let filter =
+        VariantFilter { pipeline: &pipeline, scanned: &scanned, variant: &variant, indexes: &indexes };
+    let reception = Reception { filter: Some(&filter), ..Reception::default() };
+    Ok(inbound.acceptor.accept_received(incoming, &reception).await)
+}

@@ -1,0 +1,76 @@
+// Takes a hijacked account back, and shows the settings that are left to review.
+
+import { api, call, type Schemas } from '@/api';
+import { useEntryColumns } from '@/features/roles/entries';
+import { useT } from '@/i18n';
+import { Alert, Button, Dialog, Form, Muted, Row, Secret, Table, useForm } from '@/ui';
+import { useState } from 'react';
+import { of, type AccountProps } from './fields';
+
+type Result = Schemas['TakenBack'];
+
+function Outcome({ result }: { result: Result }) {
+  const [t, { time, actor, action, fields }] = [useT(), useEntryColumns()];
+  const { forwards, active_script: script, recent_changes: changes } = result;
+  return (
+    <>
+      <Alert tone={result.complete ? 'success' : 'warning'}>
+        {t('take-back-done', { queued: result.queued, scheduled: result.scheduled })}
+      </Alert>
+      {!result.purged && <Alert tone="danger">{t('take-back-not-purged')}</Alert>}
+      {result.unreachable_nodes.length > 0 && <Alert tone="danger">{t('take-back-nodes')}</Alert>}
+      {!result.identities_read && <Alert tone="warning">{t('take-back-identities')}</Alert>}
+      {result.held && <Alert>{t('take-back-held')}</Alert>}
+      <Secret label={t('creds-password')} value={result.password} />
+      <p>{t(forwards.length > 0 || script ? 'take-back-review' : 'take-back-no-forwards')}</p>
+      <ul>
+        {forwards.map(({ kind, to, enabled }) => (
+          <li key={`${kind} ${to}`}>
+            {t(`take-back-kind-${kind}`, { to })} {!enabled && <Muted>{t('take-back-off')}</Muted>}
+          </li>
+        ))}
+        {script && <li>{t('take-back-script', { name: script })}</li>}
+      </ul>
+      {changes && changes.length > 0 && (
+        <>
+          <h3>{t('take-back-changes')}</h3>
+          <Table
+            label={t('take-back-changes')}
+            rows={changes}
+            rowKey={(entry) => entry.sequence}
+            columns={[time, actor, action, fields]}
+          />
+        </>
+      )}
+      {(!changes || result.more_changes) && <Alert tone="warning">{t('take-back-more')}</Alert>}
+    </>
+  );
+}
+
+export function TakeBack({ account, onClose }: AccountProps & { onClose: () => void }) {
+  const t = useT();
+  const [result, setResult] = useState<Result>();
+  const form = useForm({
+    initial: {},
+    submit: async () =>
+      setResult(await call(api.POST('/accounts/{account}/take-back', of(account)))),
+  });
+  return (
+    <Dialog title={t('take-back')} onClose={onClose} wide={result !== undefined}>
+      {result ? (
+        <>
+          <Outcome result={result} />
+          <Row>
+            <Button variant="primary" onPress={onClose} autoFocus>
+              {t('done')}
+            </Button>
+          </Row>
+        </>
+      ) : (
+        <Form form={form} submit={t('take-back')} onCancel={onClose} danger>
+          <p>{t('take-back-help')}</p>
+        </Form>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,99 @@
+"""The invariants that test_isolation.py checks after each step. Each compares the server with the model."""
+
+import time
+from collections import Counter
+
+import mail
+from isolation_model import CUSTOMERS, DOMAINS, Account
+
+DELIVERY = "mail reaches exactly the intended accounts"
+ENFORCEMENT = "no quota, hold or scan is evaded"
+SEPARATION = "no customer sees or sends as the other"
+POSTMASTER = "postmaster accepts mail"
+# Keeps a session below the server's limit on errors.
+SENDERS_MAX = 4
+POLL_SECONDS = 0.1
+
+
+class Violation(AssertionError):
+    def __init__(self, invariant, detail):
+        super().__init__(f"{invariant}: {detail}")
+        self.invariant = invariant
+
+
+def expect(condition, invariant, detail):
+    if not condition:
+        raise Violation(invariant, detail)
+
+
+def missing_copies(model, site):
+    """Fails on any copy that must not exist. The inboxes of suspended and deleted accounts are read on their return."""
+    found = Counter(site.relayed())
+    for account in model.active():
+        for subject, is_filtered in site.inbox(account):
+            found[account.key, subject] += 1
+            expect(is_filtered or (account.key, subject) not in model.filtered, ENFORCEMENT,
+                   f"{account.key} got {subject} from a stranger, unfiltered")
+    readable = {account.key for account in model.active()}
+    wanted = Counter((place, subject) for place, subjects in model.delivered.items() for subject in subjects
+                     if place in readable or "@" in place)
+    stopped = {(copy.place, subject) for subject, _, copy in model.waiting}
+    for place, subject in found - wanted:
+        expect(subject not in model.viruses, ENFORCEMENT, f"{place} got the virus in {subject}")
+        expect((place, subject) not in stopped, ENFORCEMENT, f"{place} got {subject}, which must wait")
+        raise Violation(DELIVERY, f"{place} got a copy of {subject} that was not intended")
+    return list(wanted - found)
+
+
+def check_mail(model, dice, site):
+    """Checks DELIVERY and ENFORCEMENT. After a drained queue, the absence of a copy is conclusive."""
+    site.close_sessions(keep=model.active())
+    end = time.monotonic() + mail.WAIT_SECONDS_MAX
+    while True:
+        queued = site.drain_queue()
+        if not (missing := missing_copies(model, site)):
+            break
+        # A background job releases held entries after a suspension.
+        expect(queued and time.monotonic() < end, DELIVERY, f"{missing} did not arrive; the queue has {queued}")
+        time.sleep(POLL_SECONDS)
+    gone = Counter(copy.place for _, _, copy in model.waiting) - Counter(queued)
+    expect(not gone, ENFORCEMENT, f"copies for {list(gone)} must wait, but the queue has {queued}")
+
+
+def check_visibility(model, dice, site):
+    for account in model.active():
+        seen, wanted = site.shared_inboxes(account), model.shared_with(account)
+        expect(seen == wanted, SEPARATION, f"{account.address} sees the inboxes {seen} instead of {wanted}")
+    for customer, administrator in model.administrators.items():
+        if customer in model.suspended:
+            continue
+        domains = {item["domain"] for item in site.request(administrator, "GET", "/accounts")["items"]}
+        expect({DOMAINS.get(one) for one in domains} == {customer}, SEPARATION, f"{customer} lists accounts of {domains}")
+        other = dice.choice([one for one in model.existing() if one.customer != customer])
+        path = site.home(other) if isinstance(other, Account) else f"/aliases/{other.address}"
+        expect(site.refusal(administrator, "GET", path), SEPARATION, f"{customer} can read {other.address}")
+
+
+def check_senders(model, dice, site):
+    """One account of each customer tries the other's addresses, first those that list only this account."""
+    def closeness(pair):
+        account, other = pair
+        return [model.find(to) for to in other.lists.get("alias", [])] == [account], account in model.reaches(other)
+
+    for customer in (one for one in CUSTOMERS if one not in model.suspended):
+        pairs = [(account, other) for account in model.active() for other in model.existing()
+                 if account.customer == customer != other.customer]
+        dice.shuffle(pairs)
+        pairs.sort(key=closeness, reverse=True)
+        author = pairs[0][0]
+        foreign = [other.address for account, other in pairs if account is author][:SENDERS_MAX]
+        allowed = site.allowed_senders(author, [*foreign, author.address])
+        expect(allowed == [author.address], SEPARATION, f"{author.address} may send as {allowed}")
+
+
+def check_postmaster(model, dice, site):
+    for address, code in site.recipient_codes([f"postmaster@{domain}" for domain in DOMAINS]).items():
+        expect(code == 250, POSTMASTER, f"{address} gets {code}")
+
+
+INVARIANTS = [check_postmaster, check_mail, check_visibility, check_senders]

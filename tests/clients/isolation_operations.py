@@ -1,0 +1,379 @@
+"""The operations of test_isolation.py, and the run that draws them.
+
+An operation is a generator with two halves. The first changes a copy of the model, and may raise `Skip`.
+It yields a description. The second half does the same on the server. Choices come only from `dice` and
+from lists, so a seed always gives the same steps.
+"""
+
+import contextlib
+import copy
+import functools
+import random
+
+from isolation_invariants import DELIVERY, ENFORCEMENT, INVARIANTS, POSTMASTER, SEPARATION, expect
+from isolation_model import (ACCEPTED, CUSTOMERS, DEFERRED, DOMAINS, REFUSED, Account, Alias, Destination, Model,
+                             Skip, customer_of, domain_of, is_postmaster, require)
+
+NAMES = ["ann", "bob", "carl", "dora", "emil", "fay"]
+ACCOUNTS_MAX = 10
+ATTEMPTS_MAX = 10
+MESSAGES_PER_STEP = 2
+# Each round of a run shuffles this list, which has every operation as often as its weight.
+OPERATIONS = []
+
+
+def operation(weight=1, **arguments):
+    def register(function):
+        OPERATIONS.extend([functools.partial(function, **arguments)] * weight)
+        return function
+
+    return register
+
+
+def pick(dice, choices, preferred=lambda _: False):
+    """Chooses an item, usually a preferred one if there is any."""
+    choices = list(choices)
+    require(choices)
+    best = [one for one in choices if preferred(one)]
+    return dice.choice(best if best and dice.random() < 0.8 else choices)
+
+
+def owners(model):
+    return [one for one in model.active() if one not in model.administrators.values()]
+
+
+def listed_owner(model, dice):
+    return pick(dice, owners(model), lambda one: any(one in model.reaches(other) for other in model.existing()))
+
+
+def free_address(model, dice, domains=DOMAINS):
+    """Prefers to reuse a name."""
+    addresses = [f"{name}@{domain}" for domain in domains if DOMAINS[domain] not in model.suspended for name in NAMES]
+    used = model.addresses()
+    return pick(dice, [one for one in addresses if not model.at(one)], lambda one: one in used)
+
+
+def remote_address(model):
+    return f"{model.unique('far')}@elsewhere.test"
+
+
+def replace_list(model, dice, holder, kind, counts):
+    """Gives a list new destinations, and returns their addresses. A deleted account keeps its claim to a place."""
+    before, chosen = holder.lists.get(kind, []), []
+    for _ in range(dice.choice(counts)):
+        taken = [holder.address, *chosen, *(to.address for to in before)]
+        hosted = [one.address for one in model.existing() if one.address not in taken and not is_postmaster(one.address)]
+        customer = dice.choice([holder.customer, *CUSTOMERS, None])
+        chosen.append(pick(dice, [one for one in hosted if customer_of(one) == customer]) if customer else remote_address(model))
+    claims = [to for to in before if to.target is model.deleted and kind != "sieve"]
+    holder.lists[kind] = claims + [model.bind(holder.customer, Destination(address)) for address in chosen]
+    return chosen
+
+
+@operation(weight=2)
+def create(model, dice, site, domains=DOMAINS):
+    require(len(model.existing(Account)) < ACCOUNTS_MAX)
+    account = model.add_account(free_address(model, dice, domains), keeps=dice.random() < 0.5)
+    yield f"create {account.address} as {account.key}, keeping copies: {account.keeps}"
+    made = site.administer(account, "POST", "/accounts", {"address": account.address})
+    site.logins[account.key] = made["account"] | {"password": made["password"]}
+
+
+@operation(weight=3)
+def create_alias(model, dice, site):
+    alias = model.add_alias(free_address(model, dice), [])
+    to = replace_list(model, dice, alias, "alias", [1, 2, 3])
+    # Creating a deleted alias again with its old destinations undoes its deletion, which is outside the model.
+    former = [one for one in model.recipients if one.address == alias.address and not one.exists]
+    require(not any(set(to) <= {old.address for old in one.lists.get("alias", [])} for one in former))
+    yield f"create alias {alias.address} to {to}"
+    site.administer(alias, "POST", "/aliases", {"address": alias.address, "destinations": to})
+
+
+@operation(weight=2)
+def change_alias(model, dice, site):
+    alias = pick(dice, model.active(Alias), lambda one: is_postmaster(one.address))
+    to = replace_list(model, dice, alias, "alias", [1, 1, 2])
+    yield f"change alias {alias.address} to {to}"
+    site.administer(alias, "PATCH", f"/aliases/{alias.address}", {"destinations": to})
+
+
+@operation()
+def delete_alias(model, dice, site):
+    alias = pick(dice, [one for one in model.active(Alias) if not is_postmaster(one.address)])
+    alias.exists = False
+    yield f"delete alias {alias.address}"
+    site.administer(alias, "DELETE", f"/aliases/{alias.address}")
+
+
+@operation(weight=2)
+def group(model, dice, site):
+    account = pick(dice, owners(model))
+    old = [to.address for to in account.lists.get("group", []) if not to.is_deleted_account]
+    new = replace_list(model, dice, account, "group", [0, 2] if old else [2])
+    yield f"set the members of {account.address} to {new}"
+    site.administer(account, "PATCH", f"{site.home(account)}/services", {"group": True})
+    site.administer(account, "PATCH", f"{site.home(account)}/members", {"add": new, "remove": old, "keep_copy": account.keeps})
+
+
+@operation(weight=2)
+def forward(model, dice, site):
+    account = pick(dice, owners(model))
+    to = replace_list(model, dice, account, "forward", [0, 1] if account.lists.get("forward") else [1, 2])
+    yield f"forward {account.address} to {to}"
+    body = {"to": to, "keep_copy": account.keeps} if to else None
+    site.request(account, "PUT" if to else "DELETE", f"{site.home(account)}/forward", body)
+
+
+@operation(weight=2)
+def bcc(model, dice, site):
+    account = pick(dice, owners(model))
+    to = replace_list(model, dice, account, "bcc", [0, 1] if account.lists.get("bcc") else [1])
+    yield f"set the Bcc of {account.address} to {to}"
+    site.request(account, "PUT", f"{site.home(account)}/addresses/{account.address}/bcc", {"to": to})
+
+
+@operation(weight=2)
+def sieve(model, dice, site):
+    account = pick(dice, owners(model))
+    (to,) = replace_list(model, dice, account, "sieve", [1])
+    yield f"redirect {account.address} to {to} with Sieve"
+    # The first script ends the binding of the previous redirect.
+    for script in ("keep;", f'redirect "{to}"; {"keep;" if account.keeps else ""}'):
+        site.request(account, "PUT", f"{site.home(account)}/sieve", script, {"content-type": "application/sieve"})
+
+
+@operation(weight=2)
+def share(model, dice, site):
+    account = pick(dice, model.active())
+    neighbours = [one for one in model.active() if domain_of(one.address) == domain_of(account.address)]
+    guest = pick(dice, [one for one in neighbours if one is not account])
+    stranger = pick(dice, [one for one in model.existing(Account) if one.customer != account.customer])
+    account.guests.add(guest.key)
+    yield f"share the inbox of {account.address} with {guest.address}, and try {stranger.address}"
+    path, body = f"{site.home(account)}/mailboxes/acl", {"mailbox": "INBOX", "rights": "lr"}
+    site.request(account, "PUT", f"{path}/{guest.address}", body)
+    expect(site.refusal(account, "PUT", f"{path}/{stranger.address}", body), SEPARATION, "a stranger got a grant")
+
+
+@operation(weight=2)
+def rename(model, dice, site):
+    account = listed_owner(model, dice)
+    old, account.address = account.address, free_address(model, dice, [domain_of(account.address)])
+    model.former_addresses.append(old)
+    # The Bcc list ends with its address.
+    ended = account.lists.pop("bcc", [])
+    require(all(to.target is not model.deleted for to in ended))
+    yield f"rename {old} to {account.address}"
+    site.administer(account, "PUT", f"{site.home(account)}/addresses/{account.address}")
+    site.administer(account, "PATCH", site.home(account), {"primary": account.address})
+    site.administer(account, "DELETE", f"{site.home(account)}/addresses/{old}")
+
+
+@operation(to_stranger=False)
+@operation(to_stranger=True)
+def move(model, dice, site, to_stranger):
+    account = listed_owner(model, dice)
+    domain = pick(dice, [name for name, customer in DOMAINS.items() if (customer != account.customer) == to_stranger])
+    old, new = account.address, f"{account.address.partition('@')[0]}@{domain}"
+    require(not model.at(new))
+    account.address, account.guests = new, set()
+    model.add_alias(old, [Destination(account, by_address=False)])
+    yield f"move {old} to {new}"
+    site.operate("POST", f"{site.home(account)}/move", {"address": new})
+
+
+@operation(with_successor=False)
+@operation(with_successor=True)
+def delete(model, dice, site, with_successor):
+    account, purged = listed_owner(model, dice), model.deleted
+    # DSNs are outside the model, and so is the queued mail of a deleted author who was not held.
+    require(not any(one.to is purged or (author is account and not account.is_held) for _, author, one in model.waiting))
+    account.exists, model.deleted, model.emptied = False, account, []
+    successor = pick(dice, [one for one in model.active() if one.customer == account.customer]) if with_successor else None
+    for holder, entries in model.editable_lists():
+        heir = successor if successor is not holder else None
+        if not heir and isinstance(holder, Alias) and all(to.is_deleted_account for to in entries):
+            if is_postmaster(holder.address):
+                heir = model.administrators[holder.customer]
+            else:
+                holder.exists = False
+                model.emptied.append(holder)
+        if heir and any(to.target is account for to in entries):
+            entries.append(Destination(heir, by_address=False, replaces=account))
+    yield f"delete {account.address}, successor: {successor and successor.address}, purging: {purged and purged.key}"
+    if purged:
+        site.operate("DELETE", f"/deleted/accounts/{site.logins[purged.key]['id']}")
+    query = f"confirm={site.logins[account.key]['username']}" + (f"&successor={successor.address}" if successor else "")
+    site.administer(account, "DELETE", f"{site.home(account)}?{query}")
+
+
+@operation(weight=2)
+def undo(model, dice, site):
+    account = model.deleted
+    require(account and account.customer not in model.suspended)
+    wanted = "name-taken" if model.at(account.address) else None
+    if not wanted:
+        account.exists, model.deleted = True, None
+        for alias in model.emptied:
+            alias.exists = not model.at(alias.address)
+        for _, entries in model.editable_lists():
+            entries[:] = [to for to in entries if to.replaces is not account]
+    yield f"undo the deletion of {account.address}: {wanted or 'restored'}"
+    path = f"/deleted/accounts/{site.logins[account.key]['id']}/restore"
+    code = site.refusal(model.administrators[account.customer], "POST", path)
+    expect(code == wanted, DELIVERY, f"the refusal is {code}")
+
+
+@operation()
+def take_former_name(model, dice, site):
+    name, domain = pick(dice, [one for one in model.addresses() if not model.at(one)]).split("@")
+    account = pick(dice, [one for one in owners(model) if domain_of(one.address) == domain])
+    # If the account's own mail goes to the name, the alias would be a loop, which is outside the model.
+    listed = [to for one in (account, *model.reaches(account)) for entries in one.lists.values() for to in entries]
+    require(all(to.target != f"{name}@{domain}" for to in listed))
+    yield f"let {account.address} try the disposable alias {name}"
+    site.operate("PATCH", f"{site.home(account)}/permissions", {"choose_alias_names": True})
+    code = site.refusal(account, "POST", f"{site.home(account)}/disposable-aliases", {"name": name})
+    expect(code == "name-taken", DELIVERY, f"the refusal is {code}")
+
+
+@operation()
+def name_bad_destinations(model, dice, site):
+    account = pick(dice, owners(model))
+    stranger = pick(dice, [one for one in model.existing(Account) if one.customer != account.customer])
+    yield f"let {account.address} try to forward to a mistyped address, and to the username of {stranger.address}"
+    for to, wanted, invariant in ((f"x{account.address}", "unknown-recipient", DELIVERY),
+                                  (site.logins[stranger.key]["username"], "unknown-destination", SEPARATION)):
+        code = site.refusal(account, "PUT", f"{site.home(account)}/forward", {"to": [to]})
+        expect(code == wanted, invariant, f"the refusal of {to} is {code}")
+
+
+@operation()
+def suspend(model, dice, site):
+    require(not model.suspended)
+    customer = dice.choice(CUSTOMERS)
+    model.suspended.add(customer)
+    yield f"suspend {customer}"
+    site.operate("PATCH", f"/customers/{customer}", {"suspended": True})
+
+
+@operation(weight=3)
+def resume(model, dice, site):
+    customer = pick(dice, sorted(model.suspended))
+    model.suspended.remove(customer)
+    yield f"resume {customer}"
+    site.operate("PATCH", f"/customers/{customer}", {"suspended": False})
+
+
+@operation(weight=2, is_full=True)
+@operation(weight=2, is_full=False)
+def quota(model, dice, site, is_full):
+    account = listed_owner(model, dice) if is_full else pick(dice, [one for one in model.existing(Account) if one.is_full])
+    require(account.is_full != is_full)
+    account.is_full = is_full
+    yield f"{'lower' if is_full else 'lift'} the quota of {account.address}"
+    site.operate("PATCH", site.home(account), {"quota": 1 if is_full else "unlimited"})
+
+
+@operation(weight=2, is_held=True)
+@operation(weight=2, is_held=False)
+def hold(model, dice, site, is_held):
+    account = pick(dice, [one for one in model.existing(Account) if one.is_held != is_held], lambda one: one.lists)
+    account.is_held = is_held
+    yield f"{'hold' if is_held else 'release'} {account.address}"
+    site.operate("PUT" if is_held else "DELETE", f"/senders/{account.address}/hold", {} if is_held else None)
+
+
+def authors(model, protocol):
+    """JMAP needs room for a draft."""
+    return [one for one in model.active() if protocol != "jmap" or not one.is_full]
+
+
+@operation(protocol="submission")
+@operation(protocol="jmap")
+def send_as_stranger(model, dice, site, protocol):
+    author = pick(dice, authors(model, protocol))
+    other = pick(dice, [one for one in model.existing() if one.customer != author.customer],
+                 lambda one: author in model.reaches(one))
+    subject, to = model.unique("message"), remote_address(model)
+    yield f"let {author.address} try {subject} with From: {other.address} by {protocol}"
+    reply, text = site.send(protocol, author, to, subject, header_from=other.address)
+    expect(reply == REFUSED, SEPARATION, f"{subject} was {reply}: {text}")
+
+
+def send(model, dice, site, affected):
+    """Sends a message, preferably to one of the `affected` addresses."""
+    protocol = dice.choice(["smtp", "smtp", "submission", "jmap"])
+    author = None if protocol == "smtp" else pick(dice, authors(model, protocol))
+    if author and dice.random() < (0.6 if author.is_held else 0.1):
+        to = remote_address(model)
+    else:
+        busy = [one.address for one in model.existing() if one.lists and not is_postmaster(one.address)]
+        to = pick(dice, model.addresses(), lambda one: one in (affected or busy))
+    subject, is_virus = model.unique("message"), dice.random() < 0.12
+    wanted = model.send(subject, author, to, is_virus)
+    yield (f"  send {subject}{' with a virus' * is_virus} from {author.address if author else 'outside'} to {to} "
+           f"by {protocol}: {' or '.join(sorted(wanted))}")
+    reply, text = site.send(protocol, author, to, subject, is_virus=is_virus)
+    invariant = POSTMASTER if is_postmaster(to) else DELIVERY
+    if reply == ACCEPTED and (is_virus or DEFERRED in wanted):
+        invariant = ENFORCEMENT
+    expect(reply in wanted, invariant, f"{subject} was {reply}: {text}")
+
+
+def outcome(model, address):
+    """Summarises the fate of mail to an address, in order to tell whether an operation has affected it."""
+    with contextlib.suppress(Skip):
+        reply, copies = model.resolve(address)
+        return reply, [(one.place, model.must_wait(None, one), [hop.address for hop in one.route]) for one in copies]
+
+
+class Run:
+    """One random sequence. A step is an operation, a few messages, and the check of all invariants."""
+
+    def __init__(self, site, seed):
+        self.site, self.seed, self.dice = site, seed, random.Random(seed)
+        self.model, self.history = Model(), []
+
+    def apply(self, function, **arguments):
+        """Returns False if the operation has found nothing to do."""
+        for _ in range(ATTEMPTS_MAX):
+            model = copy.deepcopy(self.model)
+            halves = function(model, self.dice, self.site, **arguments)
+            try:
+                description = next(halves)
+                model.settle()
+            except Skip:
+                continue
+            self.model = model
+            self.history.append(description)
+            next(halves, None)
+            return True
+        return False
+
+    def step(self, function, **arguments):
+        before = self.model
+        if not self.apply(function, **arguments):
+            return False
+        affected = [one for one in self.model.addresses() if outcome(before, one) != outcome(self.model, one)]
+        for _ in range(MESSAGES_PER_STEP):
+            self.apply(send, affected=affected)
+        for check in INVARIANTS:
+            check(self.model, random.Random(len(self.history)), self.site)
+        return True
+
+    def play(self, rounds):
+        """Ends by lifting all restrictions, so that the mail that has waited must arrive."""
+        try:
+            self.site.create_customers(self.model)
+            for domain in [*DOMAINS, *CUSTOMERS]:
+                self.apply(create, domains=[domain])
+            for _ in range(rounds):
+                for function in self.dice.sample(OPERATIONS, len(OPERATIONS)):
+                    self.step(function)
+            while self.step(resume) or self.step(hold, is_held=False) or self.step(quota, is_full=False):
+                pass
+        except BaseException:
+            print(*self.history, f"The steps above are those of ESTAFETTE_MODEL_SEEDS={self.seed}.", sep="\n")
+            raise
