@@ -126,7 +126,8 @@ def test_administrators_lower_limits_and_operators_raise_them(server):
 
     status, shown = patch(admin, {"language": "fr", "mta_sts_mode": "enforce", "limits": {"messages_per_day": 7}})
     assert (status, shown["language"], shown["mta_sts_mode"]) == (200, "fr", "enforce")
-    assert {"name": "messages_per_day", "limit": 7, "ceiling": 10000, "source": "administrator", "used": 0} in shown["limits"]
+    assert {"name": "messages_per_day", "limit": 7, "ceiling": 10000, "source": "administrator", "used": 0,
+            "shared_limit": None} in shown["limits"]
     assert "only an operator" in patch(admin, {"limits": {"messages_per_day": 10001}})[1]["message"]
     own = f"/api/v1/senders/{admin['address']}"
     assert "only an operator" in patch(admin, {"limits": {"messages_per_day": "unlimited"}}, own)[1]["message"]
