@@ -336,7 +336,9 @@ def test_descriptors_run_out(tmp_path):
     """When connections exceed the descriptor limit, the store can still write, and connection slots
     are freed afterwards.
     """
-    server = Server(tmp_path, accounts=3, config=CONFIG, wrapper=("prlimit", "--nofile=300:300")).start()
+    # The LMTP session is silent while 600 connections are made.
+    config = re.sub("command_timeout = .*", 'command_timeout = "5m"', CONFIG)
+    server = Server(tmp_path, accounts=3, config=config, wrapper=("prlimit", "--nofile=300:300")).start()
     try:
         account = server.accounts[1]
         assert deliver(server, account, b"Subject: before\r\n\r\n").startswith(b"250")
