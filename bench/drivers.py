@@ -1,4 +1,4 @@
-"""The parts that `bench/directory`, `bench/disk` and `bench/fairness` share."""
+"""The parts that the benchmarks in Python share."""
 
 import contextlib
 import os

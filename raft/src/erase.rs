@@ -101,7 +101,7 @@ fn release(shared: &Shared, batch: &mut Batch) -> Result<(), Error> {
         for entry in &entries {
             if let Payload::Normal(data) = &entry.payload {
                 let holder = keys::entry(shared.group, entry.log_id.index);
-                data.commands.blobs().into_iter().for_each(|hash| batch.release_blob(hash, &holder));
+                batch.release_blobs(&data.commands.blobs(), &holder);
             }
         }
     }

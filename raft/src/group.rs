@@ -120,6 +120,7 @@ impl Group {
         if bytes > limit {
             return Err(Error::TooLarge { bytes, limit });
         }
+        proposal.pack(&self.0.shared.store).await;
         if self.0.leader_state.is_alone() {
             return Ok(self.propose_as_leader(proposal, None).await?.1);
         }

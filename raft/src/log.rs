@@ -369,10 +369,11 @@ impl LogStore {
                 if self.shared.has_peers.load(Ordering::Relaxed) {
                     kept.clone_from(&blobs);
                 }
-                blobs.into_iter().for_each(|pending| batch.add_blob(pending.blob));
-                for hash in commands.blobs() {
-                    batch.hold_blob(hash, &key);
+                for pending in blobs {
+                    self.shared.store.keep_unpacked(&pending.blob);
+                    batch.add_blob(pending.blob);
                 }
+                batch.hold_blobs(&commands.blobs(), &key);
                 CachedPayload::Commands(commands)
             }
         };
@@ -472,7 +473,7 @@ impl RaftLogStorage<Types> for LogStore {
                     if estafette_storage::planted::is("holds-stay-after-truncation") {
                         continue;
                     }
-                    data.commands.blobs().into_iter().for_each(|hash| batch.release_blob(hash, &holder));
+                    batch.release_blobs(&data.commands.blobs(), &holder);
                 }
             }
             let Some(last) = entries.last() else { break };

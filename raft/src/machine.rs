@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use estafette_storage::{BlobHash, Family, NewBlob, Read, Transaction};
+use estafette_storage::{BlobHash, Family, NewBlob, Read, Store, Transaction};
 
 use crate::Subject;
 use crate::settings::SMALL_BYTES;
@@ -143,7 +143,20 @@ pub struct Proposal {
     pub blobs: Vec<NewBlob>,
 }
 
+/// The most bytes that a proposal packs on its own thread, which also serves other sessions.
+const PACKED_IN_PLACE_BYTES: u64 = 128 << 10;
+
 impl Proposal {
+    /// Packs the blobs on the node that proposes them, before they reach the log or a peer.
+    pub(crate) async fn pack(&self, store: &Store) {
+        if self.blobs.iter().map(NewBlob::bytes_to_pack).sum::<u64>() <= PACKED_IN_PLACE_BYTES {
+            return self.blobs.iter().for_each(NewBlob::pack);
+        }
+        let blobs = self.blobs.clone();
+        // If the work is cancelled, the blobs are packed when they are first needed.
+        let _ = crate::blocking(store, move || blobs.iter().for_each(NewBlob::pack)).await;
+    }
+
     /// Returns whether the proposal is small enough to be accepted on a nearly full disk.
     pub(crate) fn is_small(&self) -> bool {
         self.blobs.is_empty() && self.command.len() <= SMALL_BYTES

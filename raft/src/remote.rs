@@ -69,6 +69,7 @@ impl RemoteGroup {
         if bytes > limit {
             return Err(Error::TooLarge { bytes, limit });
         }
+        proposal.pack(&self.0.client.store).await;
         let group = self.id();
         let until = Instant::now() + self.0.limits.propose_wait;
         loop {

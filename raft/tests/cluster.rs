@@ -10,6 +10,12 @@ use bytes::Bytes;
 use estafette_raft::{Error, NewBlob, NodeId, Reconfiguration};
 use estafette_storage::{Batch, BlobHash};
 
+/// Bytes that packing cannot shrink.
+fn noise(seed: u8, len: usize) -> Vec<u8> {
+    let step = |state: &u64| Some(state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1));
+    std::iter::successors(Some(u64::from(seed)), step).map(|state| state.to_be_bytes()[0]).take(len).collect()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_node_accepts_proposals_and_reads_its_own_writes() {
     let folder = tempfile::tempdir().unwrap();
@@ -36,7 +42,7 @@ async fn any_node_accepts_proposals_and_reads_its_own_writes() {
 async fn blobs_are_on_every_node_small_and_large() {
     let folder = tempfile::tempdir().unwrap();
     let (_net, members) = cluster(folder.path(), 3).await;
-    let large: Vec<u8> = (0..3_000_000_u32).map(|at| (at % 251) as u8).collect();
+    let large = noise(0, 3_000_000);
     for (number, member) in (0_u64..).zip(&members) {
         let small = format!("small body by {number}");
         member.group.propose(with_blob(number, small.as_bytes())).await.unwrap();
@@ -70,7 +76,7 @@ async fn a_blob_is_not_sent_back_to_its_proposer() {
     let (by, other) = (&members[(first + 1) % 3], &members[(first + 2) % 3]);
     let leader_at = members[first].id;
     let before = [net.sent(by.id, leader_at), net.sent(leader_at, other.id), net.sent(leader_at, by.id)];
-    let (small, large) = (vec![7; 100_000], vec![8; 3_000_000]);
+    let (small, large) = (noise(7, 100_000), noise(8, 3_000_000));
     by.group.propose(with_blob(1, &small)).await.unwrap();
     by.group.propose(with_blob(2, &large)).await.unwrap();
     for member in &members {
@@ -82,7 +88,7 @@ async fn a_blob_is_not_sent_back_to_its_proposer() {
     assert!(net.sent(leader_at, other.id) - before[1] > 3_100_000);
     // The proposal takes 200 ms and the entry another 200 ms. The call is cancelled in between.
     *net.late_ms.lock().unwrap() = vec![200];
-    let (given_up, last) = (vec![9; 90_000], members[first].group.status().last);
+    let (given_up, last) = (noise(9, 90_000), members[first].group.status().last);
     tokio::select! {
         biased;
         () = until("the leader has it", || members[first].group.status().last > last) => {}
@@ -290,7 +296,7 @@ async fn reordered_batches_are_appended_in_order() {
     let (id, late_folder) = (late.id, late.stop().await);
     let leader_at = leader(&members).await;
     for id in 100..140 {
-        let blob = vec![u8::try_from(id).unwrap(); 100_000];
+        let blob = noise(u8::try_from(id).unwrap(), 100_000);
         members[leader_at].group.propose(with_blob(id, &blob)).await.unwrap();
     }
     members.push(Member::start(&net, late_folder.clone(), id, false, change(settings(&late_folder))).await);
@@ -392,7 +398,7 @@ async fn a_remote_group_forwards_proposals_to_the_leader() {
     let outside = Member::outside(&net, folder.path().join("9"), 9, WAIT_MS);
     let remote = outside.remote(net::GROUP);
     remote.set_replicas(&[NodeId(1), NodeId(2), NodeId(3)]);
-    let large: Vec<u8> = (0..3_000_000_u32).map(|at| (at % 251) as u8).collect();
+    let large = noise(0, 3_000_000);
     remote.propose(with_blob(2, &large)).await.unwrap();
     // The client finds the next leader.
     members.remove(leader(&members).await).stop().await;
@@ -413,11 +419,11 @@ async fn a_remote_group_forwards_proposals_to_the_leader() {
 async fn small_blobs_are_fetched_in_batches() {
     let folder = tempfile::tempdir().unwrap();
     let (_net, members) = cluster(folder.path(), 2).await;
-    let blobs: Vec<Vec<u8>> = (0..20_u8).map(|number| vec![number; 100_000]).collect();
+    let blobs: Vec<Vec<u8>> = (0..20_u8).map(|number| noise(number, 100_000)).collect();
     for (number, blob) in (0..).zip(&blobs) {
         members[0].group.propose(with_blob(number, blob)).await.unwrap();
     }
-    let large = vec![77; 200_000];
+    let large = noise(77, 200_000);
     members[0].group.propose(with_blob(99, &large)).await.unwrap();
     members[1].group.read_barrier().await.unwrap();
     let hash = |blob: &Vec<u8>| BlobHash::of(&[Bytes::from(blob.clone())]);
@@ -450,12 +456,12 @@ async fn a_blob_already_on_the_leader_is_still_replicated() {
     let folder = tempfile::tempdir().unwrap();
     let (_net, members) = cluster(folder.path(), 3).await;
     let first = leader(&members).await;
-    let text = Bytes::from(vec![5; 300_000]);
+    let text = Bytes::from(noise(5, 300_000));
     let hash = BlobHash::of(std::slice::from_ref(&text));
     // Store the blob on the leader, as if for another group.
     let mut batch = Batch::new();
     batch.put_blob(hash, std::slice::from_ref(&text));
-    batch.hold_blob(hash, b"another");
+    batch.hold_blobs(&[hash], b"another");
     let (done, wait) = std::sync::mpsc::channel();
     members[first].store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());
     wait.recv_timeout(LONG).unwrap().unwrap();
@@ -480,7 +486,7 @@ async fn an_absent_blob_is_recorded_as_missing_on_each_replica_that_lacks_it() {
     let hash = |bytes: &[u8]| BlobHash::of(&[Bytes::copy_from_slice(bytes)]);
     let mut batch = Batch::new();
     batch.put_blob(hash(here), &[Bytes::from_static(b"on the first")]);
-    batch.hold_blob(hash(here), b"another");
+    batch.hold_blobs(&[hash(here)], b"another");
     let (done, wait) = std::sync::mpsc::channel();
     members[0].store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());
     wait.recv_timeout(LONG).unwrap().unwrap();

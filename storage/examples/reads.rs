@@ -62,7 +62,7 @@ fn commit_blobs(store: &Store, text: Bytes) -> BlobHash {
     let blob = NewBlob::of(vec![text]);
     let hash = blob.hash();
     let mut batch = Batch::new();
-    batch.hold_blob(hash, b"log");
+    batch.hold_blobs(&[hash], b"log");
     batch.add_blob(blob);
     let (done, wait) = mpsc::channel();
     store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());

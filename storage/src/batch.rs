@@ -11,8 +11,8 @@ use crate::count;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
+use crate::holds::HoldWrite;
 use crate::new_blob::NewBlob;
-use crate::recompress::Rewrite;
 
 /// A list of writes that are applied atomically.
 #[derive(Clone, Debug, Default)]
@@ -20,9 +20,8 @@ pub struct Batch {
     /// The concatenated keys and values of all operations.
     arena: Vec<u8>,
     rows: Vec<Op>,
+    holds: Vec<HoldWrite>,
     pub(crate) blobs: Vec<NewBlob>,
-    /// Packed chunks, which only a commit writes.
-    pub(crate) rewrites: Vec<Rewrite>,
     /// Blobs that lose a hold or a reference, and may therefore become garbage.
     released: Vec<BlobHash>,
     /// Blobs that this batch holds or references.
@@ -77,25 +76,27 @@ impl Batch {
     /// Stores the concatenation of `pieces` under `hash`, unless that blob already exists. A blob
     /// that is neither held nor referenced is garbage-collected after the grace period.
     pub fn put_blob(&mut self, hash: BlobHash, pieces: &[Bytes]) {
-        self.blobs.push(NewBlob::with_hash(hash, pieces.to_vec()));
+        self.add_blob(NewBlob::with_hash(hash, pieces.to_vec()));
     }
 
     /// Stores a blob from any source, with the same rules as [`Batch::put_blob`].
+    /// A blob that is not packed yet is packed here, so that the committer never has to.
     pub fn add_blob(&mut self, blob: NewBlob) {
+        blob.pack();
         self.blobs.push(blob);
     }
 
-    /// Protects a blob from garbage collection on behalf of `holder`, which identifies an unapplied
+    /// Protects blobs from garbage collection on behalf of `holder`, which identifies an unapplied
     /// log entry.
-    pub fn hold_blob(&mut self, hash: BlobHash, holder: &[u8]) {
-        self.push(Kind::Put, Family::BlobRef, &blob::hold_key(&hash, holder), &blob::HOLD_VALUE);
-        self.referenced.push(hash);
+    pub fn hold_blobs(&mut self, hashes: &[BlobHash], holder: &[u8]) {
+        self.holds.extend(HoldWrite::hold(hashes, holder));
+        self.referenced.extend(hashes);
     }
 
-    /// Releases the hold that `holder` has on a blob.
-    pub fn release_blob(&mut self, hash: BlobHash, holder: &[u8]) {
-        self.push(Kind::Delete, Family::BlobRef, &blob::hold_key(&hash, holder), &[]);
-        self.released.push(hash);
+    /// Reverses the call of [`Batch::hold_blobs`] that had exactly these arguments.
+    pub fn release_blobs(&mut self, hashes: &[BlobHash], holder: &[u8]) {
+        self.holds.extend(HoldWrite::release(hashes, holder));
+        self.released.extend(hashes);
     }
 
     /// Adds `delta` to the number of references from `scope` (a shard) to a blob.
@@ -123,7 +124,7 @@ impl Batch {
     /// Returns whether the batch contains no writes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.rows.is_empty() && self.blobs.is_empty()
+        self.rows.is_empty() && self.holds.is_empty() && self.blobs.is_empty()
     }
 
     /// Returns whether the batch stores blobs. Only [`crate::Store::commit`] accepts such a batch.
@@ -136,7 +137,8 @@ impl Batch {
     #[must_use]
     pub fn len_bytes(&self) -> usize {
         let blobs: usize = self.blobs.iter().map(NewBlob::memory_bytes).sum();
-        self.arena.len() + blobs + self.rewrites.iter().map(|rewrite| rewrite.value.len()).sum::<usize>()
+        let holds: usize = self.holds.iter().map(HoldWrite::len_bytes).sum();
+        self.arena.len() + holds + blobs
     }
 
     fn push(&mut self, kind: Kind, family: Family, key: &[u8], value: &[u8]) {
@@ -155,7 +157,12 @@ impl Batch {
 
     /// Appends the row operations, but not the blobs, to a RocksDB write batch.
     pub(crate) fn write_rows(&self, database: &Database, out: &mut WriteBatch) -> Result<(), Error> {
+        self.holds.iter().for_each(|hold| hold.write(database, out));
         for op in &self.rows {
+            if op.family == Family::Blob {
+                // Chunks are changed as plain rows, so the cache cannot know which blobs are affected.
+                database.unpacked().clear();
+            }
             let handle = database.handle(op.family);
             let key = self.arena.get(op.key.clone()).unwrap_or_default();
             let value = self.arena.get(op.value.clone()).unwrap_or_default();

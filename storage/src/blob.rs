@@ -10,10 +10,8 @@
 //! - `hash` → version and length (u64 BE), plus the location in version 2. This row exists for
 //!   every stored blob. Version 3 has no fields and marks a missing blob; see [`crate::missing`].
 //! - `hash ‖ scope (u32 BE)` → the number of references from a shard.
-//! - `hash ‖ 0xFFFFFFFD` → version. This marker says that the blob has been recompressed.
 //! - `hash ‖ 0xFFFFFFFE` → version and the time (u64 BE, ms) at which the blob last became a
 //!   candidate for garbage collection.
-//! - `hash ‖ 0xFFFFFFFF ‖ holder` → version. This row is a hold.
 
 use estafette_record::{Decode, Encode, as_bytes};
 use std::fmt;
@@ -28,19 +26,15 @@ use crate::family::Family;
 /// The size of one chunk of a blob. Only the last chunk may be shorter.
 pub const CHUNK_BYTES: usize = 256 * 1024;
 /// The first reserved scope. The scopes of shards must be lower.
-pub const SCOPE_LIMIT: u32 = PACKED_SCOPE;
+pub const SCOPE_LIMIT: u32 = CANDIDATE_SCOPE;
 
-pub(crate) const PACKED_SCOPE: u32 = 0xFFFF_FFFD;
 pub(crate) const CANDIDATE_SCOPE: u32 = 0xFFFF_FFFE;
-pub(crate) const HOLD_SCOPE: u32 = 0xFFFF_FFFF;
 const VERSION: u8 = 1;
 /// The version of a blob's row when its location differs from its hash.
 const VERSION_LOCATED: u8 = 2;
 /// The version of a blob's row when the blob must still be fetched.
 const VERSION_MISSING: u8 = 3;
 pub(crate) const MISSING_VALUE: [u8; 1] = [VERSION_MISSING];
-pub(crate) const HOLD_VALUE: [u8; 1] = [VERSION];
-pub(crate) const MARKER_VALUE: [u8; 1] = [VERSION];
 
 /// The BLAKE3-256 hash of a blob, which identifies it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
@@ -80,6 +74,22 @@ impl fmt::Display for BlobHash {
 impl fmt::Debug for BlobHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "BlobHash({self})")
+    }
+}
+
+/// One chunk of a blob, in the form in which it is stored and sent to other nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StoredChunk {
+    /// The number of original bytes, at most [`CHUNK_BYTES`].
+    pub len: u64,
+    /// The packed bytes, or the original ones if packing does not shorten them.
+    pub value: Bytes,
+}
+
+impl StoredChunk {
+    pub(crate) fn original(&self) -> Result<Bytes, Error> {
+        let original = crate::packed::original(&self.value, offset(self.len));
+        original.ok_or(Error::Invalid { reason: "a received chunk cannot be unpacked" })
     }
 }
 
@@ -138,6 +148,7 @@ impl BlobState {
     }
 
     pub(crate) fn find(database: &Database, hash: &BlobHash) -> Result<BlobState, Error> {
+        database.counters().rows_read.increment(1);
         let found = database.db().get_pinned_cf(database.handle(Family::BlobRef), hash.0);
         let row = found.map_err(|error| database.read_error(Family::BlobRef, error))?;
         let unreadable = || Error::damaged(format!("blob {hash}"), "unreadable length");
@@ -161,19 +172,8 @@ pub(crate) fn ref_key(hash: &BlobHash, scope: u32) -> [u8; 36] {
     join(&hash.0, scope)
 }
 
-pub(crate) fn packed_key(hash: &BlobHash) -> [u8; 36] {
-    join(&hash.0, PACKED_SCOPE)
-}
-
 pub(crate) fn candidate_key(hash: &BlobHash) -> [u8; 36] {
     join(&hash.0, CANDIDATE_SCOPE)
-}
-
-pub(crate) fn hold_key(hash: &BlobHash, holder: &[u8]) -> Vec<u8> {
-    let mut key = Vec::with_capacity(36 + holder.len());
-    key.extend_from_slice(&join(&hash.0, HOLD_SCOPE));
-    key.extend_from_slice(holder);
-    key
 }
 
 fn join(name: &[u8; 32], number: u32) -> [u8; 36] {
@@ -206,38 +206,25 @@ pub(crate) fn chunks(len: u64) -> u32 {
 /// The maximum length of a blob, at which its chunk count still fits in a u32.
 pub(crate) const LEN_MAX: u64 = u32::MAX as u64 * CHUNK_BYTES as u64;
 
-/// Appends a blob's chunks and its row to a write batch. A chunk that lies within one piece is
-/// copied only once. Others are assembled in a buffer first.
+/// Returns the length of chunk `number` in a blob of `len` bytes, which is 0 beyond its end.
+pub(crate) fn chunk_len(len: u64, number: u64) -> usize {
+    offset(len.saturating_sub(number.saturating_mul(CHUNK_BYTES as u64))).min(CHUNK_BYTES)
+}
+
+/// Appends the values of a blob's chunks, and its row, to a write batch.
 pub(crate) fn write(
     database: &Database,
     out: &mut WriteBatch,
     hash: &BlobHash,
     stored: &Stored,
-    pieces: &[Bytes],
+    values: &[Bytes],
 ) -> Result<(), Error> {
     if stored.len > LEN_MAX {
         return Err(Error::Invalid { reason: "blob too long" });
     }
     let blob = database.handle(Family::Blob);
-    let (mut number, mut left) = (0_u32, offset(stored.len));
-    let mut joined: Vec<u8> = Vec::new();
-    for piece in pieces {
-        let mut rest: &[u8] = piece;
-        while !rest.is_empty() {
-            let wanted = left.min(CHUNK_BYTES);
-            let (now, later) = rest.split_at(rest.len().min(wanted - joined.len()));
-            rest = later;
-            let whole = joined.is_empty() && now.len() == wanted;
-            if !whole {
-                joined.reserve_exact(wanted - joined.len());
-                joined.extend_from_slice(now);
-            }
-            if whole || joined.len() == wanted {
-                out.put_cf(blob, chunk_key(&stored.location, number), if whole { now } else { &joined });
-                (number, left) = (number.saturating_add(1), left - wanted);
-                joined.clear();
-            }
-        }
+    for (number, value) in (0..).zip(values) {
+        out.put_cf(blob, chunk_key(&stored.location, number), value);
     }
     out.put_cf(database.handle(Family::BlobRef), hash.0, stored.encode(hash));
     Ok(())

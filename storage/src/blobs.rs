@@ -34,6 +34,12 @@ impl Store {
         Blob::with_hash(self.database(), hash, len)
     }
 
+    /// Keeps the original bytes of a blob that is being committed in a bounded cache, so that the
+    /// indexer and the first client need not unpack it. Large and spooled blobs are not kept.
+    pub fn keep_unpacked(&self, blob: &NewBlob) {
+        blob.keep_unpacked(self.database());
+    }
+
     /// Lists up to `limit` blobs that are referenced but must still be fetched
     /// ([`crate::NewBlob::absent`]), with their lengths if known. The list is ordered by hash and
     /// starts after `after`.

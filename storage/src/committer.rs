@@ -22,6 +22,7 @@ use crate::compaction::BlobCompactor;
 use crate::database::Database;
 use crate::error::Error;
 use crate::gc::{self, Collected};
+use crate::observe::SyncMetrics;
 use crate::space::Space;
 use crate::spool::{self, Abandoned, Owned};
 use crate::store::now_ms;
@@ -258,6 +259,7 @@ pub(crate) struct Committer {
     pub(crate) abandoned: Vec<Abandoned>,
     pub(crate) compaction: BlobCompactor,
     pub(crate) versions: Versions,
+    pub(crate) metrics: SyncMetrics,
 }
 
 impl Committer {
@@ -383,15 +385,9 @@ impl Committer {
         self.lower_marks(&next)?;
         let start = Instant::now();
         self.shared.sync(out)?;
-        metrics::histogram!("estafette_storage_sync_duration_seconds").record(start.elapsed().as_secs_f64());
-        metrics::histogram!("estafette_storage_sync_batch_commits").record(commits.len() as f64);
-        metrics::counter!("estafette_storage_syncs_total").increment(1);
-        metrics::counter!("estafette_storage_sync_bytes_total").increment(bytes as u64);
+        self.metrics.record(start.elapsed(), commits.len(), bytes);
         self.file.write(&next).map_err(|error| self.shared.fail(&error))?;
         self.unsynced_since.get_or_insert(start);
-        for rewrite in commits.iter().flat_map(|commit| &commit.batch.rewrites).filter(|one| one.is_last()) {
-            self.compaction.removed(rewrite.stored.location, rewrite.stored.len);
-        }
         self.watermark = next;
         *self.shared.marks.lock() = self.watermark.marks.values().copied().collect();
         Ok(())
@@ -437,15 +433,6 @@ impl Committer {
             let known =
                 written.get(&hash).map_or_else(|| BlobState::find(database, &hash), |known| Ok(*known))?;
             written.insert(hash, new.write(database, out, known)?);
-        }
-        for rewrite in commits.iter().flat_map(|commit| &commit.batch.rewrites) {
-            // The blob may have been deleted since it was read, or be repaired by this write.
-            let is_repaired =
-                commits.iter().flat_map(|commit| &commit.batch.blobs).any(|new| new.repairs(&rewrite.hash));
-            if !is_repaired && BlobState::find(database, &rewrite.hash)? == BlobState::Stored(rewrite.stored)
-            {
-                rewrite.write(database, out);
-            }
         }
         let now_ms = now_ms();
         for commit in commits {

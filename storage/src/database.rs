@@ -15,19 +15,21 @@ use rocksdb::{
 };
 use self_cell::self_cell;
 
-use crate::dictionaries::Unpacker;
 use crate::error::Error;
 use crate::family::Family;
+use crate::observe::Counters;
 use crate::options;
+use crate::unpacked::{self, Unpacked};
 use crate::verification::VerificationCache;
 
 /// The open database and the lock on its directory. The lock is released after the database closes.
 pub(crate) struct Opened {
     pub(crate) db: DB,
+    cached: ReadOptions,
     uncached: ReadOptions,
+    counters: Counters,
     verification: VerificationCache,
-    unpacker: Unpacker,
-    recompressing: Mutex<()>,
+    unpacked: Unpacked,
     compacting: Mutex<()>,
     _lock: Arc<File>,
 }
@@ -78,9 +80,19 @@ impl Database {
         // This is the default, but the detection of corruption depends on it.
         uncached.set_verify_checksums(true);
         let verification = VerificationCache::new();
-        let unpacker = Unpacker::new(tuning.unpacked_cache_bytes());
-        let (recompressing, compacting) = Default::default();
-        let opened = Opened { db, uncached, verification, unpacker, recompressing, compacting, _lock: lock };
+        let unpacked = unpacked::new(tuning.unpacked_cache_bytes())?;
+        let compacting = Mutex::default();
+        let counters = Counters::new();
+        let opened = Opened {
+            db,
+            cached: ReadOptions::default(),
+            uncached,
+            counters,
+            verification,
+            unpacked,
+            compacting,
+            _lock: lock,
+        };
         Database::try_new(opened, |opened| {
             let missing = |name: &str| Error::damaged("database", format!("column family {name} is missing"));
             let internal = opened.db.cf_handle(INTERNAL).ok_or_else(|| missing(INTERNAL))?;
@@ -96,9 +108,18 @@ impl Database {
         &self.borrow_owner().db
     }
 
+    /// Returns the default read options, which RocksDB would otherwise allocate for every lookup.
+    pub(crate) fn cached(&self) -> &ReadOptions {
+        &self.borrow_owner().cached
+    }
+
     /// Returns read options that do not fill the block cache.
     pub(crate) fn uncached(&self) -> &ReadOptions {
         &self.borrow_owner().uncached
+    }
+
+    pub(crate) fn counters(&self) -> &Counters {
+        &self.borrow_owner().counters
     }
 
     /// Returns the record of verified and corrupt blobs.
@@ -106,13 +127,8 @@ impl Database {
         &self.borrow_owner().verification
     }
 
-    pub(crate) fn unpacker(&self) -> &Unpacker {
-        &self.borrow_owner().unpacker
-    }
-
-    /// Returns the lock that a pass of recompression holds.
-    pub(crate) fn recompressing(&self) -> &Mutex<()> {
-        &self.borrow_owner().recompressing
+    pub(crate) fn unpacked(&self) -> &Unpacked {
+        &self.borrow_owner().unpacked
     }
 
     /// Returns the lock that a compaction job holds, because it changes RocksDB's options.
@@ -192,6 +208,8 @@ impl Database {
 
     /// Writes a batch to the write-ahead log without an fsync.
     pub(crate) fn write(&self, batch: WriteBatch) -> Result<(), rocksdb::Error> {
+        self.counters().rows_written.increment(batch.len() as u64);
+        self.counters().written_bytes.increment(batch.size_in_bytes() as u64);
         self.db().write(batch)
     }
 }

@@ -11,7 +11,7 @@ pub enum Family {
     /// The chunks of blobs, keyed by `location ‖ chunk (u32 BE)`. Write them only through the blob
     /// operations, such as [`crate::Batch::put_blob`].
     Blob,
-    /// The lengths, reference counts and holds of blobs. The module `blob` describes the layout.
+    /// The lengths and reference counts of blobs. The module `blob` describes the layout.
     BlobRef,
     /// Mailboxes, messages and change logs.
     Row,

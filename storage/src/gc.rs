@@ -14,14 +14,16 @@ use std::ops::Range;
 
 use rocksdb::{ReadOptions, WriteBatch};
 
-use crate::blob::{self, BlobHash, BlobState, CANDIDATE_SCOPE, HOLD_SCOPE, Location, PACKED_SCOPE, Stored};
+use crate::blob::{self, BlobHash, BlobState, CANDIDATE_SCOPE, Location, Stored};
 use crate::count;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
+use crate::holds::{self, Holds};
 use crate::key::{Key, prefix_range, successor};
 use crate::missing;
 use crate::spool;
+use crate::unpacked;
 
 const CANDIDATE: u8 = 0x02;
 const VALUE: [u8; 1] = [1];
@@ -69,6 +71,8 @@ pub(crate) fn round(
     let range = vec![CANDIDATE]..Key::new().u8(CANDIDATE).u64(until_ms.saturating_add(1)).build();
     let mut rows = database.db().raw_iterator_cf_opt(database.internal(), within(range));
     rows.seek_to_first();
+    // A hold that is released from now on makes a new candidate, which `rows` does not see.
+    let holds = if rows.valid() { holds::load(database, None)? } else { Holds::new() };
     while let Some(key) = rows.key() {
         let candidate = parse(key);
         if candidate.is_some_and(|(_, hash)| owned.contains(&hash)) {
@@ -81,7 +85,7 @@ pub(crate) fn round(
         }
         done.examined += 1;
         if let Some((time_ms, hash)) = candidate
-            && let Some(named) = BlobRecord::load(database, &hash)?
+            && let Some(named) = BlobRecord::load(database, &hash, &holds)?
             && is_garbage(&hash, &named.referrers)
             && named.referrers.candidate_ms.is_none_or(|last| last == time_ms)
         {
@@ -118,7 +122,7 @@ fn parse(key: &[u8]) -> Option<(u64, BlobHash)> {
     Some((u64::from_be_bytes(*time), BlobHash::from_slice(hash)?))
 }
 
-/// All that `blob_ref` records about one blob.
+/// All that the store records about one blob.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BlobRecord {
     /// `None` if the blob is missing.
@@ -133,17 +137,20 @@ pub(crate) struct Referrers {
     pub(crate) references: Vec<(u32, i64)>,
     pub(crate) holds: usize,
     pub(crate) candidate_ms: Option<u64>,
-    /// Whether the blob has been recompressed.
-    pub(crate) is_packed: bool,
 }
 
 impl BlobRecord {
     /// Reads all rows of a blob in `blob_ref`. Returns `None` if it is neither stored nor missing.
-    pub(crate) fn load(database: &Database, hash: &BlobHash) -> Result<Option<BlobRecord>, Error> {
+    pub(crate) fn load(
+        database: &Database,
+        hash: &BlobHash,
+        holds: &Holds,
+    ) -> Result<Option<BlobRecord>, Error> {
         let handle = database.handle(Family::BlobRef);
         let mut rows = database.db().raw_iterator_cf_opt(handle, within(prefix_range(&hash.0)));
         rows.seek_to_first();
         let (mut known, mut referrers) = (BlobState::Nothing, Referrers::default());
+        referrers.holds = holds.get(hash).copied().unwrap_or(0);
         while let Some((key, value)) = rows.item() {
             let rest = key.get(hash.0.len()..).unwrap_or_default();
             if rest.is_empty() {
@@ -163,8 +170,6 @@ impl Referrers {
     pub(crate) fn take(&mut self, rest: &[u8], value: &[u8]) -> Option<()> {
         let scope = u32::from_be_bytes(*rest.first_chunk::<4>()?);
         match scope {
-            HOLD_SCOPE => self.holds += 1,
-            PACKED_SCOPE => self.is_packed = true,
             CANDIDATE_SCOPE => self.candidate_ms = Some(blob::decode_u64(value)?),
             scope => match count::decode(value)? {
                 0 => {}
@@ -187,6 +192,7 @@ fn unreadable(hash: &BlobHash) -> Error {
 
 /// Deletes the chunks of a blob, and its location record if it was spooled.
 pub(crate) fn remove_chunks(database: &Database, out: &mut WriteBatch, hash: &BlobHash, stored: &Stored) {
+    unpacked::forget(database.unpacked(), *hash, stored.len);
     for number in 0..blob::chunks(stored.len) {
         out.delete_cf(database.handle(Family::Blob), blob::chunk_key(&stored.location, number));
     }

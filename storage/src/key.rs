@@ -16,7 +16,7 @@ impl Key {
     /// Creates an empty key with capacity for a typical one.
     #[must_use]
     pub fn new() -> Key {
-        Key(Vec::with_capacity(40))
+        Key(Vec::with_capacity(64))
     }
 
     /// Appends one byte, typically the row type.

@@ -17,6 +17,7 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::gc::{BlobRecord, within};
+use crate::holds::{self, Holds};
 use crate::key::{Key, prefix_range};
 
 const MISSING: u8 = 0x05;
@@ -62,11 +63,12 @@ pub(crate) fn list(
     }
     let mut rows = database.db().raw_iterator_cf_opt(database.internal(), within(range));
     rows.seek_to_first();
+    let holds = if rows.valid() { holds::load(database, None)? } else { Holds::new() };
     let mut found = Vec::new();
     while let Some((key, value)) = rows.item().filter(|_| found.len() < limit) {
         let unreadable = || Error::damaged(format!("row {key:02x?}"), "invalid missing-blob record");
         let (hash, len) = decode(key, value).ok_or_else(unreadable)?;
-        if BlobRecord::load(database, &hash)?.is_some_and(|named| named.referrers.is_referenced()) {
+        if BlobRecord::load(database, &hash, &holds)?.is_some_and(|named| named.referrers.is_referenced()) {
             found.push((hash, len));
         }
         rows.next();

@@ -1,19 +1,23 @@
 //! A blob that is about to be committed: its hash and the source of its content.
+//!
+//! Content in memory is packed at most once, however many clones of the blob are committed or sent.
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use rocksdb::WriteBatch;
 
-use crate::blob::{self, BlobHash, BlobState, Location, Stored};
+use crate::blob::{self, BlobHash, BlobState, CHUNK_BYTES, Location, Stored, StoredChunk};
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::gc;
 use crate::missing;
+use crate::packed::{self, Span};
 use crate::spool::Owner;
 use crate::stored::Blob;
+use crate::unpacked::KEPT_MAX_BYTES;
 
 /// A blob to be stored under its hash. It is cheap to clone.
 #[derive(Clone, Debug)]
@@ -29,7 +33,7 @@ pub struct NewBlob {
 
 #[derive(Clone, Debug)]
 enum Content {
-    Pieces(Vec<Bytes>),
+    Memory(Arc<Memory>),
     /// Already on disk; see [`crate::SpoolWriter`].
     Spooled(Arc<Owner>),
     /// Already stored and referenced.
@@ -42,6 +46,30 @@ enum Content {
     },
 }
 
+#[derive(Debug)]
+struct Memory {
+    pieces: Vec<Bytes>,
+    /// The stored form of each chunk.
+    values: OnceLock<Vec<Bytes>>,
+}
+
+impl Memory {
+    /// Returns the number and the pieces of each chunk.
+    fn chunks(&self) -> impl Iterator<Item = (u64, Vec<Bytes>)> {
+        let size = CHUNK_BYTES as u64;
+        let all = (0..).map(move |number| (number, cut(&self.pieces, number * size..(number + 1) * size)));
+        all.take_while(|(_, pieces)| !pieces.is_empty())
+    }
+
+    fn values(&self) -> &[Bytes] {
+        let pack = |(number, pieces): (u64, Vec<Bytes>)| match pieces.as_slice() {
+            [piece] => packed::pack(piece, number),
+            pieces => packed::pack(&pieces.concat(), number),
+        };
+        self.values.get_or_init(|| self.chunks().map(pack).collect())
+    }
+}
+
 impl NewBlob {
     /// Creates a blob from the concatenation of `pieces`, and computes its hash.
     #[must_use]
@@ -52,8 +80,27 @@ impl NewBlob {
     /// Creates a blob from the concatenation of `pieces`, whose hash the caller already knows.
     #[must_use]
     pub fn with_hash(hash: BlobHash, pieces: Vec<Bytes>) -> NewBlob {
-        let len = pieces.iter().map(|piece| piece.len() as u64).sum();
-        NewBlob { hash, len, content: Content::Pieces(pieces), structure: None, overwrite: false }
+        NewBlob::in_memory(hash, Memory { pieces, values: OnceLock::new() })
+    }
+
+    /// Creates a blob of one chunk that another node has packed. The hash is computed from the
+    /// unpacked bytes, and the caller compares it with the one that it expects.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the chunk cannot be unpacked.
+    pub fn from_stored(chunk: StoredChunk) -> Result<NewBlob, Error> {
+        Ok(NewBlob::of_chunk(chunk.original()?, chunk.value))
+    }
+
+    pub(crate) fn of_chunk(original: Bytes, value: Bytes) -> NewBlob {
+        let values = if original.is_empty() { Vec::new() } else { vec![value] };
+        let pieces = vec![original];
+        NewBlob::in_memory(BlobHash::of(&pieces), Memory { pieces, values: values.into() })
+    }
+
+    fn in_memory(hash: BlobHash, memory: Memory) -> NewBlob {
+        let len = memory.pieces.iter().map(|piece| piece.len() as u64).sum();
+        NewBlob { hash, len, content: Content::Memory(Arc::new(memory)), structure: None, overwrite: false }
     }
 
     /// Refers to a stored blob. The caller must keep it referenced until the commit completes.
@@ -131,11 +178,12 @@ impl NewBlob {
         matches!(self.content, Content::Spooled(_))
     }
 
-    /// Returns the bytes that the blob keeps in memory and adds to a write.
+    /// Returns the original bytes that the blob keeps in memory. Its packed form, which it keeps too
+    /// and adds to a write, is never larger.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         let pieces = match &self.content {
-            Content::Pieces(pieces) => pieces.iter().map(Bytes::len).sum(),
+            Content::Memory(_) => blob::offset(self.len),
             Content::Spooled(_) | Content::Stored(_) | Content::Absent { .. } => 0,
         };
         pieces + self.structure.as_ref().map_or(0, Bytes::len)
@@ -154,11 +202,53 @@ impl NewBlob {
     /// As for [`Blob::read`], or [`Error::Missing`] for an absent blob.
     pub fn read(&self, range: Range<u64>) -> Result<Vec<Bytes>, Error> {
         match &self.content {
-            Content::Pieces(pieces) => Ok(cut(pieces, range)),
+            Content::Memory(memory) => Ok(cut(&memory.pieces, range)),
             // The chunks stay at their spool location while an owner exists.
             Content::Spooled(owner) => owner.blob(self.hash, self.len).read(range),
             Content::Stored(blob) => blob.read(range),
             Content::Absent { .. } => Err(Error::Missing { hash: self.hash }),
+        }
+    }
+
+    /// Returns the number of bytes that [`NewBlob::pack`] still has to work on.
+    #[must_use]
+    pub fn bytes_to_pack(&self) -> u64 {
+        match &self.content {
+            Content::Memory(memory) if memory.values.get().is_none() => self.len,
+            _ => 0,
+        }
+    }
+
+    /// Packs content in memory on this thread, instead of the first one that stores or sends it.
+    pub fn pack(&self) {
+        if let Content::Memory(memory) = &self.content {
+            memory.values();
+        }
+    }
+
+    /// Returns chunk `number` in its stored form, or an empty one beyond the end. This call blocks if
+    /// the content is on disk.
+    ///
+    /// # Errors
+    /// As for [`NewBlob::read`].
+    pub fn stored_chunk(&self, number: u64) -> Result<StoredChunk, Error> {
+        let len = blob::chunk_len(self.len, number) as u64;
+        let value = match &self.content {
+            Content::Absent { .. } => return Err(Error::Missing { hash: self.hash }),
+            _ if len == 0 => Bytes::new(),
+            Content::Memory(memory) => memory.values().get(blob::offset(number)).cloned().unwrap_or_default(),
+            Content::Spooled(owner) => owner.blob(self.hash, self.len).value(number)?,
+            Content::Stored(blob) => blob.checked_value(number)?,
+        };
+        Ok(StoredChunk { len, value })
+    }
+
+    pub(crate) fn keep_unpacked(&self, database: &Database) {
+        let (Content::Memory(memory), ..=KEPT_MAX_BYTES) = (&self.content, self.len) else { return };
+        for (number, pieces) in memory.chunks() {
+            // A copy, because a piece may keep a much larger buffer alive.
+            let span = Span { start: 0, bytes: pieces.concat().into() };
+            database.unpacked().insert((self.hash, self.len, number), span);
         }
     }
 
@@ -168,7 +258,7 @@ impl NewBlob {
     /// [`Error::Invalid`] if it has no content of its own or does not match its hash.
     pub(crate) fn overwrite(self) -> Result<NewBlob, Error> {
         let is_good = match &self.content {
-            Content::Pieces(pieces) => BlobHash::of(pieces) == self.hash,
+            Content::Memory(memory) => BlobHash::of(&memory.pieces) == self.hash,
             // The hash was computed during spooling.
             Content::Spooled(_) => true,
             Content::Stored(_) | Content::Absent { .. } => false,
@@ -178,11 +268,6 @@ impl NewBlob {
         } else {
             Err(Error::Invalid { reason: "the content does not match the blob's hash" })
         }
-    }
-
-    /// Returns whether this is the replacement for a corrupt copy of `hash`.
-    pub(crate) fn repairs(&self, hash: &BlobHash) -> bool {
-        self.overwrite && self.hash == *hash
     }
 
     /// Returns false if this spooled blob is itself the stored copy.
@@ -202,7 +287,6 @@ impl NewBlob {
             BlobState::Stored(old) if self.overwrite && self.is_elsewhere(&old) => {
                 gc::remove_chunks(database, out, &self.hash, &old);
                 database.verification().forget(&old.location);
-                out.delete_cf(database.handle(Family::BlobRef), blob::packed_key(&self.hash));
             }
             // The blob to be repaired has been garbage-collected.
             BlobState::Nothing if self.overwrite => return Ok(known),
@@ -210,7 +294,7 @@ impl NewBlob {
             BlobState::Nothing | BlobState::Missing => {}
         }
         let location = match &self.content {
-            Content::Pieces(_) => Location::from(self.hash),
+            Content::Memory(_) => Location::from(self.hash),
             Content::Spooled(owner) => owner.location(),
             Content::Stored(_) => {
                 let reason = "the blob is referenced but missing";
@@ -225,7 +309,7 @@ impl NewBlob {
         };
         let stored = Stored { len: self.len, location };
         match &self.content {
-            Content::Pieces(pieces) => blob::write(database, out, &self.hash, &stored, pieces)?,
+            Content::Memory(memory) => blob::write(database, out, &self.hash, &stored, memory.values())?,
             Content::Spooled(owner) => owner.take(database, out, &self.hash, &stored)?,
             Content::Stored(_) | Content::Absent { .. } => {}
         }

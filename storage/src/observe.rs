@@ -1,6 +1,9 @@
-//! Exports RocksDB's properties and the store's state as gauges.
+//! Exports RocksDB's properties and the store's state as gauges, and counts reads and writes.
 
 use std::fs;
+use std::time::Duration;
+
+use metrics::{Counter, Histogram};
 
 use crate::family::Family;
 use crate::store::{Health, Store};
@@ -8,6 +11,50 @@ use crate::wal;
 
 /// The count of missing blobs stops at this number, because counting needs a scan.
 const MISSING_MAX: usize = 1000;
+
+/// The work that the store gives to RocksDB. The budget tests assert on these counters.
+pub(crate) struct Counters {
+    pub(crate) rows_read: Counter,
+    pub(crate) rows_written: Counter,
+    pub(crate) written_bytes: Counter,
+}
+
+impl Counters {
+    /// Registers the counters once, so that counting is one atomic addition.
+    pub(crate) fn new() -> Counters {
+        Counters {
+            rows_read: metrics::counter!("estafette_storage_rows_read_total"),
+            rows_written: metrics::counter!("estafette_storage_rows_written_total"),
+            written_bytes: metrics::counter!("estafette_storage_written_bytes_total"),
+        }
+    }
+}
+
+/// The metrics of every sync. The global recorder must be installed before the store is opened.
+pub(crate) struct SyncMetrics {
+    seconds: Histogram,
+    commits: Histogram,
+    syncs: Counter,
+    bytes: Counter,
+}
+
+impl SyncMetrics {
+    pub(crate) fn register() -> SyncMetrics {
+        SyncMetrics {
+            seconds: metrics::histogram!("estafette_storage_sync_duration_seconds"),
+            commits: metrics::histogram!("estafette_storage_sync_batch_commits"),
+            syncs: metrics::counter!("estafette_storage_syncs_total"),
+            bytes: metrics::counter!("estafette_storage_sync_bytes_total"),
+        }
+    }
+
+    pub(crate) fn record(&self, duration: Duration, commits: usize, bytes: usize) {
+        self.seconds.record(duration);
+        self.commits.record(commits as f64);
+        self.syncs.increment(1);
+        self.bytes.increment(bytes as u64);
+    }
+}
 
 /// Updates the `estafette_storage_*` gauges. Call it before each metrics scrape. The call is cheap,
 /// and skips values that are unavailable.

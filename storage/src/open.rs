@@ -28,9 +28,7 @@ use crate::store::{Behind, FolderLock, Settings, make_dir};
 use crate::watermark::{Watermark, WatermarkFile};
 
 /// The format version of a data directory that this build supports. An older directory is refused.
-pub const FORMAT: u32 = 6;
-/// The version of a data directory that may hold packed chunks. It is otherwise equal to [`FORMAT`].
-pub(crate) const FORMAT_PACKED: u32 = 7;
+pub const FORMAT: u32 = 8;
 
 pub(crate) struct Opened {
     pub(crate) database: Database,
@@ -102,8 +100,8 @@ fn prepare(dir: &Path, watermark: &Path, exists: bool) -> Result<(), Error> {
                 .trim()
                 .parse()
                 .map_err(|_| Error::damaged(path.display().to_string(), "not a number"))?;
-            if found > FORMAT_PACKED {
-                return Err(Error::NewerFormat { dir: dir.to_owned(), found, known: FORMAT_PACKED });
+            if found > FORMAT {
+                return Err(Error::NewerFormat { dir: dir.to_owned(), found, known: FORMAT });
             }
             if found < FORMAT {
                 return Err(Error::OlderFormat { dir: dir.to_owned(), found, known: FORMAT });
@@ -127,22 +125,6 @@ fn prepare(dir: &Path, watermark: &Path, exists: bool) -> Result<(), Error> {
         WatermarkFile::create(watermark)?;
     }
     File::open(dir).and_then(|dir| dir.sync_all()).map_err(|e| Error::io(dir, e))
-}
-
-/// Makes programs that cannot read packed chunks refuse the directory.
-pub(crate) fn raise_format(dir: &Path) -> Result<(), Error> {
-    let (path, part, text) = (dir.join("FORMAT"), dir.join("FORMAT.part"), format!("{FORMAT_PACKED}\n"));
-    if fs::read_to_string(&path).is_ok_and(|found| found == text) {
-        return Ok(());
-    }
-    let raise = || {
-        let mut file = File::create(&part)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&part, &path)?;
-        File::open(dir)?.sync_all()
-    };
-    raise().map_err(|e| Error::io(&path, e))
 }
 
 pub(crate) fn last_commit(database: &Database) -> Result<u64, Error> {

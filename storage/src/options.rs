@@ -10,7 +10,7 @@ use crate::store::{CommitMode, Settings};
 
 const MIB: usize = 1024 * 1024;
 /// Smaller values stay in the SST files, because a blob file would cost more than it saves.
-const MIN_BLOB_BYTES: u64 = 1024;
+const MIN_BLOB_BYTES: u64 = 256;
 /// The size of one blob file. It is small, so that compacting one is quick.
 pub(crate) const BLOB_FILE_BYTES: u64 = 64 * 1024 * 1024;
 /// The size limit of the write-ahead log, which also bounds the startup time.
@@ -18,7 +18,7 @@ const WAL_BYTES: u64 = 128 * 1024 * 1024;
 /// The total size of the memtables of all column families.
 const MEMTABLES_BYTES: usize = 64 * MIB;
 /// The size of a memtable's Bloom filter, as a fraction of the memtable.
-const MEMTABLE_FILTER_SHARE: f64 = 0.02;
+const MEMTABLE_FILTER_SHARE: f64 = 0.01;
 
 /// The settings, and the block cache that all column families share.
 pub(crate) struct Tuning<'a> {
@@ -44,6 +44,10 @@ impl<'a> Tuning<'a> {
         // `recover` has already cut off any torn tail, so any remaining inconsistency is an error.
         options.set_wal_recovery_mode(DBRecoveryMode::AbsoluteConsistency);
         options.set_track_and_verify_wals_in_manifest(true);
+        // The committer and a state machine often write at the same moment. The second writer sleeps
+        // instead of spinning, and a joint write needs no further hand-over between them.
+        options.set_enable_write_thread_adaptive_yield(false);
+        options.set_allow_concurrent_memtable_write(false);
         options.set_max_total_wal_size(WAL_BYTES);
         options.set_db_write_buffer_size(MEMTABLES_BYTES);
         options.set_max_background_jobs(self.settings.background_jobs);
@@ -62,14 +66,21 @@ impl<'a> Tuning<'a> {
         let mut options = Options::default();
         options.set_block_based_table_factory(&self.table());
         options.set_compression_type(DBCompressionType::Lz4);
-        options.set_bottommost_compression_type(DBCompressionType::Zstd);
+        // Hashes do not compress, and transient rows are soon deleted or overwritten. With one
+        // compression on all levels, RocksDB can also move a file down without rewriting it.
+        let is_transient = matches!(family, None | Some(Family::RaftLog | Family::RaftMeta | Family::Queue));
+        if !is_transient && family != Some(Family::BlobRef) {
+            options.set_bottommost_compression_type(DBCompressionType::Zstd);
+        }
         options.set_level_compaction_dynamic_level_bytes(true);
         options.set_write_buffer_size(16 * MIB);
         options.set_max_write_buffer_number(3);
         // Most lookups are for rows that have left the memtable, and the filter avoids searching
-        // it.
-        options.set_memtable_whole_key_filtering(true);
-        options.set_memtable_prefix_bloom_ratio(MEMTABLE_FILTER_SHARE);
+        // it. The filter is resident even while empty, so families without such lookups have none.
+        if !is_transient && family != Some(Family::Directory) {
+            options.set_memtable_whole_key_filtering(true);
+            options.set_memtable_prefix_bloom_ratio(MEMTABLE_FILTER_SHARE);
+        }
         options.set_target_file_size_base(32 * MIB as u64);
         // Manual commit mode must be deterministic.
         options.set_disable_auto_compactions(self.settings.commit_mode == CommitMode::Manual);
@@ -78,9 +89,11 @@ impl<'a> Tuning<'a> {
             options.set_enable_blob_files(true);
             options.set_min_blob_size(MIN_BLOB_BYTES);
             options.set_blob_file_size(BLOB_FILE_BYTES);
-            options.set_blob_compression_type(DBCompressionType::Lz4);
-            // Blobs are often read repeatedly. A cache hit saves the system call, the checksum and
-            // decompression.
+            // Chunks are packed already.
+            options.set_blob_compression_type(DBCompressionType::None);
+            options.set_compression_type(DBCompressionType::None);
+            options.set_bottommost_compression_type(DBCompressionType::None);
+            // Blobs are often read repeatedly. A cache hit saves the system call and the checksum.
             options.set_blob_cache(&self.cache);
             // The `compaction` module enables blob garbage collection on demand.
             options.set_enable_blob_gc(false);

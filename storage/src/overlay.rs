@@ -34,6 +34,14 @@ impl Overlay {
         self.rows.is_empty() && self.deleted_ranges.is_empty()
     }
 
+    /// Sets or removes the pending write of a row, and returns the previous one.
+    pub(crate) fn replace(&mut self, key: Vec<u8>, entry: Option<Entry>) -> Option<Entry> {
+        match entry {
+            Some(entry) => self.rows.insert(key, entry),
+            None => self.rows.remove(&key),
+        }
+    }
+
     /// Returns whether a deleted range covers the stored row with this key.
     pub(crate) fn hides(&self, key: &[u8]) -> bool {
         self.deleted_ranges.iter().any(|range| holds(range, key))

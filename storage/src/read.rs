@@ -111,12 +111,10 @@ impl Pinned {
         options: Option<&ReadOptions>,
     ) -> Result<Option<Pinned>, Error> {
         count_rows(1);
+        database.counters().rows_read.increment(1);
         let found = PinnedRow::try_new(Arc::clone(database), |database| {
             let (db, handle) = (database.db(), database.handle(family));
-            let slice = match options {
-                Some(options) => db.get_pinned_cf_opt(handle, key, options),
-                None => db.get_pinned_cf(handle, key),
-            };
+            let slice = db.get_pinned_cf_opt(handle, key, options.unwrap_or(database.cached()));
             slice.map_err(|e| NoRow::Error(database.read_error(family, e)))?.ok_or(NoRow::Missing)
         });
         match found {
@@ -133,6 +131,7 @@ impl Pinned {
         options: &ReadOptions,
     ) -> Result<Vec<Option<Pinned>>, Error> {
         count_rows(keys.len());
+        database.counters().rows_read.increment(keys.len() as u64);
         let rows = PinnedRows::try_new(Arc::clone(database), |database| {
             let sorted = keys.is_sorted();
             let rows = database.db().batched_multi_get_cf_opt(database.handle(family), keys, sorted, options);
@@ -237,6 +236,14 @@ pub(crate) struct Cursor<'a> {
     rows: Option<DBRawIterator<'a>>,
     of: (&'a Database, Family),
     direction: Direction,
+    /// The first seek and the steps since. They are added to the shared counter only at the end.
+    steps: u64,
+}
+
+impl Drop for Cursor<'_> {
+    fn drop(&mut self) {
+        self.of.0.counters().rows_read.increment(self.steps);
+    }
 }
 
 impl<'a> Cursor<'a> {
@@ -248,7 +255,7 @@ impl<'a> Cursor<'a> {
         snapshot: Option<&Snapshot<'_>>,
     ) -> Cursor<'a> {
         if !range.end.is_empty() && range.start >= range.end {
-            return Cursor { rows: None, of: (database, family), direction };
+            return Cursor { rows: None, of: (database, family), direction, steps: 0 };
         }
         let mut options = ReadOptions::default();
         if let Some(snapshot) = snapshot {
@@ -266,14 +273,14 @@ impl<'a> Cursor<'a> {
             Direction::Forward => rows.seek_to_first(),
             Direction::Backward => rows.seek_to_last(),
         }
-        Cursor { rows: Some(rows), of: (database, family), direction }
+        Cursor { rows: Some(rows), of: (database, family), direction, steps: 1 }
     }
 
     /// Scans a whole column family without filling the block cache.
     pub(crate) fn sweep(database: &'a Database, family: Family, snapshot: &Snapshot<'_>) -> Cursor<'a> {
         let mut rows = database.db().raw_iterator_cf_opt(database.handle(family), sweeping(snapshot));
         rows.seek_to_first();
-        Cursor { rows: Some(rows), of: (database, family), direction: Direction::Forward }
+        Cursor { rows: Some(rows), of: (database, family), direction: Direction::Forward, steps: 1 }
     }
 
     /// Returns the current key and value.
@@ -283,6 +290,7 @@ impl<'a> Cursor<'a> {
 
     pub(crate) fn advance(&mut self) {
         count_rows(1);
+        self.steps += 1;
         if let Some(rows) = &mut self.rows {
             match self.direction {
                 Direction::Forward => rows.next(),

@@ -42,6 +42,7 @@ impl Folder<'_> {
         tuning: &Tuning<'_>,
     ) -> Result<Option<Behind>, Error> {
         self.restore()?;
+        wal::check_manifest(self.db_dir)?;
         let scan = wal::scan(self.db_dir)?;
         if let Some(broken) = &scan.broken {
             self.cut(broken)?;

@@ -28,7 +28,7 @@ const ROW_BYTES: usize = 128;
 #[derive(Clone, Debug)]
 pub struct RowCache(Arc<Mutex<Rows>>);
 
-type Kept = HashMap<Vec<u8>, Bytes>;
+type Kept = HashMap<Vec<u8>, Bytes, foldhash::fast::RandomState>;
 
 #[derive(Debug)]
 struct Rows {
@@ -51,7 +51,7 @@ impl RowCache {
     /// Creates a cache of about `max_bytes` for rows in `ranges`. A size of 0 disables caching.
     #[must_use]
     pub fn new(ranges: Vec<(Family, Range<Vec<u8>>)>, max_bytes: usize) -> RowCache {
-        let part = |(family, range)| Part { family, range, young: Kept::new(), old: Kept::new() };
+        let part = |(family, range)| Part { family, range, young: Kept::default(), old: Kept::default() };
         let parts = if max_bytes == 0 { Vec::new() } else { ranges.into_iter().map(part).collect() };
         RowCache(Arc::new(Mutex::new(Rows { parts, young_bytes: 0, half_bytes: max_bytes / 2 })))
     }
@@ -64,7 +64,7 @@ impl RowCache {
         }
         let mut rows = self.0.lock();
         for part in &mut rows.parts {
-            (part.young, part.old) = (Kept::new(), Kept::new());
+            (part.young, part.old) = (Kept::default(), Kept::default());
         }
         rows.young_bytes = 0;
     }

@@ -186,7 +186,7 @@ impl Scrub {
             rows.next();
         }
         rows.status()?;
-        let is_referenced = referrers.holds > 0 || referrers.references.iter().any(|(_, number)| *number > 0);
+        let is_referenced = referrers.references.iter().any(|(_, number)| *number > 0);
         Ok(Some(match known {
             None => Next::Unreadable(hash),
             Some(BlobState::Stored(stored)) => {

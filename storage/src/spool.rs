@@ -21,10 +21,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use rocksdb::WriteBatch;
 
-use crate::blob::{self, BlobHash, CHUNK_BYTES, LEN_MAX, Location, Stored};
+use crate::blob::{self, BlobHash, CHUNK_BYTES, LEN_MAX, Location, Stored, StoredChunk};
 use crate::committer::Shared;
 use crate::database::Database;
 use crate::error::Error;
@@ -32,6 +33,7 @@ use crate::family::Family;
 use crate::gc::within;
 use crate::key::{Key, prefix_range};
 use crate::new_blob::NewBlob;
+use crate::packed;
 use crate::store::now_ms;
 use crate::stored::Blob;
 
@@ -46,6 +48,8 @@ pub struct SpoolWriter {
     owner: Arc<Owner>,
     hasher: blake3::Hasher,
     chunk: Vec<u8>,
+    /// The stored form of `chunk`, if another node has packed it.
+    value: Option<Bytes>,
     len: u64,
     /// Whether a chunk failed to be written, which leaves a gap.
     failed: bool,
@@ -62,7 +66,7 @@ impl SpoolWriter {
         let owner = Owner { location: Location(location), chunks: AtomicU32::new(0), shared };
         owner.shared.owned.lock().insert(owner.location, None);
         let hasher = blake3::Hasher::new();
-        SpoolWriter { owner: Arc::new(owner), hasher, chunk: Vec::new(), len: 0, failed: false }
+        SpoolWriter { owner: Arc::new(owner), hasher, chunk: Vec::new(), value: None, len: 0, failed: false }
     }
 
     /// Returns the number of bytes pushed so far.
@@ -77,18 +81,15 @@ impl SpoolWriter {
         self.len == 0
     }
 
-    /// Appends bytes, and writes each completed chunk without an fsync. This call blocks.
+    /// Appends bytes, and packs and writes each completed chunk without an fsync. This call blocks.
     ///
     /// # Errors
     /// [`Error::Full`] if the disk is nearly full, [`Error::Busy`] if the spool is at its size
     /// limit, [`Error::Failed`] if the store has failed, or [`Error::Invalid`] if the blob is too
     /// long or an earlier call failed. Drop the writer after an error to free its space.
     pub fn push(&mut self, mut bytes: &[u8]) -> Result<(), Error> {
-        self.check()?;
-        self.len = self.len.saturating_add(bytes.len() as u64);
-        if self.len > LEN_MAX {
-            return Err(Error::Invalid { reason: "blob too long" });
-        }
+        self.grow(bytes.len())?;
+        self.value = None;
         while !bytes.is_empty() {
             self.chunk.reserve_exact(CHUNK_BYTES - self.chunk.len());
             let (now, later) = bytes.split_at(bytes.len().min(CHUNK_BYTES - self.chunk.len()));
@@ -101,6 +102,33 @@ impl SpoolWriter {
         Ok(())
     }
 
+    /// Appends a chunk that another node has packed. It is unpacked for the hash, and stored as it is.
+    /// This call blocks.
+    ///
+    /// # Errors
+    /// As for [`SpoolWriter::push`], or [`Error::Invalid`] if the chunk cannot be unpacked or follows
+    /// an incomplete one.
+    pub fn push_stored(&mut self, chunk: StoredChunk) -> Result<(), Error> {
+        if !self.chunk.is_empty() {
+            return Err(Error::Invalid { reason: "a received chunk follows an incomplete one" });
+        }
+        let original = chunk.original()?;
+        self.grow(original.len())?;
+        (self.chunk, self.value) = (original.into(), Some(chunk.value));
+        if self.chunk.len() == CHUNK_BYTES { self.write_chunk() } else { Ok(()) }
+    }
+
+    fn grow(&mut self, bytes: usize) -> Result<(), Error> {
+        self.check()?;
+        self.len = self.len.saturating_add(bytes as u64);
+        if self.len > LEN_MAX { Err(Error::Invalid { reason: "blob too long" }) } else { Ok(()) }
+    }
+
+    /// Returns the stored form of the current chunk.
+    fn take_value(&mut self) -> Bytes {
+        self.value.take().unwrap_or_else(|| packed::pack(&self.chunk, self.owner.chunks().into()))
+    }
+
     /// Writes the last chunk and returns the blob, ready to commit. A blob shorter than one chunk
     /// stays in memory. This call blocks.
     ///
@@ -110,8 +138,8 @@ impl SpoolWriter {
         fail::fail_point!("storage::spool", |_| Err(Error::Invalid { reason: "failpoint" }));
         self.check()?;
         if self.owner.chunks() == 0 {
-            let chunk = std::mem::take(&mut self.chunk);
-            return Ok(NewBlob::of(vec![chunk.into()]));
+            let value = self.take_value();
+            return Ok(NewBlob::of_chunk(self.chunk.into(), value));
         }
         if !self.chunk.is_empty() {
             self.write_chunk()?;
@@ -137,6 +165,7 @@ impl SpoolWriter {
     }
 
     fn try_write_chunk(&mut self) -> Result<(), Error> {
+        let value = self.take_value();
         let (shared, number) = (&self.owner.shared, self.owner.chunks());
         shared.check()?;
         if shared.space.is_low() {
@@ -144,12 +173,12 @@ impl SpoolWriter {
         }
         // Count the chunk first, so that cleanup deletes it whether or not the write succeeded.
         self.owner.reserve_chunk()?;
-        let mut out = WriteBatch::with_capacity_bytes(self.chunk.len() + AROUND_BYTES);
+        let mut out = WriteBatch::with_capacity_bytes(value.len() + AROUND_BYTES);
         let (database, location) = (&shared.database, &self.owner.location);
         if number == 0 {
             out.put_cf(database.internal(), internal_key(IN_FLIGHT, location), blob::encode_u64(now_ms()));
         }
-        out.put_cf(database.handle(Family::Blob), blob::chunk_key(location, number), &self.chunk);
+        out.put_cf(database.handle(Family::Blob), blob::chunk_key(location, number), value);
         shared.write_unsynced(out)?;
         // Hash the chunk while it is still in the CPU cache.
         self.hasher.update(&self.chunk);

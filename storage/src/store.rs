@@ -10,7 +10,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
-use rocksdb::{ReadOptions, WriteBatch};
+use rocksdb::WriteBatch;
 
 use crate::batch::Batch;
 use crate::committer::{Committer, Shared};
@@ -19,6 +19,7 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::gc::{self, Collected};
+use crate::observe::SyncMetrics;
 use crate::open;
 use crate::read::{Cursor, Direction, Pinned, Read, Scan};
 use crate::row_cache::RowCache;
@@ -145,6 +146,7 @@ impl Store {
             abandoned: opened.abandoned,
             compaction: BlobCompactor::new(),
             versions: Versions::new(),
+            metrics: SyncMetrics::register(),
         };
         let (mut thread, mut manual) = (None, None);
         match settings.commit_mode {
@@ -404,7 +406,7 @@ impl Read for Store {
     }
 
     fn read_many(&self, family: Family, keys: &[Vec<u8>]) -> Result<Vec<Option<Pinned>>, Error> {
-        Pinned::find_many(self.database(), family, keys, &ReadOptions::default())
+        Pinned::find_many(self.database(), family, keys, self.database().cached())
     }
 
     fn scan(&self, family: Family, range: Range<Vec<u8>>, direction: Direction) -> Result<Scan<'_>, Error> {

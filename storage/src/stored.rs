@@ -1,9 +1,10 @@
 //! Reads stored blobs, completely or by range.
 //!
-//! The first complete read of a blob after startup verifies its hash. A single-chunk blob is always
-//! read completely. RocksDB's checksums cover every read from a file. A mismatch fails the read
-//! with an error that names the blob, and is recorded ([`crate::Store::damaged`]). Bytes that fail
-//! a check are never returned. See decision 014.
+//! A read unpacks only the segments that its range touches ([`crate::packed`]). The first complete
+//! read of a blob from disk after startup verifies its hash. Each segment has a checksum, and RocksDB's
+//! checksums cover every read from a file. A mismatch fails the read with an error that names the
+//! blob, and is recorded ([`crate::Store::damaged`]). Bytes that fail a check are never returned. See
+//! decision 014.
 
 use std::fmt;
 use std::ops::Range;
@@ -11,12 +12,13 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
-use crate::blob::{BlobHash, BlobState, CHUNK_BYTES, Location, chunk_key, chunks, offset};
+use crate::blob::{BlobHash, BlobState, CHUNK_BYTES, Location, chunk_key, chunk_len, chunks, offset};
 use crate::database::Database;
-use crate::dictionaries;
 use crate::error::{self, Error};
 use crate::family::Family;
+use crate::packed::{self, Span};
 use crate::read::Pinned;
+use crate::unpacked::KEPT_MAX_BYTES;
 
 /// Longer blobs bypass the block cache, because a few of them would evict everything else.
 const CACHED_MAX_BYTES: u64 = 128 * 1024;
@@ -85,7 +87,7 @@ impl Blob {
     }
 
     /// Reads a byte range, clamped to the length of the blob. Only the necessary chunks are read,
-    /// and the returned buffers pin RocksDB's memory.
+    /// and the returned buffers may pin RocksDB's memory.
     ///
     /// # Errors
     /// [`Error::Missing`] if the blob is not stored. [`Error::Damaged`] if a chunk is absent or has
@@ -97,14 +99,9 @@ impl Blob {
         while at < end {
             let number = at / CHUNK_BYTES as u64;
             let chunk_start = number * CHUNK_BYTES as u64;
-            let chunk = self.chunk_through(number, true)?;
-            let from = offset(at - chunk_start);
-            let to = offset(end - chunk_start).min(chunk.len());
-            at = chunk_start + chunk.len() as u64;
-            if chunk.len() as u64 == self.len {
-                self.verify_once(std::slice::from_ref(&chunk))?;
-            }
-            pieces.push(chunk.slice(from..to));
+            let within = offset(at - chunk_start)..chunk_len(end, number);
+            at = chunk_start + within.end as u64;
+            pieces.push(self.read_within(number, &within)?);
         }
         if range.start == 0 && end == self.len && pieces.len() > 1 {
             self.verify_once(&pieces)?;
@@ -151,33 +148,56 @@ impl Blob {
         Ok(())
     }
 
-    /// Reads a chunk as it is on disk, without the cache of unpacked chunks.
-    pub(crate) fn chunk(&self, number: u64) -> Result<Bytes, Error> {
-        self.chunk_through(number, false)
+    /// Reads a range of one chunk, through the cache of unpacked chunks.
+    fn read_within(&self, number: u64, range: &Range<usize>) -> Result<Bytes, Error> {
+        let (cache, name) = (self.database.unpacked(), (self.hash, self.len, number));
+        let len = chunk_len(self.len, number);
+        let is_kept = self.len <= KEPT_MAX_BYTES || range.end < len;
+        let cached = if is_kept { cache.get(&name) } else { cache.remove(&name).map(|(_, span)| span) };
+        if let Some(bytes) = cached.and_then(|span| span.get(range)) {
+            return Ok(bytes);
+        }
+        let value = self.value(number)?;
+        let span = self.checked_span(&value, number, range)?;
+        let bytes = span.get(range).ok_or_else(|| self.malformed(number))?;
+        if is_kept && value.len() < len {
+            cache.insert(name, span);
+        }
+        Ok(bytes)
     }
 
-    fn chunk_through(&self, number: u64, uses_cache: bool) -> Result<Bytes, Error> {
-        let location = self.location()?;
-        let chunk = match self.chunk_at(&location, number)? {
-            Some(chunk) => chunk,
-            None => self.chunk_elsewhere(number)?,
+    /// Unpacks at least `range` of a chunk, and verifies the hash if that yields the whole blob.
+    fn checked_span(&self, value: &Bytes, number: u64, range: &Range<usize>) -> Result<Span, Error> {
+        let span = match chunk_len(self.len, number) {
+            len if len == value.len() => Span { start: 0, bytes: value.clone() },
+            len => packed::unpack_range(value, len, range).ok_or_else(|| self.malformed(number))?,
         };
-        let expected = (self.len - number * CHUNK_BYTES as u64).min(CHUNK_BYTES as u64);
-        if chunk.len() as u64 == expected {
-            return Ok(chunk);
+        if span.bytes.len() as u64 == self.len {
+            self.verify_once(std::slice::from_ref(&span.bytes))?;
         }
-        let cache = uses_cache.then(|| &self.database.unpacker().chunks);
-        if let Some(known) = cache
-            .and_then(|cache| cache.get(&(self.hash, number)))
-            .filter(|known| known.len() as u64 == expected)
-        {
-            return Ok(known);
-        }
-        let unpacked = dictionaries::unpack(&self.database, &chunk, offset(expected))?;
-        let chunk =
-            Bytes::from(unpacked.ok_or_else(|| self.damaged(&format!("chunk {number} has a wrong length")))?);
-        cache.inspect(|cache| cache.insert((self.hash, number), chunk.clone()));
-        Ok(chunk)
+        Ok(span)
+    }
+
+    /// Reads and unpacks a chunk, without the cache of unpacked chunks.
+    pub(crate) fn chunk(&self, number: u64) -> Result<Bytes, Error> {
+        packed::original(&self.value(number)?, chunk_len(self.len, number))
+            .ok_or_else(|| self.malformed(number))
+    }
+
+    /// Reads the stored form of a chunk.
+    pub(crate) fn value(&self, number: u64) -> Result<Bytes, Error> {
+        self.chunk_at(&self.location()?, number)?.map_or_else(|| self.chunk_elsewhere(number), Ok)
+    }
+
+    /// Like [`Blob::value`], with the checks of a read, so that a sender finds its own damage.
+    pub(crate) fn checked_value(&self, number: u64) -> Result<Bytes, Error> {
+        let value = self.value(number)?;
+        self.checked_span(&value, number, &(0..CHUNK_BYTES))?;
+        Ok(value)
+    }
+
+    fn malformed(&self, number: u64) -> Error {
+        self.damaged(&format!("chunk {number} has a wrong length or checksum"))
     }
 
     fn chunk_at(&self, location: &Location, number: u64) -> Result<Option<Bytes>, Error> {
@@ -204,7 +224,7 @@ impl Blob {
     /// Records the blob as corrupt and returns the error.
     fn damaged(&self, reason: &str) -> Error {
         self.database.verification().damaged(&self.hash, self.location.get(), reason);
-        self.database.unpacker().chunks.retain(|(hash, _), _| *hash != self.hash);
+        self.database.unpacked().retain(|(hash, ..), _| *hash != self.hash);
         Error::damaged(format!("blob {}", self.hash), reason)
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! There is no locking. Each key range must have a single writer.
 
-use std::ops::Range;
+use std::ops::{Bound, Range};
 
 use bytes::Bytes;
 use rocksdb::WriteBatch;
@@ -14,6 +14,7 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::gc;
+use crate::holds::HoldWrite;
 use crate::overlay::{self, Entry, Overlay};
 use crate::read::{Cursor, Direction, Pinned, Read, Scan};
 use crate::row_cache::RowCache;
@@ -27,6 +28,9 @@ pub struct Transaction {
     row_cache: Option<RowCache>,
     overlays: [Overlay; Family::ALL.len()],
     undo: Vec<Undo>,
+    /// The concatenated keys of the rows in `undo`.
+    undo_keys: Vec<u8>,
+    holds: Vec<HoldWrite>,
     /// Blobs that lose a hold or a reference.
     released: Vec<BlobHash>,
     /// The first invalid operation and its position in the undo log. [`Store::apply`] reports it.
@@ -37,8 +41,9 @@ pub struct Transaction {
 
 /// The record that undoes one write.
 enum Undo {
-    Row { family: Family, key: Vec<u8>, before: Option<Entry> },
+    Row { family: Family, key_start: usize, before: Option<Entry> },
     Range { family: Family },
+    Hold,
     Nothing,
 }
 
@@ -56,6 +61,8 @@ impl Transaction {
             row_cache,
             overlays: Default::default(),
             undo: Vec::new(),
+            undo_keys: Vec::new(),
+            holds: Vec::new(),
             released: Vec::new(),
             fault: None,
             rewritten: 0,
@@ -118,10 +125,12 @@ impl Transaction {
         }
     }
 
-    /// Releases the hold that a log entry has on a blob ([`crate::Batch::hold_blob`]).
-    pub fn release_blob(&mut self, hash: BlobHash, holder: &[u8]) {
-        self.set(Family::BlobRef, blob::hold_key(&hash, holder), Some(Entry::Delete));
-        self.released.push(hash);
+    /// Reverses the call of [`crate::Batch::hold_blobs`] that had exactly these arguments.
+    pub fn release_blobs(&mut self, hashes: &[BlobHash], holder: &[u8]) {
+        let Some(release) = HoldWrite::release(hashes, holder) else { return };
+        self.holds.push(release);
+        self.undo.push(Undo::Hold);
+        self.released.extend(hashes);
     }
 
     /// Returns a savepoint for [`Transaction::rollback_to`].
@@ -134,11 +143,12 @@ impl Transaction {
     pub fn rollback_to(&mut self, savepoint: Savepoint) {
         while self.undo.len() > savepoint.undo {
             match self.undo.pop() {
-                Some(Undo::Row { family, key, before: Some(entry) }) => {
-                    self.overlay_mut(family).rows.insert(key, entry);
+                Some(Undo::Row { family, key_start, before }) => {
+                    let key = self.undo_keys.drain(key_start..).collect();
+                    self.overlay_mut(family).replace(key, before);
                 }
-                Some(Undo::Row { family, key, before: None }) => {
-                    self.overlay_mut(family).rows.remove(&key);
+                Some(Undo::Hold) => {
+                    self.holds.pop();
                 }
                 Some(Undo::Range { family }) => {
                     self.overlay_mut(family).deleted_ranges.pop();
@@ -154,7 +164,7 @@ impl Transaction {
     /// Returns whether the transaction has nothing to write.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.fault.is_none() && self.overlays.iter().all(Overlay::is_empty)
+        self.fault.is_none() && self.holds.is_empty() && self.overlays.iter().all(Overlay::is_empty)
     }
 
     /// Checks that all operations so far were valid.
@@ -178,12 +188,10 @@ impl Transaction {
     }
 
     fn set(&mut self, family: Family, key: Vec<u8>, entry: Option<Entry>) {
-        let rows = &mut self.overlay_mut(family).rows;
-        let before = match entry {
-            Some(entry) => rows.insert(key.clone(), entry),
-            None => rows.remove(&key),
-        };
-        self.undo.push(Undo::Row { family, key, before });
+        let key_start = self.undo_keys.len();
+        self.undo_keys.extend_from_slice(&key);
+        let before = self.overlay_mut(family).replace(key, entry);
+        self.undo.push(Undo::Row { family, key_start, before });
     }
 
     fn overlay(&self, family: Family) -> &Overlay {
@@ -261,6 +269,7 @@ impl Transaction {
                 }
             }
         }
+        self.holds.iter().for_each(|hold| hold.write(database, &mut out));
         for hash in &self.released {
             if !self.adds_ref(hash) {
                 gc::write_candidate(database, &mut out, hash, now_ms);
@@ -271,8 +280,9 @@ impl Transaction {
 
     /// Returns whether this transaction adds a reference to the blob, which then cannot be garbage.
     fn adds_ref(&self, hash: &BlobHash) -> bool {
-        let range = hash.0.to_vec()..blob::ref_key(hash, SCOPE_LIMIT).to_vec();
-        let mut entries = self.overlay(Family::BlobRef).rows.range::<[u8], _>(overlay::bounds(&range));
+        let end = blob::ref_key(hash, SCOPE_LIMIT);
+        let within = (Bound::Included(hash.0.as_slice()), Bound::Excluded(end.as_slice()));
+        let mut entries = self.overlay(Family::BlobRef).rows.range::<[u8], _>(within);
         entries.any(|(_, entry)| matches!(entry, Entry::Add(delta) if *delta > 0))
     }
 }

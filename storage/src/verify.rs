@@ -18,12 +18,13 @@ use rocksdb::{ColumnFamily, Snapshot};
 use crate::blob::{self, BlobHash, BlobState, CHUNK_BYTES, Location, Stored};
 use crate::chunks::Chunks;
 use crate::database::{Database, INTERNAL};
-use crate::dictionaries;
 use crate::error::Error;
 use crate::family::Family;
 use crate::gc::{Referrers, within};
+use crate::holds::{self, Holds};
 use crate::key::prefix_range;
 use crate::missing;
+use crate::packed;
 use crate::read::{Cursor, Row, sweeping};
 use crate::spool::{self, Finalized};
 
@@ -140,6 +141,7 @@ pub(crate) fn verify(
         snapshot,
         referrers: Cursor::sweep(database, Family::BlobRef, snapshot).peekable(),
         chunks: Chunks::new(database, snapshot),
+        holds: holds::load(database, Some(snapshot))?,
         references: sorted.into_iter().peekable(),
         finalized: locations.iter().filter_map(|(location, at)| Some((*location, (*at)?))).collect(),
         locations: locations.into_iter().peekable(),
@@ -200,6 +202,8 @@ struct Check<'a> {
     snapshot: &'a Snapshot<'a>,
     referrers: Peekable<Cursor<'a>>,
     chunks: Chunks<'a>,
+    /// The holds on the blobs that have not been reached yet.
+    holds: Holds,
     references: Peekable<vec::IntoIter<(BlobHash, u32)>>,
     locations: Peekable<vec::IntoIter<At>>,
     /// The committed spooled blobs whose row in `blob_ref` has not been reached yet.
@@ -246,7 +250,8 @@ impl Check<'_> {
         let stored = self.chunks.key().and_then(hash_of);
         let referred = self.references.peek().map(|(hash, _)| *hash);
         let finalized = self.locations.peek().map(|(location, _)| BlobHash(location.0));
-        let Some(hash) = [named, stored, referred, finalized].into_iter().flatten().min() else {
+        let held = self.holds.keys().next().copied();
+        let Some(hash) = [named, stored, referred, held, finalized].into_iter().flatten().min() else {
             let fault = self.chunks.fault();
             self.unreadable_chunks(fault);
             self.report_unlinked_locations();
@@ -399,6 +404,9 @@ impl Check<'_> {
 
     fn rows_of(&mut self, hash: &BlobHash) -> Option<BlobRows> {
         let mut name: Option<BlobRows> = None;
+        if let Some(holds) = self.holds.remove(hash) {
+            name.get_or_insert_default().referrers.holds = holds;
+        }
         while let Some(row) = next_of(&mut self.referrers, hash) {
             let name = name.get_or_insert_default();
             match row.key.get(hash.0.len()..).filter(|rest| !rest.is_empty()) {
@@ -424,10 +432,8 @@ impl Check<'_> {
             }
             count = count.saturating_add(1);
             let expected = blob::offset(len.unwrap_or(0).saturating_sub(bytes)).min(CHUNK_BYTES);
-            let unpacked =
-                (value.len() < expected).then(|| dictionaries::unpack(self.database, value, expected));
             // A chunk that cannot be unpacked is reported for its length.
-            let unpacked = unpacked.and_then(|unpacked| unpacked.ok().flatten());
+            let unpacked = packed::unpack(value, expected);
             let value = unpacked.as_deref().unwrap_or(value);
             bytes += value.len() as u64;
             if len.is_some_and(|len| bytes < len) && value.len() != CHUNK_BYTES {

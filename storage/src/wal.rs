@@ -24,6 +24,7 @@ const FULL: u8 = 1;
 const FIRST: u8 = 2;
 const MIDDLE: u8 = 3;
 const LAST: u8 = 4;
+const TRUNCATED: &str = "truncated record";
 /// The size of a batch's sequence number and entry count.
 const BATCH_HEAD_BYTES: usize = 12;
 /// The first entry of a commit's batch, up to its value: a put into the internal column family.
@@ -61,6 +62,25 @@ pub(crate) fn scan(db_dir: &Path) -> Result<Scan, Error> {
         }
     }
     Ok(scan)
+}
+
+/// Verifies the manifest, which has the format of a log, because RocksDB can hang on a damaged one.
+/// A missing file and a torn end are left to RocksDB.
+pub(crate) fn check_manifest(db_dir: &Path) -> Result<(), Error> {
+    let Ok(name) = fs::read_to_string(db_dir.join("CURRENT")) else { return Ok(()) };
+    let path = db_dir.join(name.trim_end());
+    let Ok(mut reader) = Reader::open(&path) else { return Ok(()) };
+    let reason = loop {
+        match reader.record().map_err(|e| Error::io(&path, e))? {
+            Ok(Some(_)) => {}
+            Ok(None) | Err(TRUNCATED) => return Ok(()),
+            Err(reason) => break reason,
+        }
+    };
+    if reader.block.iter().skip(reader.at).all(|byte| *byte == 0) {
+        return Ok(());
+    }
+    Err(Error::damaged(path.display().to_string(), format!("{reason} at byte {}", reader.offset())))
 }
 
 /// Returns the log files in a directory, oldest first.
@@ -190,10 +210,9 @@ impl Reader {
 }
 
 fn parse(block: &[u8]) -> Result<(u8, &[u8]), &'static str> {
-    let ([c0, c1, c2, c3, l0, l1, kind], rest) =
-        block.split_first_chunk::<HEAD_BYTES>().ok_or("truncated record")?;
+    let ([c0, c1, c2, c3, l0, l1, kind], rest) = block.split_first_chunk::<HEAD_BYTES>().ok_or(TRUNCATED)?;
     let len = usize::from(u16::from_le_bytes([*l0, *l1]));
-    let bytes = rest.get(..len).ok_or("truncated record")?;
+    let bytes = rest.get(..len).ok_or(TRUNCATED)?;
     if !(FULL..=LAST).contains(kind) {
         return Err("unknown record type");
     }

@@ -87,14 +87,19 @@ fn settings(min_free_bytes: u64) -> Settings {
 }
 
 fn blob(number: u64) -> Vec<Bytes> {
-    vec![Bytes::from(number.to_be_bytes().repeat(12_500))]
+    // The first blobs fill a small disk. The others pack well, or the load would fill a large one too.
+    let mut bytes = number.to_be_bytes().repeat(12_500);
+    if number <= 300 {
+        blake3::Hasher::new().update(&number.to_be_bytes()).finalize_xof().fill(&mut bytes);
+    }
+    vec![bytes.into()]
 }
 
 fn delivery(number: u64) -> Batch {
     let pieces = blob(number);
     let mut batch = Batch::new();
     batch.put_blob(BlobHash::of(&pieces), &pieces);
-    batch.hold_blob(BlobHash::of(&pieces), b"log");
+    batch.hold_blobs(&[BlobHash::of(&pieces)], b"log");
     batch.put(Family::Row, number.to_be_bytes(), b"there");
     batch
 }

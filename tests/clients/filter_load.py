@@ -19,8 +19,6 @@ import subprocess
 import tempfile
 import time
 
-import dkim
-
 import mail
 from api import metrics
 from nodes import PROGRAM, Node, free_port
@@ -86,6 +84,7 @@ def sized(corpus, folder):
 
 def signed(corpus, key, folder):
     """Builds a corpus of DKIM-signed messages from a subset of the corpus."""
+    import dkim  # `bench/throughput` uses this module without the library.
     (into := pathlib.Path(folder, "good")).mkdir()
     for number, path in enumerate(messages(corpus)[::SIGNED_ONE_OF]):
         text = b"".join(line + b"\r\n" for line in path.read_bytes().splitlines() if not line.startswith(b"From "))

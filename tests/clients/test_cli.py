@@ -437,7 +437,7 @@ def test_lists_are_paginated(server):
 def test_check_finds_damaged_data(new_server, tmp_path):
     node = new_server(accounts=2)
     account = node.accounts[0]
-    # Random, so that it lies in the files as it is.
+    # Random, so that it lies in the files decoded but not compressed.
     lines = base64.encodebytes(os.urandom(20_000))
     with mail.smtp(node) as client:
         client.sendmail("a@elsewhere.test", [account["address"], node.accounts[1]["address"]],
@@ -458,7 +458,7 @@ def test_check_finds_damaged_data(new_server, tmp_path):
     for path in sorted((node.data / "store").rglob("*")):
         if path.is_file() and path.suffix in (".log", ".sst", ".blob"):
             content = bytearray(path.read_bytes())
-            at = content.find(lines.splitlines()[100][:40])
+            at = content.find(base64.b64decode(lines.splitlines()[100]))
             if at >= 0:
                 content[at] ^= 1
                 path.write_bytes(content)

@@ -271,6 +271,6 @@ def test_three_nodes(tmp_path):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
-@pytest.mark.parametrize("fault", ["upgrade", "recompress", "quorum-loss", "recover"])
+@pytest.mark.parametrize("fault", ["upgrade", "compact", "quorum-loss", "recover"])
 def test_faults_of_the_whole_cluster(tmp_path, fault):
     run(tmp_path, [fault], 1, "--nodes", "3")

@@ -350,7 +350,9 @@ def test_descriptors_run_out(tmp_path):
         finally:
             server.nodes[0].process.send_signal(signal.SIGCONT)
         # Who is in is served on, for so long that the store needs new files.
-        text = b"".join(random.Random(1).randbytes(48).hex().encode() + b"\r\n" for _ in range(40_000))
+        # The lines differ, because equal ones would be packed into almost nothing.
+        dice = random.Random(1)
+        text = b"".join(dice.randbytes(48).hex().encode() + b"\r\n" for _ in range(40_000))
         for turn in range(40):
             if turn % 5 == 0:
                 # Their time to log in would be over before long.

@@ -268,7 +268,7 @@ def test_the_newest_conversations_read_as_many_rows_in_a_large_mailbox(server, t
             talk.append("INBOX", message("One more"), flags=r"(\Deleted)")
             costs.append((listed, rows("Email/query", **query | {"filter": {"notKeyword": "$seen"}, "calculateTotal": False})[0],
                           rows("Email/queryChanges", sinceQueryState=page["queryState"], filter=query["filter"], collapseThreads=True)[0]))
-    assert costs[0] == costs[1] and 100 <= costs[0][0] < 120, costs
+    assert costs[0] == costs[1] and 4 <= costs[0][0] < 30, costs
     assert rows("Email/query", **query | {"sort": [{"property": "size"}]})[0] > 2000, "the counter sees a full scan"
 
 

@@ -1,6 +1,6 @@
 """Tests the search index over IMAP, and the commands that show and rebuild it.
 
-`NOT NOT key` matches what `key` matches, but a negation is never looked up in the index.
+A key after `SCAN` matches what it matches alone, but the index can neither prove nor exclude that.
 """
 
 import imaplib
@@ -15,6 +15,7 @@ from mail import imap, wait_for
 from nodes import Node, Server
 
 BATCH = 64
+SCAN = "OR SMALLER 1 NOT OR SMALLER 1 NOT "
 WORDS = ["Grüße", "STRASSE", "café", "東京都", "会議", "οδος", "invoice", "2024-17", "re:voice", "İzmir"]
 TEXTS = ["grüsse", "aße", "CAFE", "京都", "都 会", "ΟΔΟΣ", "voice", "e 20", "4-1", "izmir", "absent"]
 SPECIAL = ('From: "Zo\\e" <zoe(home)@example.org>\r\nSubject: =?utf-8?q?=C3=9Cberraschung?=\r\nMIME-Version: 1.0\r\n'
@@ -25,7 +26,7 @@ SPECIAL = ('From: "Zo\\e" <zoe(home)@example.org>\r\nSubject: =?utf-8?q?=C3=9Cbe
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    made = Server(tmp_path_factory.mktemp("search"), accounts=2, shards=1).start()
+    made = Server(tmp_path_factory.mktemp("search"), accounts=3, shards=1).start()
     yield made
     made.stop()
 
@@ -79,16 +80,27 @@ def test_searches_read_only_candidates_and_the_index_is_rebuilt(server):
     assert client.uid("COPY", "1", "INBOX")[0] == "OK"
     client.noop()
     special = {1, BATCH + 1, BATCH + 2}
+    # The structure of an indexed message comes from its outline, to which the header is added later.
+    listing = client.fetch("1", "(ENVELOPE BODYSTRUCTURE)")[1][0]
+    assert b'"zoe" "example.org"' in listing and b'("image" "png"' in listing
+    assert client.fetch("1", "BODY.PEEK[2]")[1][0][1] == b"x"
+    assert client.fetch("1", "BODY.PEEK[HEADER]")[1][0][1] == SPECIAL[:SPECIAL.index(b"--b")]
 
     before = total(server, "scanned")
     keys = [("BODY", "阪府"), ("TEXT", "PLÄNE"), ("TEXT", "subject: überrasch")]
     assert [search(client, *key) for key in keys] == [special] * len(keys)
-    assert total(server, "scanned") - before == len(special) * len(keys)
+    # A word is read only in the message that is not indexed, and a phrase in all that have its words.
+    assert total(server, "scanned") - before == 1 + 1 + len(special)
+    everything = set(range(1, BATCH + 3))
+    for key, found, read in [("UNSEEN LARGER 1 BODY", special, 1), ("SMALLER 9 BODY", set(), 0),
+                             ("NOT BODY", everything - special, 1), (SCAN + "BODY", special, len(everything))]:
+        before = total(server, "scanned")
+        assert (search(client, key, "阪府"), total(server, "scanned") - before) == (found, read), key
     for key in [("SUBJECT", "raschung"), ("FROM", "zoe <zoe@")]:
         assert search(client, *key) == special
     for text in TEXTS:
         found = search(client, "TEXT", text)
-        assert found == search(client, "NOT NOT TEXT", text) and bool(found) == (text != "absent"), text
+        assert found == search(client, SCAN + "TEXT", text) and bool(found) == (text != "absent"), text
 
     node, selection = server.nodes[-1], ("--account", account["address"])
     before = total(server, "indexed")
@@ -99,6 +111,27 @@ def test_searches_read_only_candidates_and_the_index_is_rebuilt(server):
     assert total(server, "indexed") - before == BATCH + 1
     assert "indexed messages" in node.command("search-index", "status").stdout
     assert node.command("search-index", "rebuild", "--account", "nobody", check=False).returncode == 1
+
+
+def test_flags_are_searched_as_sets(server):
+    client, dice, uids = imap(server, server.accounts[2]), random.Random(4), set(range(1, 641))
+    append(client, [letter(dice) for _ in range(10)])
+    for _ in range(6):
+        client.select()
+        assert client.uid("COPY", "1:*", "INBOX")[0] == "OK"
+    client.select()
+    seen, flagged, work = (set(dice.sample(sorted(uids), 200)) for _ in range(3))
+    for flag, some in [(r"\Seen", seen), (r"\Flagged", flagged), ("Work", work)]:
+        assert client.uid("STORE", ",".join(map(str, some)), "+FLAGS.SILENT", flag)[0] == "OK"
+    for keys, expected in [
+        ("UNSEEN", uids - seen),
+        ("KEYWORD wORK UNKEYWORD absent", work),
+        ("OR FLAGGED (SEEN UNKEYWORD work)", flagged | (seen - work)),
+        ("NOT OR SEEN SMALLER 1", uids - seen),
+        ("UID 1,300,640 UNFLAGGED", {1, 300, 640} - flagged),
+        ("SEEN " * 20 + "FLAGGED", seen & flagged),
+    ]:
+        assert {int(uid) for uid in client.uid("SEARCH", keys)[1][0].split()} == expected, keys
 
 
 def test_sorting_follows_changes_of_the_mailbox(server):
@@ -150,7 +183,7 @@ def test_results_are_exact_under_changes_and_crashes(tmp_path):
             key = dice.choice(["BODY", "TEXT", "SUBJECT", "FROM"])
             # Messages up to `last` can only disappear meanwhile.
             before, indexed, after = (search(client, f"UID 1:{last} {prefix}{key}", text)
-                                      for prefix in ("NOT NOT ", "", "NOT NOT "))
+                                      for prefix in (SCAN, "", SCAN))
             assert before >= indexed >= after, (key, text)
 
     try:

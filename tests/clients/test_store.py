@@ -1,11 +1,9 @@
-"""Tests that mail is recompressed without change, and that deleted mail frees its space."""
+"""Tests that mail is packed without change, and that deleted mail frees its space."""
 
 import base64
 import json
 import random
-import re
 import time
-import urllib.request
 
 import mail
 from clustered import deliver, found, text
@@ -13,8 +11,6 @@ from mail import wait_for
 
 # Garbage collection runs every 30 s, and the compaction of blob files follows.
 RECLAIM_SECONDS_MAX = 150
-# A dictionary is trained from this many messages on.
-DICTIONARY_MESSAGES = 500
 MIB = 1 << 20
 
 
@@ -45,13 +41,13 @@ def erase_inbox(node, account):
     client.logout()
 
 
-def test_recompressed_mail_is_unchanged_and_smaller(new_server, difficult_mail):
+def test_packed_mail_is_unchanged_and_smaller(new_server, difficult_mail):
     node = new_server(accounts=2)
     account = node.accounts[1]
     client = mail.imap(node, account)
     for message in [path.read_bytes() for path in difficult_mail] + [attachment(0, 6 * MIB)]:
         client.append("INBOX", None, None, message)
-    deliver(node, account, *(text(f"order {n}", b"Thank you for order %d.\r\n" % n * 9) for n in range(DICTIONARY_MESSAGES)))
+    deliver(node, account, *(text(f"order {n}", b"Thank you for order %d.\r\n" % n * 9) for n in range(100)))
 
     def everything():
         client = mail.imap(node, account)
@@ -59,26 +55,20 @@ def test_recompressed_mail_is_unchanged_and_smaller(new_server, difficult_mail):
         return messages, client.fetch("1:*", "(BODY.PEEK[]<1000000.200000> BODY.PEEK[1]<7.99>)"), client.search(None, "TEXT", '"order 77."')
 
     before = everything()
-    assert compact(node)["recompressed_messages"] >= len(set(before[0]))
-    assert "compression dictionary trained" in node.whole_log()
+    compact(node)
     assert 6 * MIB < blob_bytes(node) < 6.5 * MIB
-    assert everything() == before and compact(node)["recompressed_messages"] == 0
+    assert everything() == before
     node.stop()
     node.command("check")
     node.start()
     assert everything() == before
 
 
-def test_mail_is_recompressed_in_the_background(new_server):
-    node = new_server(accounts=2, config="[storage]\nrecompress_after = '1s'\n")
-    deliver(node, node.accounts[1], message := attachment(1, MIB))
-    url = "http://%s:%d/metrics" % node.address("http")
-
-    def stored():
-        with urllib.request.urlopen(url) as page:
-            return re.search(r'recompressed_bytes_total{form="stored"} ([1-9]\d*)', page.read().decode())
-
-    assert int(wait_for(stored, "recompression")[1]) < 1.01 * MIB
+def test_mail_is_packed_before_it_is_written(new_server):
+    node = new_server(accounts=2)
+    deliver(node, node.accounts[1], message := attachment(1, 3 * MIB))
+    written = blob_bytes(node) + sum(path.stat().st_size for path in (node.data / "store").rglob("*.log"))
+    assert 3 * MIB < written < 3.3 * MIB
     node.kill()
     assert found(node.start(), node.accounts[1]) == [message]
 

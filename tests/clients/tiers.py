@@ -37,6 +37,7 @@ TESTS = {
     "test_backup.py": "full any_driver",
     "test_backup.py::test_the_commands_of_the_guide": "default any_driver",
     "test_backup_cluster.py": "full cluster",
+    "test_budgets.py": "default any_driver",
     "test_cli.py": "default three_nodes five_nodes any_driver",
     "test_cluster.py": "default cluster",
     "test_cluster_away.py": "full cluster",

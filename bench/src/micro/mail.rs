@@ -6,13 +6,12 @@ use super::{Case, Turn};
 use crate::message::Messages;
 use bytes::{Bytes, BytesMut};
 use estafette_machine::SpoolHandle;
-use estafette_mailbox::{KeywordSet, MessageRow, SystemFlags};
+use estafette_mailbox::EmailContent;
 use estafette_mime::Structure;
 use estafette_smtp::Reply;
 use estafette_smtp::codec::{BodyLimits, DotEncoder, Framing, Progress, Receiver};
 use estafette_smtp::server::{Kind, Request, Response, ServerConfig, Session};
 use estafette_storage::BlobHash;
-use estafette_types::{EmailId, ModSeq, ThreadId};
 use std::hint::black_box;
 use std::sync::Arc;
 
@@ -144,32 +143,26 @@ fn structure_encode(size: usize, _: usize) -> Turn {
     })
 }
 
-fn message_row() -> MessageRow {
-    MessageRow {
-        arrival: ModSeq(123_456),
-        modseq: ModSeq(123_999),
-        flags: SystemFlags::SEEN,
-        keywords: KeywordSet::default(),
-        internal_date_ms: 1_795_000_000_000,
-        save_date_ms: 1_795_000_000_000,
-        size: 4_096,
+fn email_row() -> EmailContent {
+    EmailContent {
         blob: BlobHash([7; 32]),
-        email: EmailId(98_765),
-        thread: ThreadId(98_700),
+        size: 4_096,
+        received_ms: 1_795_000_000_000,
+        links: vec![7].into(),
     }
 }
 
 fn row_encode(_: usize, _: usize) -> Turn {
-    let row = message_row();
+    let row = email_row();
     Box::new(move || {
         black_box(black_box(&row).encode());
     })
 }
 
 fn row_decode(_: usize, _: usize) -> Turn {
-    let bytes = message_row().encode();
+    let bytes = email_row().encode();
     Box::new(move || {
-        black_box(MessageRow::decode(black_box(&bytes)).is_some());
+        black_box(EmailContent::decode(black_box(&bytes)).is_some());
     })
 }
 

@@ -104,7 +104,6 @@ impl Member {
             format!("gc_grace = \"{collect}s\""),
             format!("history_retention = \"{collect}s\""),
             format!("spool_threshold = {STAGE_FROM_BYTES}"),
-            format!("recompress_after = \"{}s\"", pick(&[5, 3600])),
             format!("min_free_space = {MIN_FREE_BYTES}"),
         ];
         let raft = vec![

@@ -107,6 +107,7 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
         running.login;
     new.login =
         Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, ..login };
+    new.login.cache_retention = running.login.cache_retention;
     new
 }
 

@@ -33,12 +33,27 @@ pub enum DecodeError {
 impl Structure {
     /// Serializes the structure for caching. [`Structure::decode`] is the inverse.
     pub fn encode(&self) -> Bytes {
-        let mut out = BytesMut::with_capacity(512);
-        out.put_u8(VERSION);
         match &self.header {
-            HeaderBlock::Kept(block) => put_string(&mut out, Some(block)),
-            HeaderBlock::InMessage => put_string(&mut out, None),
+            HeaderBlock::Kept(block) => self.encode_with(Some(block)),
+            HeaderBlock::InMessage => self.encode_with(None),
         }
+    }
+
+    /// Serializes the outline, which is the structure without the header block.
+    pub fn encode_outline(&self) -> Bytes {
+        self.encode_with(None)
+    }
+
+    /// Completes a decoded outline with the header block of its message.
+    #[must_use]
+    pub fn with_header(self, block: Bytes) -> Structure {
+        Structure { header: HeaderBlock::Kept(block), ..self }
+    }
+
+    fn encode_with(&self, header: Option<&Bytes>) -> Bytes {
+        let mut out = BytesMut::with_capacity(512 + header.map_or(0, Bytes::len));
+        out.put_u8(VERSION);
+        put_string(&mut out, header);
         put_length(&mut out, self.parts.len());
         for part in &self.parts {
             put_part(&mut out, part);

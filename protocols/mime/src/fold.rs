@@ -3,6 +3,7 @@
 //! The search index stores folded words. A change to [`fold`] needs a new version of its format.
 
 use crate::{EnvelopeAddress, decode_words};
+use encoding_rs::Encoding;
 use std::borrow::Cow;
 use unicode_normalization::UnicodeNormalization;
 
@@ -93,25 +94,45 @@ pub fn fold(text: &str) -> Cow<'_, str> {
         let has_upper_case = text.bytes().any(|byte| byte.is_ascii_uppercase());
         return if has_upper_case { text.to_ascii_lowercase().into() } else { text.into() };
     }
-    let (mut folded, mut rest) = (String::with_capacity(text.len()), text);
+    let mut folded = String::with_capacity(text.len());
+    fold_into(text, &mut folded);
+    folded.into()
+}
+
+/// Replaces the content of `folded` with the folded form of a text.
+pub fn fold_into(text: &str, folded: &mut String) {
+    folded.clear();
+    if text.is_ascii() {
+        folded.push_str(text);
+        return folded.make_ascii_lowercase();
+    }
+    let mut rest = text;
     // Normalization is slow. It neither changes an ASCII character nor moves a mark past one.
     while !rest.is_empty() {
-        let (ascii, after) = split_run(rest, true);
-        let (other, after) = split_run(after, false);
+        let (ascii, after) = rest.split_at(Encoding::ascii_valid_up_to(rest.as_bytes()));
+        let (other, after) = after.split_at(after.bytes().take_while(|byte| !byte.is_ascii()).count());
         folded.push_str(ascii);
-        // Upper case merges letters that have several lower-case forms, such as sigma.
-        let upper_case = other.nfkd().flat_map(char::to_lowercase).flat_map(char::to_uppercase);
-        folded.extend(upper_case.flat_map(char::to_lowercase));
+        for c in other.nfkd() {
+            if c.is_ascii() || is_caseless(c) {
+                folded.push(c);
+            } else {
+                // Upper case merges letters that have several lower-case forms, such as sigma.
+                folded.extend(c.to_lowercase().flat_map(char::to_uppercase).flat_map(char::to_lowercase));
+            }
+        }
         rest = after;
     }
     folded.make_ascii_lowercase();
     // The Turkish capital İ decomposes into I and a dot, but its lower case is a plain i.
-    if folded.contains("i\u{307}") { folded.replace("i\u{307}", "i").into() } else { folded.into() }
+    if folded.contains("i\u{307}") {
+        *folded = folded.replace("i\u{307}", "i");
+    }
 }
 
-/// Splits a text after its leading ASCII characters, or after its leading other characters.
-fn split_run(text: &str, is_ascii: bool) -> (&str, &str) {
-    text.split_at(text.bytes().position(|byte| byte.is_ascii() != is_ascii).unwrap_or(text.len()))
+/// Frequent characters that need no lookup of their case: accents, the scripts from Hebrew to Thai,
+/// Hangul, punctuation, Chinese and Japanese.
+fn is_caseless(c: char) -> bool {
+    matches!(u32::from(c), 0x300..0x345 | 0x590..0xE80 | 0x1100..0x1200 | 0x2000..0x2100 | 0x3000..0xA000)
 }
 
 #[cfg(test)]
@@ -138,6 +159,13 @@ mod tests {
             let joined = value.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
             let expected = wanted.is_in(&value) || (has_runs && wanted.is_in(&joined));
             prop_assert_eq!(wanted.is_in_header(&value), expected);
+        }
+    }
+
+    #[test]
+    fn caseless_characters_have_no_case() {
+        for c in ('\0'..='\u{ffff}').filter(|c| is_caseless(*c)) {
+            assert!(c.to_lowercase().eq([c]) && c.to_uppercase().eq([c]), "{c}");
         }
     }
 

@@ -42,7 +42,7 @@ pub use codec::DecodeError;
 pub use envelope::{Envelope, EnvelopeAddress};
 pub use fields::{Field, Fields, Select, field_values, fields, select_fields, unfolded};
 pub use file_name::parameter_values;
-pub use fold::{FOLD_TABLES, Folded, fold};
+pub use fold::{FOLD_TABLES, Folded, fold, fold_into};
 pub use line_endings::{CrlfConverter, to_crlf};
 pub use part::{
     Disposition, Global, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Part, PartRef, Structure,

@@ -22,6 +22,13 @@ pub fn decode_words(value: &[u8], limit: usize) -> Cow<'_, str> {
     {
         return text.into();
     }
+    // Most other values are only folded.
+    if bare.len() <= limit
+        && memchr::memchr(b'?', bare).is_none()
+        && let Ok(text) = String::from_utf8(crate::unfolded(bare))
+    {
+        return text.into();
+    }
     decoded(value, limit).into()
 }
 

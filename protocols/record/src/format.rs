@@ -3,10 +3,10 @@
 
 /// The format of a cluster that has activated none.
 pub const FORMAT_FIRST: u32 = 1;
-/// The format that adds recompressed blobs and the settings of automatic rebalancing.
-pub const FORMAT_RECOMPRESSION: u32 = 2;
+/// The format that adds the settings of automatic rebalancing.
+pub const FORMAT_REBALANCING: u32 = 2;
 /// The highest format that this program supports.
-pub const FORMAT_NEWEST: u32 = FORMAT_RECOMPRESSION;
+pub const FORMAT_NEWEST: u32 = FORMAT_REBALANCING;
 
 /// A command of a replicated state machine. Implement it with [`crate::cluster_formats!`].
 pub trait ClusterFormat {
@@ -21,7 +21,7 @@ pub trait ClusterFormat {
 /// # use estafette_record::{cluster_formats, format::ClusterFormat};
 /// enum Edit { Add(u8), Shrink }
 /// enum Command { Clear, Edit { edit: Edit } }
-/// cluster_formats!(Edit { FORMAT_FIRST: [Add], FORMAT_RECOMPRESSION: [Shrink], });
+/// cluster_formats!(Edit { FORMAT_FIRST: [Add], FORMAT_REBALANCING: [Shrink], });
 /// cluster_formats!(Command { FORMAT_FIRST: [Clear], } nested { Edit: edit });
 /// assert_eq!(Command::Edit { edit: Edit::Shrink }.format(), 2);
 /// ```

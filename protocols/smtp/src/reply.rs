@@ -73,6 +73,7 @@ impl Reply {
         let code = if (200..=599).contains(&self.code) { self.code } else { 451 };
         let code = code.to_string();
         let status = self.status.map(|status| status.to_string());
+        out.reserve("250 2.0.0 \r\n".len() + self.text.len().min(REPLY_TEXT_MAX));
         let mut lines = self.text.lines().take(REPLY_LINES_MAX).peekable();
         loop {
             let line = lines.next().unwrap_or_default();
@@ -83,8 +84,12 @@ impl Reply {
                 out.put_slice(status.as_bytes());
                 out.put_u8(b' ');
             }
-            let text = line.chars().take(REPLY_TEXT_MAX);
-            text.for_each(|c| out.put_u8(if matches!(c, ' '..='~') { c as u8 } else { b'?' }));
+            if line.len() <= REPLY_TEXT_MAX && line.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+                out.put_slice(line.as_bytes());
+            } else {
+                let text = line.chars().take(REPLY_TEXT_MAX);
+                text.for_each(|c| out.put_u8(if matches!(c, ' '..='~') { c as u8 } else { b'?' }));
+            }
             out.put_slice(b"\r\n");
             if last {
                 return;

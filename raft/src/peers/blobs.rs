@@ -2,13 +2,14 @@
 //!
 //! A small blob is sent inline in its request. A large one is sent separately, in parts, when the
 //! receiver reports it missing. The receiver spools it and keeps it in [`super::blob_cache`] until
-//! the request is repeated. Every received blob is verified against its hash. A follower pins the
-//! blobs of a forwarded proposal, so that the leader need not send them back.
+//! the request is repeated. Blobs travel in their stored form, and every receiver unpacks them to
+//! verify the hash. A follower pins the blobs of a forwarded proposal, so that the leader need not
+//! send them back.
 
 use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
-use estafette_storage::{BlobHash, NewBlob, Store};
+use estafette_storage::{BlobHash, CHUNK_BYTES, NewBlob, Store, StoredChunk};
 use futures_util::{TryStreamExt, stream};
 
 use super::PeerClient;
@@ -28,7 +29,8 @@ const BLOBS_PER_REQUEST_MAX: usize = 256;
 /// The number of a request's blobs that are pushed concurrently.
 const PUSHES: usize = 8;
 /// The size of one part of a large blob.
-pub(crate) const PART_BYTES: u64 = 256 << 10;
+pub(crate) const PART_BYTES: u64 = CHUNK_BYTES as u64;
+const _: () = assert!(INLINE_BYTES <= PART_BYTES, "an inline blob is one chunk");
 
 /// The blobs of an outgoing request: descriptors for the head, and inline bytes for the tail.
 #[derive(Clone, Default)]
@@ -36,6 +38,7 @@ pub(crate) struct Outgoing {
     named: HashSet<BlobHash>,
     pub(crate) heads: Vec<BlobHead>,
     pub(crate) tail: Vec<Bytes>,
+    /// The size of the tail once it is unpacked.
     pub(crate) bytes: u64,
 }
 
@@ -66,10 +69,10 @@ impl Outgoing {
         }
         let structure = blob.structure().cloned();
         let structure_bytes = structure.as_ref().map_or(0, |row| u32::try_from(row.len()).unwrap_or(0));
-        let pieces = blob.read(0..len)?;
-        self.name(blob, Transfer::Inline { structure_bytes });
+        let value = blob.stored_chunk(0)?.value;
+        self.name(blob, Transfer::Inline { structure_bytes, stored_bytes: value.len() as u64 });
         self.tail.extend(structure);
-        self.tail.extend(pieces);
+        self.tail.push(value);
         self.bytes = self.bytes.saturating_add(len).saturating_add(u64::from(structure_bytes));
         Ok(())
     }
@@ -118,16 +121,20 @@ impl PeerClient {
     ) -> Result<HashMap<BlobHash, NewBlob>, ReceiveError> {
         let mut blobs = HashMap::with_capacity(heads.len());
         let (mut missing, mut damaged) = (Vec::new(), Vec::new());
+        // No sender exceeds this, and it bounds the memory that a request unpacks to.
+        let mut room = INLINE_ALL_BYTES + INLINE_BYTES;
         for head in heads {
             let hash = BlobHash(head.hash);
             let blob = match head.transfer {
-                Transfer::Inline { structure_bytes } => {
+                Transfer::Inline { structure_bytes, stored_bytes } => {
+                    room = room.checked_sub(head.len).ok_or(Undecodable)?;
                     let structure = wire::take(tail, u64::from(structure_bytes))?;
-                    let blob = NewBlob::of(vec![wire::take(tail, head.len)?]);
-                    if blob.hash() != hash {
+                    let chunk = StoredChunk { len: head.len, value: wire::take(tail, stored_bytes)? };
+                    let Some(blob) = NewBlob::from_stored(chunk).ok().filter(|blob| blob.hash() == hash)
+                    else {
                         damaged.push(head.hash);
                         continue;
-                    }
+                    };
                     if structure.is_empty() { blob } else { blob.with_structure(structure) }
                 }
                 Transfer::Separate => match self.before(hash, head.len) {
@@ -175,12 +182,13 @@ impl PeerClient {
             let end = (offset + PART_BYTES).min(len);
             let last = end == len;
             let from = blob.clone();
-            let read = blocking(&self.store, move || from.read(offset..end)).await;
-            let Ok(Ok(mut pieces)) = read else { return Err(PushError::Unreadable) };
+            let read = blocking(&self.store, move || from.stored_chunk(offset / PART_BYTES)).await;
+            let Ok(Ok(chunk)) = read else { return Err(PushError::Unreadable) };
             let behind = structure.clone().filter(|_| last);
             let structure_bytes = behind.as_ref().map_or(0, |row| u32::try_from(row.len()).unwrap_or(0));
-            pieces.extend(behind);
-            let part = Rpc::BlobPart(BlobPart { transfer, hash, offset, last, structure_bytes });
+            let pieces: Vec<Bytes> = std::iter::once(chunk.value).chain(behind).collect();
+            let part =
+                Rpc::BlobPart(BlobPart { transfer, hash, offset, last, structure_bytes, len: chunk.len });
             match self.call::<Done>(to, Channel::Bulk, group, part, pieces).await? {
                 Reply::Value(()) if last => return Ok(()),
                 Reply::Value(()) => offset = end,
@@ -223,7 +231,7 @@ impl PeerClient {
         let key = (from, part.transfer);
         let mut writer = self.blob_cache.take(&self.store, key, part.offset)?;
         let work = move || {
-            writer.push(&bytes)?;
+            writer.push_stored(StoredChunk { len: part.len, value: bytes })?;
             Ok::<_, estafette_storage::Error>(if part.last { Ok(writer.finish()?) } else { Err(writer) })
         };
         match blocking(&self.store, work)

@@ -5,8 +5,7 @@
 
 use std::collections::HashSet;
 
-use bytes::Bytes;
-use estafette_storage::{BlobHash, NewBlob, Store};
+use estafette_storage::{BlobHash, NewBlob, Store, StoredChunk};
 use tokio::time::{Instant, sleep_until};
 
 use super::PeerClient;
@@ -18,18 +17,13 @@ use crate::{Channel, Error, GroupId, NodeId, TransportError};
 /// The maximum number of blobs in one batch request.
 pub(crate) const SMALL_MAX: usize = 256;
 /// A batch response ends once it reaches this size, so that it arrives quickly even on a slow link.
-const SMALL_BYTES: usize = 256 << 10;
+const SMALL_BYTES: u64 = 256 << 10;
 
 impl PeerClient {
     /// Reads one part of a local blob for a peer.
-    pub(crate) async fn part_of(
-        &self,
-        hash: BlobHash,
-        offset: u64,
-        bytes_max: u32,
-    ) -> Result<Option<BlobBytes>, Refused> {
+    pub(crate) async fn part_of(&self, hash: BlobHash, chunk: u64) -> Result<Option<BlobBytes>, Refused> {
         let store = self.store.clone();
-        blocking(&self.store, move || part_of(&store, hash, offset, bytes_max))
+        blocking(&self.store, move || part_of(&store, hash, chunk))
             .await
             .map_err(|_| Refused::Storage)?
             .map_err(|_| Refused::Storage)
@@ -51,19 +45,20 @@ impl PeerClient {
         let interrupted = |_: Cancelled| Error::Interrupted { group };
         let mut writer = self.store.spool()?;
         loop {
-            let bytes_max = u32::try_from(PART_BYTES).unwrap_or(u32::MAX);
-            let call = Rpc::BlobRead { hash: hash.0, offset: writer.len(), bytes_max };
+            let call = Rpc::BlobRead { hash: hash.0, chunk: writer.len() / PART_BYTES };
             let reply: Reply<Option<BlobBytes>> =
                 self.call(from, Channel::Bulk, group, call, []).await.map_err(transport_error)?;
             let Reply::Value(Some(part)) = reply else { return Ok(None) };
-            if part.bytes.is_empty() && part.len > writer.len() {
-                return Ok(None);
-            }
             let BlobBytes { len, structure, bytes } = part;
-            let next_at = came(bytes.len() as u64);
-            let push = move || (writer.push(&bytes), writer);
+            let chunk =
+                StoredChunk { len: len.saturating_sub(writer.len()).min(PART_BYTES), value: bytes.into() };
+            let next_at = came(chunk.len);
+            let push = move || (writer.push_stored(chunk), writer);
             let (pushed, grown) = blocking(&self.store, push).await.map_err(interrupted)?;
-            pushed?;
+            match pushed {
+                Err(estafette_storage::Error::Invalid { .. }) => return Ok(None),
+                pushed => pushed?,
+            }
             writer = grown;
             sleep_until(next_at).await;
             if writer.len() >= len {
@@ -106,8 +101,9 @@ impl PeerClient {
         let reply: Result<Reply<Vec<SmallBlob>>, TransportError> =
             self.call(from, Channel::Bulk, group, call, []).await;
         let Ok(Reply::Value(came)) = reply else { return Err(unavailable) };
-        let blobs = came.into_iter().filter_map(|small| {
-            let blob = NewBlob::of(vec![Bytes::from(small.bytes)]);
+        let blobs = came.into_iter().take(SMALL_MAX).filter_map(|small| {
+            let blob =
+                NewBlob::from_stored(StoredChunk { len: small.len, value: small.bytes.into() }).ok()?;
             // Drop a blob that was not requested or is corrupt on the peer.
             wanted.contains(&blob.hash().0).then(|| match small.structure {
                 Some(row) => blob.with_structure(row.into()),
@@ -118,16 +114,10 @@ impl PeerClient {
     }
 }
 
-fn part_of(
-    store: &Store,
-    hash: BlobHash,
-    offset: u64,
-    bytes_max: u32,
-) -> Result<Option<BlobBytes>, estafette_storage::Error> {
+fn part_of(store: &Store, hash: BlobHash, chunk: u64) -> Result<Option<BlobBytes>, estafette_storage::Error> {
     let Some(blob) = store.blob(&hash)? else { return Ok(None) };
     let stored = NewBlob::stored(&blob);
-    let end = offset.saturating_add(u64::from(bytes_max).min(PART_BYTES));
-    let bytes = stored.read(offset..end)?.concat();
+    let bytes = stored.stored_chunk(chunk)?.value.into();
     let structure = stored.structure().map(|row| row.to_vec());
     Ok(Some(BlobBytes { len: blob.len(), structure, bytes }))
 }
@@ -140,10 +130,10 @@ fn small_blobs(store: &Store, hashes: Vec<[u8; 32]>) -> Result<Vec<SmallBlob>, e
         };
         let stored = NewBlob::stored(&blob);
         // Skip an unreadable blob. Another node may have an intact copy.
-        let Ok(pieces) = stored.read(0..blob.len()) else { continue };
+        let Ok(StoredChunk { len, value }) = stored.stored_chunk(0) else { continue };
         let small =
-            SmallBlob { structure: stored.structure().map(|row| row.to_vec()), bytes: pieces.concat() };
-        bytes += small.bytes.len();
+            SmallBlob { structure: stored.structure().map(|row| row.to_vec()), bytes: value.into(), len };
+        bytes += len;
         found.push(small);
         if bytes >= SMALL_BYTES {
             break;

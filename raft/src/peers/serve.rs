@@ -41,8 +41,8 @@ pub(crate) async fn serve(
 ) -> Bytes {
     match (request.call, group) {
         (Rpc::BlobPart(part), _) => reply(client.take_part(from, part, tail).await),
-        (Rpc::BlobRead { hash, offset, bytes_max }, _) => {
-            reply(client.part_of(estafette_storage::BlobHash(hash), offset, bytes_max).await)
+        (Rpc::BlobRead { hash, chunk }, _) => {
+            reply(client.part_of(estafette_storage::BlobHash(hash), chunk).await)
         }
         (Rpc::BlobsRead { hashes }, _) => reply(client.small_blobs(hashes).await),
         (Rpc::HasAllBlobs, _) => reply(client.has_all_blobs().map_err(|_| Refused::Storage)),

@@ -45,13 +45,12 @@ pub(crate) enum Rpc {
     #[n(5)] Status,
     /// Asks the leader to reconfigure the group. → [`Done`]
     #[n(6)] Members(#[n(0)] Reconfiguration),
-    /// Pushes one part of a large blob, in the tail. → [`Done`]
+    /// Pushes one stored chunk of a large blob, in the tail. → [`Done`]
     #[n(7)] BlobPart(#[n(0)] BlobPart),
-    /// Reads one part of a blob. → [`Reply<Option<BlobBytes>>`]
+    /// Reads one stored chunk of a blob. → [`Reply<Option<BlobBytes>>`]
     #[n(8)] BlobRead {
         #[cbor(n(0), with = "as_bytes")] hash: [u8; 32],
-        #[n(1)] offset: u64,
-        #[n(2)] bytes_max: u32,
+        #[n(1)] chunk: u64,
     },
     /// InstallSnapshot. The tail holds one part of the file, and the last part triggers the
     /// installation. → [`Reply<Option<VoteRow>>`]
@@ -94,8 +93,8 @@ pub(crate) struct BlobHead {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub(crate) enum Transfer {
-    /// The blob is in the tail, after its structure row. A size of 0 means that it has none.
-    #[n(0)] Inline { #[n(0)] structure_bytes: u32 },
+    /// The blob's stored form is in the tail, after its structure row, which may be empty.
+    #[n(0)] Inline { #[n(0)] structure_bytes: u32, #[n(1)] stored_bytes: u64 },
     /// The receiver has the blob stored, cached from a push, or pinned from its own proposal.
     #[n(1)] Separate,
     /// The blob is not sent, and the receiver fetches it later if necessary. The sender may have
@@ -114,6 +113,8 @@ pub(crate) struct BlobPart {
     #[n(3)] pub(crate) last: bool,
     /// The size of the structure row that follows the last part, or 0 if there is none.
     #[n(4)] pub(crate) structure_bytes: u32,
+    /// The number of original bytes in this part.
+    #[n(5)] pub(crate) len: u64,
 }
 
 /// The head of [`Rpc::SnapshotPart`].
@@ -202,7 +203,7 @@ pub(crate) enum Refused {
     #[n(5)] Other(#[n(0)] String),
 }
 
-/// One part of a blob, with the blob's total length and structure row.
+/// One stored chunk of a blob, with the blob's total length and structure row.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct BlobBytes {
@@ -211,12 +212,13 @@ pub(crate) struct BlobBytes {
     #[cbor(n(2), with = "as_bytes")] pub(crate) bytes: Vec<u8>,
 }
 
-/// A complete small blob.
+/// A complete small blob in its stored form, with its original length.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SmallBlob {
     #[cbor(n(0), with = "as_bytes")] pub(crate) structure: Option<Vec<u8>>,
     #[cbor(n(1), with = "as_bytes")] pub(crate) bytes: Vec<u8>,
+    #[n(2)] pub(crate) len: u64,
 }
 
 /// Encodes a request as a list of buffers: the head, followed by `tail`.
@@ -263,7 +265,7 @@ mod tests {
                 blobs: vec![BlobHead {
                     hash: [7; 32],
                     len: 4,
-                    transfer: Transfer::Inline { structure_bytes: 0 },
+                    transfer: Transfer::Inline { structure_bytes: 0, stored_bytes: 4 },
                 }],
                 reads: true,
             },

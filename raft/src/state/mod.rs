@@ -286,7 +286,7 @@ impl StateMachine {
             round.changes_suspects = true;
         }
         let holder = keys::entry(self.shared.group, index);
-        commands.blobs().into_iter().for_each(|hash| round.tx.release_blob(hash, &holder));
+        round.tx.release_blobs(&commands.blobs(), &holder);
         round.commands += commands.list.len();
         round.bytes += commands.bytes();
         Ok(Ok(Responses(responses)))
@@ -434,7 +434,7 @@ impl StateMachine {
             for entry in &entries {
                 if let Payload::Normal(data) = &entry.payload {
                     let holder = keys::entry(group, entry.log_id.index);
-                    data.commands.blobs().into_iter().for_each(|hash| batch.release_blob(hash, &holder));
+                    batch.release_blobs(&data.commands.blobs(), &holder);
                 }
             }
         }

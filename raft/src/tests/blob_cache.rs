@@ -1,4 +1,4 @@
-//! Tests of the cache for blobs that are pushed ahead of their request.
+//! Tests of received blobs, and of the cache for those that are pushed ahead of their request.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use estafette_storage::{BlobHash, NewBlob};
 use crate::counter;
 use crate::peers::PeerClient;
 use crate::peers::blob_cache::CACHED_BLOBS_MAX;
-use crate::peers::blobs::ReceiveError;
+use crate::peers::blobs::{Outgoing, ReceiveError};
 use crate::peers::wire::{BlobHead, BlobPart, Refused, Transfer};
 use crate::{Call, Channel, NodeId, Transport, TransportError};
 
@@ -24,9 +24,28 @@ impl Transport for Nobody {
 async fn arrives(client: &PeerClient, number: usize) -> Result<BlobHead, Refused> {
     let bytes = Bytes::from(format!("body {number}"));
     let (hash, len) = (BlobHash::of(std::slice::from_ref(&bytes)).0, bytes.len() as u64);
-    let part = BlobPart { transfer: number as u64, hash, offset: 0, last: true, structure_bytes: 0 };
+    let part = BlobPart { transfer: number as u64, hash, offset: 0, last: true, structure_bytes: 0, len };
     client.take_part(NodeId(2), part, bytes).await?;
     Ok(BlobHead { hash, len, transfer: Transfer::Separate })
+}
+
+#[test]
+fn an_inline_blob_travels_packed_and_is_verified() {
+    let folder = tempfile::tempdir().unwrap();
+    let snapshots = counter::settings(folder.path()).snapshots;
+    let client = PeerClient::new(NodeId(1), counter::store(folder.path()), Arc::new(Nobody), snapshots);
+    let (blob, mut sent) = (NewBlob::of(vec!["a line\r\n".repeat(16_000).into()]), Outgoing::default());
+    sent.add(&blob).unwrap();
+    let (head, tail) = (sent.heads.remove(0), sent.tail.concat());
+    assert!(tail.len() < 200);
+    let receive =
+        |head: &BlobHead, times| client.received(&vec![head.clone(); times], &mut tail.repeat(times).into());
+    assert_eq!(receive(&head, 1).unwrap()[&blob.hash()].bytes_to_pack(), 0);
+    for wrong in [BlobHead { hash: [7; 32], ..head }, BlobHead { len: head.len + 1, ..head }] {
+        assert_eq!(receive(&wrong, 1).unwrap_err(), ReceiveError::Damaged(vec![wrong.hash]));
+    }
+    // A small request must not unpack to any size.
+    assert_eq!(receive(&head, 1000).unwrap_err(), ReceiveError::Undecodable);
 }
 
 /// Used blobs must be released immediately. Otherwise a busy node would fill the cache and reject

@@ -56,8 +56,7 @@ async fn write(store: &Store) {
     store.apply_batch(batch).unwrap();
 }
 
-/// Dumps all log and metadata rows as lines of column family, key and value, followed by the blob
-/// holds.
+/// Dumps all log and metadata rows as lines of column family, key and value.
 fn dump(store: &Store) -> String {
     let mut lines = String::new();
     for family in [Family::RaftLog, Family::RaftMeta] {
@@ -65,12 +64,6 @@ fn dump(store: &Store) -> String {
             let row = row.unwrap();
             writeln!(lines, "{} {} {}", family.name(), hex::encode(&row.key), hex::encode(&row.value))
                 .unwrap();
-        }
-    }
-    for row in store.scan(Family::BlobRef, Vec::new()..Vec::new(), Direction::Forward).unwrap() {
-        let key = row.unwrap().key;
-        if key.len() > 36 {
-            writeln!(lines, "hold {}", hex::encode(&key[32..])).unwrap();
         }
     }
     lines
@@ -89,7 +82,7 @@ async fn fixture_rows_are_readable() {
     let dir = tempfile::tempdir().unwrap();
     let store = counter::store(dir.path());
     let mut batch = Batch::new();
-    for line in fixture::read(ROWS).lines().filter(|line| !line.starts_with("hold")) {
+    for line in fixture::read(ROWS).lines() {
         let [name, key, value] = line.splitn(3, ' ').collect::<Vec<_>>().try_into().unwrap();
         let family = Family::ALL.into_iter().find(|family| family.name() == name).unwrap();
         batch.put(family, hex::decode(key).unwrap(), hex::decode(value).unwrap());

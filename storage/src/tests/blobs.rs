@@ -16,7 +16,7 @@ fn put(store: &Store, pieces: &[Bytes], holder: &[u8]) -> BlobHash {
     let hash = BlobHash::of(pieces);
     let mut batch = Batch::new();
     batch.put_blob(hash, pieces);
-    batch.hold_blob(hash, holder);
+    batch.hold_blobs(&[hash], holder);
     commit(store, batch, Vec::new()).unwrap();
     hash
 }
@@ -25,7 +25,7 @@ fn refer(store: &Store, hash: BlobHash, scope: u32, delta: i64, release: Option<
     let mut tx = store.transaction();
     tx.add_blob_ref(hash, scope, delta);
     if let Some(holder) = release {
-        tx.release_blob(hash, holder);
+        tx.release_blobs(&[hash], holder);
     }
     store.apply(tx).unwrap();
 }
@@ -63,7 +63,7 @@ fn read_in_part() {
             &store,
             {
                 let mut b = Batch::new();
-                b.release_blob(BlobHash::of(&[whole]), b"h");
+                b.release_blobs(&[BlobHash::of(&[whole])], b"h");
                 b
             },
             Vec::new(),
@@ -126,9 +126,34 @@ fn a_hold_protects_an_unreferenced_blob() {
     assert_eq!(store.collect_garbage(10).unwrap().blobs, 0);
     assert!(store.blob(&hash).unwrap().is_some());
     let mut batch = Batch::new();
-    batch.release_blob(hash, b"log 2");
+    batch.release_blobs(&[hash], b"log 2");
     store.apply_batch(batch).unwrap();
     assert_eq!(store.collect_garbage(10).unwrap().blobs, 1);
+}
+
+#[test]
+fn one_hold_protects_all_blobs_of_an_entry() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(dir.path());
+    let hashes = [10, 20, 30].map(|len| put(&store, &[patterned(len)], b"log 1"));
+    let mut batch = Batch::new();
+    batch.hold_blobs(&hashes, b"log 2");
+    hashes.iter().for_each(|hash| batch.release_blobs(&[*hash], b"log 1"));
+    commit(&store, batch, Vec::new()).unwrap();
+    drop(store);
+    let store = open(dir.path());
+    let mut tx = store.transaction();
+    let empty = tx.savepoint();
+    tx.release_blobs(&hashes, b"log 2");
+    tx.rollback_to(empty);
+    assert!(tx.is_empty());
+    assert_eq!(store.collect_garbage(10).unwrap(), Collected { examined: 3, ..Collected::default() });
+    assert_eq!(store.verify(Vec::new(), &mut |_| {}).unwrap().holds, 3);
+    tx.release_blobs(&hashes, b"log 2");
+    tx.add_blob_ref(hashes[1], 1, 1);
+    store.apply(tx).unwrap();
+    assert_eq!(store.collect_garbage(10).unwrap().blobs, 2);
+    assert!(store.blob(&hashes[1]).unwrap().is_some());
 }
 
 #[test]
@@ -175,7 +200,7 @@ fn rounds_are_bounded() {
         store
             .apply_batch({
                 let mut b = Batch::new();
-                b.release_blob(hash, b"h");
+                b.release_blobs(&[hash], b"h");
                 b
             })
             .unwrap();

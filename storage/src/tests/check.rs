@@ -22,7 +22,7 @@ fn filled(store: &Store) -> Vec<Result<(u32, BlobHash), Error>> {
     for number in 1..=5 {
         let mut batch = Batch::new();
         batch.put_blob(hash(number), &pieces(number));
-        batch.hold_blob(hash(number), b"log");
+        batch.hold_blobs(&[hash(number)], b"log");
         commit(store, batch, Vec::new()).unwrap();
         let mut tx = store.transaction();
         tx.add_blob_ref(hash(number), 1, i64::from(number));
@@ -32,7 +32,7 @@ fn filled(store: &Store) -> Vec<Result<(u32, BlobHash), Error>> {
             references.push(Ok((2, hash(number))));
         }
         if number != 3 {
-            tx.release_blob(hash(number), b"log");
+            tx.release_blobs(&[hash(number)], b"log");
         }
         store.apply(tx).unwrap();
     }
@@ -115,7 +115,7 @@ fn blobs_that_cannot_be_read() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let blobs: Vec<Vec<Bytes>> = (1..=20_u32)
-        .map(|n| vec![Bytes::from(n.to_le_bytes().repeat(CHUNK_BYTES / 4 + 1000 * usize::from(n % 3 == 0)))])
+        .map(|n| vec![Bytes::from(super::noise(n.into(), CHUNK_BYTES + 4000 * usize::from(n % 3 == 0)))])
         .collect();
     let hashes: Vec<BlobHash> = blobs.iter().map(|pieces| BlobHash::of(pieces)).collect();
     for (pieces, hash) in blobs.iter().zip(&hashes) {
@@ -130,7 +130,7 @@ fn blobs_that_cannot_be_read() {
     drop(store);
     let mut sorted = hashes.clone();
     sorted.sort_unstable();
-    // The chunks are compressed in the blob file, so they are located by their keys.
+    // The chunks are located in the blob file by their keys.
     for (damaged, chunk) in [(sorted[3], 0), (sorted[4], 0), (sorted[12], 0), (sorted[19], 0)] {
         flip_after(dir.path(), "blob", &crate::blob::chunk_key(&damaged.into(), chunk));
     }

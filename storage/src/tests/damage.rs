@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 
-use super::{commit, copy, mark, open, settings};
+use super::{commit, copy, mark, noise, open, settings};
 use crate::{Batch, Blob, BlobHash, Direction, Error, Family, Key, Problem, Read, Settings, Store};
 
 /// A deterministic pseudo-random number generator (SplitMix64).
@@ -25,7 +25,7 @@ impl Numbers {
 
 fn blob(number: u64) -> Vec<Bytes> {
     let size = if number.is_multiple_of(10) { 70_000 } else { 500 + usize::try_from(number).unwrap() * 13 };
-    vec![Bytes::from((0..size).map(|i| (i as u64 * number % 251) as u8).collect::<Vec<_>>())]
+    vec![Bytes::from(noise(number, size))]
 }
 
 /// An I/O error must not be reported as corruption, which would tell the operator to discard intact
@@ -44,13 +44,13 @@ fn write(store: &Store, number: u64) {
     let hash = BlobHash::of(&pieces);
     let mut batch = Batch::new();
     batch.put_blob(hash, &pieces);
-    batch.hold_blob(hash, &number.to_be_bytes());
+    batch.hold_blobs(&[hash], &number.to_be_bytes());
     batch.put(Family::RaftLog, Key::new().u64(number), hash.0);
     commit(store, batch, vec![mark(number)]).unwrap();
     let mut tx = store.transaction();
     tx.put(Family::Row, Key::new().u64(number), format!("row {number}").repeat(20));
     tx.add_blob_ref(hash, 1, 1);
-    tx.release_blob(hash, &number.to_be_bytes());
+    tx.release_blobs(&[hash], &number.to_be_bytes());
     store.apply(tx).unwrap();
 }
 
@@ -333,6 +333,11 @@ fn manifest_with_a_flipped_bit() {
     let len = fs::metadata(&manifest).unwrap().len();
     let mut outcomes = Outcomes::default();
     let mut numbers = Numbers(1);
+    in_copy(dir.path(), &name, |dir, file| {
+        flip(file, 0, 0);
+        let error = crate::wal::check_manifest(&dir.join("db")).unwrap_err();
+        assert!(error.to_string().contains("checksum mismatch at byte 0"), "{error}");
+    });
     for place in (0..len).step_by(23).chain(len - 60..len) {
         let bit = numbers.below(8);
         in_copy(dir.path(), &name, |dir, file| {
@@ -417,11 +422,11 @@ fn watermark_gone_or_damaged() {
 /// file.
 fn in_tables(dir: &Path) -> (BlobHash, BlobHash) {
     let store = open(dir);
-    let (short, long) = (vec![Bytes::from_static(b"short")], vec![Bytes::from(vec![b'l'; 9000])]);
+    let (short, long) = (vec![Bytes::from_static(b"short")], vec![Bytes::from(noise(0, 9000))]);
     let mut batch = Batch::new();
     for blob in [&short, &long] {
         batch.put_blob(BlobHash::of(blob), blob);
-        batch.hold_blob(BlobHash::of(blob), b"log");
+        batch.hold_blobs(&[BlobHash::of(blob)], b"log");
     }
     batch.put(Family::Row, Key::new().u64(1), "row".repeat(20));
     commit(&store, batch, Vec::new()).unwrap();

@@ -24,8 +24,6 @@ const SPOOLED_ROWS: &str = include_str!("fixtures/rows_2.hex");
 const MISSING_ROWS: &str = include_str!("fixtures/rows_3.hex");
 /// The time at which the second blob became a GC candidate.
 const CANDIDATE_MS: u64 = 1_700_000_000_123;
-/// Values up to this length appear verbatim in a fixture. Longer ones appear as length and hash.
-const WHOLE_BYTES: usize = 100;
 
 fn message() -> Vec<Bytes> {
     vec![Bytes::from_static(b"Subject: fixture\r\n\r\nhello\r\n")]
@@ -41,7 +39,7 @@ fn write(store: &Store) {
     let (message, large) = (message(), large());
     let mut batch = Batch::new();
     batch.put_blob(BlobHash::of(&message), &message);
-    batch.hold_blob(BlobHash::of(&message), b"holder");
+    batch.hold_blobs(&[BlobHash::of(&message)], b"holder");
     batch.put_blob(BlobHash::of(&large), &large);
     batch.add_blob_ref(BlobHash::of(&large), 7, 3);
     batch.merge_add(Family::Row, Key::new().u8(1).u32(2).u64(3).bytes(b"counter"), -5);
@@ -63,11 +61,7 @@ fn dump(store: &Store) -> String {
     for (name, handle) in internal.into_iter().chain(Family::ALL.map(|f| (f.name(), database.handle(f)))) {
         for row in database.db().iterator_cf(handle, IteratorMode::Start) {
             let (key, value) = row.unwrap();
-            let value = if value.len() <= WHOLE_BYTES {
-                hex::encode(&value)
-            } else {
-                format!("{} bytes {}", value.len(), BlobHash::of(&[Bytes::from(value)]))
-            };
+            let value = hex::encode(value);
             writeln!(lines, "{name} {} {value}", hex::encode(&key)).unwrap();
         }
     }
@@ -82,7 +76,7 @@ fn planted(dir: &std::path::Path, rows: &str) -> Store {
         let [name, key, value] = line.splitn(3, ' ').collect::<Vec<_>>().try_into().unwrap();
         let family = Family::ALL.into_iter().find(|family| family.name() == name);
         let handle = family.map_or(database.internal(), |family| database.handle(family));
-        let value = if value.contains("bytes") { large()[0].to_vec() } else { hex::decode(value).unwrap() };
+        let value = hex::decode(value).unwrap();
         database.db().put_cf(handle, hex::decode(key).unwrap(), value).unwrap();
     }
     store
@@ -95,7 +89,7 @@ fn written_rows_match_the_fixture() {
     write(&store);
     let rows = dump(&store);
     assert_eq!(rows, ROWS, "the rows now:\n{rows}");
-    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "6\n");
+    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "8\n");
 }
 
 #[test]
@@ -108,7 +102,8 @@ fn fixture_rows_are_readable() {
         assert_eq!(blob.all().unwrap().concat(), pieces.concat());
         blob.verify().unwrap();
     }
-    let named = |hash| BlobRecord::load(store.database(), &hash).unwrap().unwrap();
+    let holds = crate::holds::load(store.database(), None).unwrap();
+    let named = |hash| BlobRecord::load(store.database(), &hash, &holds).unwrap().unwrap();
     let of_message = named(message_hash);
     assert_eq!(
         (of_message.stored.unwrap().len, of_message.referrers.holds, of_message.referrers.references),
@@ -140,7 +135,7 @@ fn write_spooled(store: &Store) -> SpoolWriter {
     large().iter().for_each(|piece| writer.push(piece).unwrap());
     let blob = writer.finish().unwrap();
     let mut batch = Batch::new();
-    batch.hold_blob(blob.hash(), b"holder");
+    batch.hold_blobs(&[blob.hash()], b"holder");
     batch.add_blob(blob.with_structure(Bytes::from_static(b"parsed")));
     commit(store, batch, vec![mark(1)]).unwrap();
     let mut writer = store.spool_at([0x66; 32]);
@@ -190,7 +185,7 @@ fn missing_blob_rows_match_the_fixture() {
     let mut batch = Batch::new();
     for (number, len) in [(0x11, Some(0x1234)), (0x22, None)] {
         batch.add_blob(NewBlob::absent(BlobHash([number; 32]), len));
-        batch.hold_blob(BlobHash([number; 32]), b"holder");
+        batch.hold_blobs(&[BlobHash([number; 32])], b"holder");
     }
     commit(&store, batch, vec![mark(1)]).unwrap();
     let rows = dump(&store);

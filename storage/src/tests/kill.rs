@@ -39,7 +39,7 @@ fn child() {
         } else {
             batch.put_blob(hash, &pieces);
         }
-        batch.hold_blob(hash, b"log");
+        batch.hold_blobs(&[hash], b"log");
         batch.put(Family::RaftLog, Key::new().u64(number), hash.0);
         store.commit(batch, vec![mark(number)], move |result| {
             result.unwrap();

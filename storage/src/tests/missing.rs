@@ -49,7 +49,7 @@ fn a_referenced_blob_is_fetched_later() {
         assert_eq!(problems(&store, &[]), [Problem::ToFetch { hash }]);
         let mut tx = store.transaction();
         tx.add_blob_ref(hash, 7, 1);
-        tx.release_blob(hash, b"log");
+        tx.release_blobs(&[hash], b"log");
         store.apply(tx).unwrap();
         assert_eq!(store.collect_garbage(10).unwrap().blobs, 0);
         assert_eq!(

@@ -6,7 +6,7 @@ mod damage;
 mod fixtures;
 mod kill;
 mod missing;
-mod recompress;
+mod packing;
 mod references;
 mod repair;
 mod rows;
@@ -27,6 +27,18 @@ fn open(dir: &Path) -> Store {
     Store::open(dir, settings()).unwrap()
 }
 
+/// Returns bytes that cannot be compressed.
+pub(crate) fn noise(seed: u64, len: usize) -> Vec<u8> {
+    let mut bytes = vec![0; len];
+    blake3::Hasher::new().update(&seed.to_be_bytes()).finalize_xof().fill(&mut bytes);
+    bytes
+}
+
+pub(crate) fn base64_lines(content: &[u8], width: usize) -> Vec<u8> {
+    let text = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, content);
+    text.as_bytes().chunks(width).flat_map(|line| [line, b"\r\n"]).collect::<Vec<_>>().concat()
+}
+
 /// Commits a batch and waits for the result.
 fn commit(store: &Store, batch: Batch, marks: Vec<Mark>) -> Result<(), Error> {
     let (tell, told) = mpsc::channel();
@@ -39,7 +51,7 @@ fn commit_blobs(store: &Store, blobs: &[NewBlob], holder: &[u8]) {
     let mut batch = Batch::new();
     for blob in blobs {
         batch.add_blob(blob.clone());
-        batch.hold_blob(blob.hash(), holder);
+        batch.hold_blobs(&[blob.hash()], holder);
     }
     commit(store, batch, Vec::new()).unwrap();
 }
@@ -47,7 +59,7 @@ fn commit_blobs(store: &Store, blobs: &[NewBlob], holder: &[u8]) {
 /// Releases a hold, which makes the blob a GC candidate.
 fn release(store: &Store, hash: BlobHash, holder: &[u8]) {
     let mut batch = Batch::new();
-    batch.release_blob(hash, holder);
+    batch.release_blobs(&[hash], holder);
     store.apply_batch(batch).unwrap();
 }
 

@@ -36,7 +36,7 @@ fn spooled(store: &Store, seed: u8) -> NewBlob {
 fn commit_blobs(store: &Store, blob: NewBlob) -> BlobHash {
     let hash = blob.hash();
     let mut batch = Batch::new();
-    batch.hold_blob(hash, b"log");
+    batch.hold_blobs(&[hash], b"log");
     batch.add_blob(blob);
     commit(store, batch, Vec::new()).unwrap();
     hash
@@ -200,7 +200,7 @@ fn spooled_and_in_memory_blobs_repair_each_other() {
     for (hash, seed) in brought.into_iter().zip([3, 7]) {
         assert_eq!(hash, blob(seed).hash());
         let mut batch = Batch::new();
-        batch.release_blob(hash, b"log");
+        batch.release_blobs(&[hash], b"log");
         store.apply_batch(batch).unwrap();
     }
     store.collect_garbage(10).unwrap();
@@ -218,7 +218,7 @@ fn a_collected_blob_is_not_listed_as_damaged() {
     corrupt(&store, hash, 0);
     find(&store, hash).all().unwrap_err();
     let mut batch = Batch::new();
-    batch.release_blob(hash, b"log");
+    batch.release_blobs(&[hash], b"log");
     store.apply_batch(batch).unwrap();
     let reader = find(&store, hash);
     store.collect_garbage(10).unwrap();

@@ -205,7 +205,7 @@ fn newer_format_and_second_opener_are_refused() {
         "{error}"
     );
     drop(store);
-    std::fs::write(dir.path().join("FORMAT"), format!("{}\n", crate::open::FORMAT_PACKED + 1)).unwrap();
+    std::fs::write(dir.path().join("FORMAT"), format!("{}\n", crate::FORMAT + 1)).unwrap();
     assert!(
         matches!(Store::open(dir.path(), settings()), Err(Error::NewerFormat { found, known, .. }) if found == known + 1)
     );

@@ -16,7 +16,7 @@ use crate::{Batch, BlobHash, CHUNK_BYTES, Direction, Error, Family, NewBlob, Rea
 const LEN: usize = 3 * CHUNK_BYTES + 77;
 
 fn text(seed: u8) -> Bytes {
-    Bytes::from((0..251_u8).cycle().map(|byte| byte.wrapping_mul(seed)).take(LEN).collect::<Vec<_>>())
+    super::noise(seed.into(), LEN).into()
 }
 
 fn hash(seed: u8) -> BlobHash {
@@ -249,7 +249,7 @@ fn a_crash_while_spooling_leaves_nothing() {
     let store = open(dir.path().join("store").as_path());
     let mut batch = Batch::new();
     let first = spooled(&store, 1, LEN);
-    batch.hold_blob(first.hash(), b"log");
+    batch.hold_blobs(&[first.hash()], b"log");
     batch.add_blob(first);
     commit(&store, batch, vec![mark(1)]).unwrap();
     let acknowledged = log_len(store.dir());

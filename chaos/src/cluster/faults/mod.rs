@@ -2,6 +2,7 @@
 //! behaviour, and each fault reverts its own changes.
 
 mod clock;
+mod compact;
 mod cut;
 mod disk;
 mod flip;
@@ -10,7 +11,6 @@ mod membership;
 mod moves;
 mod power;
 pub(super) mod quorum;
-mod recompress;
 mod rolling;
 mod slow;
 mod snapshot;
@@ -83,8 +83,8 @@ pub(crate) enum Fault {
     Moves,
     /// Activate the newest cluster format by a rolling restart, with one node rolled back on the way.
     Upgrade,
-    /// Simulate power loss while a node recompresses its mail.
-    Recompress,
+    /// Simulate power loss while a node compacts its store.
+    Compact,
     /// Kill all nodes but one, and restart them later.
     QuorumLoss,
     /// Destroy two of three nodes, run `cluster recover` on the third, and join new ones.
@@ -134,7 +134,7 @@ impl Fault {
 
     /// Whether all messages on the victim must be verified byte for byte afterwards.
     pub(crate) fn rereads(self) -> bool {
-        self.flips() || matches!(self, Fault::PowerLossAll | Fault::Recompress | Fault::Recover)
+        self.flips() || matches!(self, Fault::PowerLossAll | Fault::Compact | Fault::Recover)
     }
 
     /// Injects the fault and reverts it.
@@ -162,7 +162,7 @@ impl Fault {
             Fault::Snapshot => snapshot::leader_killed(scene).await,
             Fault::Moves => moves::there_and_on(scene).await,
             Fault::Upgrade => rolling::upgrade(scene).await,
-            Fault::Recompress => recompress::interrupted(scene).await,
+            Fault::Compact => compact::interrupted(scene).await,
             Fault::QuorumLoss => quorum::lost_for_a_while(scene).await,
             Fault::Recover => quorum::lost_for_good(scene).await,
         }

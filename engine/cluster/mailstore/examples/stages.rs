@@ -58,7 +58,7 @@ fn receive(text: &[u8]) -> Vec<Bytes> {
 
 fn commit(store: &Store, blob: NewBlob) {
     let mut batch = Batch::new();
-    batch.hold_blob(blob.hash(), b"log");
+    batch.hold_blobs(&[blob.hash()], b"log");
     batch.add_blob(blob);
     let (done, wait) = mpsc::channel();
     store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());

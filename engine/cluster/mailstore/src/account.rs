@@ -5,14 +5,18 @@ use crate::session::{blocking, require_present};
 use crate::{Error, MailStore};
 use estafette_mailbox::{
     AccountRef, AccountView, Action, DataType, EDITS_MAX, Edit, Edited, Email, FlagChange, Keyword, Listener,
-    Notification, Outcome, Refusal, Response, SystemFlags, Topic, Watch,
+    Notification, Outcome, Patch, Refusal, Response, SystemFlags, Topic, Watch,
 };
 use estafette_raft::NewBlob;
-use estafette_types::{AccountId, MailboxId, UidSet};
+use estafette_types::{AccountId, EmailId, MailboxId, UidSet};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::Notify;
+
+/// Of consecutive equal updates, this many are reported as feedback. The spam filter takes no more from
+/// one command.
+const FEEDBACK_EMAILS_MAX: usize = 50;
 
 /// Signals the changes of one account until it is dropped.
 pub struct AccountWatch {
@@ -193,10 +197,12 @@ impl MailStore {
         });
     }
 
-    /// Reads the email that each edit updates. Feedback is advisory, so a failure yields none.
+    /// Reads the email of each edit that may be feedback. Feedback is advisory, so a failure yields none.
     async fn updated_emails(&self, at: AccountRef, edits: &[Edit]) -> Vec<Option<Email>> {
-        let id = |edit: &Edit| if let Edit::UpdateEmail { id, .. } = edit { Some(*id) } else { None };
-        let ids: Vec<_> = edits.iter().map(id).collect();
+        let places = edits.chunk_by(are_equal_updates).flat_map(|equal| equal.iter().enumerate());
+        let ids: Vec<_> = places
+            .map(|(place, edit)| feedback_email(edit).filter(|_| place < FEEDBACK_EMAILS_MAX))
+            .collect();
         if self.observer().is_none() || ids.iter().all(Option::is_none) {
             return Vec::new();
         }
@@ -228,6 +234,22 @@ impl MailStore {
             Arc::clone(&observer).answered(at.mailbox(mailbox), &uids);
         }
     }
+}
+
+fn are_equal_updates(one: &Edit, other: &Edit) -> bool {
+    let [one, other] = [one, other].map(|edit| match edit {
+        Edit::UpdateEmail { flags, mailboxes, .. } => Some((flags, mailboxes)),
+        _ => None,
+    });
+    one.is_some() && one == other
+}
+
+/// The email of an edit that may change its mailboxes or its keywords, or set `\Answered`.
+fn feedback_email(edit: &Edit) -> Option<EmailId> {
+    let Edit::UpdateEmail { id, flags, mailboxes } = edit else { return None };
+    let keeps_keywords = !flags.clear && flags.add.keywords.is_empty() && flags.remove.keywords.is_empty();
+    (!keeps_keywords || flags.add.system.has(SystemFlags::ANSWERED) || *mailboxes != Patch::default())
+        .then_some(*id)
 }
 
 /// User actions, grouped so that the observer's limit for each action applies as it does in IMAP.

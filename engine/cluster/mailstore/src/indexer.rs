@@ -26,6 +26,9 @@ use tokio::task::spawn_blocking;
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 /// The pause after the queue was emptied, in which further changes gather.
 const GATHER_DELAY: Duration = Duration::from_millis(250);
+/// That pause while mail keeps arriving. Larger segments have fewer words for each email, and are
+/// merged less often. After a longer pause, the messages would no longer be in the cache.
+const BUSY_GATHER_DELAY: Duration = Duration::from_millis(600);
 /// A turn on a blocking thread ends with the first step after this time.
 const TURN: Duration = Duration::from_millis(50);
 /// While accounts change, the indexer takes at most one in so many cores.
@@ -143,8 +146,9 @@ impl MailStore {
         indexer.queue.lock().current = None;
         // The next turn finds out whether accounts are left.
         indexer.wake.notify_one();
-        let ratio = if indexer.has_changes.load(Ordering::Relaxed) { pause_ratio } else { 0.0 };
-        let least = if turn?? { Duration::ZERO } else { GATHER_DELAY };
+        let is_busy = indexer.has_changes.load(Ordering::Relaxed);
+        let (ratio, delay) = if is_busy { (pause_ratio, BUSY_GATHER_DELAY) } else { (0.0, GATHER_DELAY) };
+        let least = if turn?? { Duration::ZERO } else { delay };
         Ok(Pause(began.elapsed().mul_f64(ratio).max(least)))
     }
 

@@ -76,8 +76,8 @@ pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIP
 pub use remote_query::{AccountActivity, MailboxInfo, Usage};
 pub use session::{
     AccountSession, AppendBatch, BATCH_MESSAGES, Candidate, Changes, Copied, CopyOptions, Counts, Depth,
-    Detail, Expunged, FetchOptions, Fetched, FetchedMessage, Folder, Fragment, Listed, LogSummary, Matches,
-    NameHistory, Progress, Query, Quota, Replaced, Selection, Snapshot, Stored,
+    Detail, Expunged, FetchOptions, Fetched, FetchedMessage, FlagList, Folder, Fragment, Listed, LogSummary,
+    Matches, NameHistory, Progress, Query, Quota, Replaced, Selection, Snapshot, Stored,
 };
 pub use settings::Settings;
 pub use shard::{ShardMachine, Shards};

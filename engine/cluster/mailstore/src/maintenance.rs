@@ -1,15 +1,12 @@
-//! Frees disk space: purges deleted accounts, collects unreferenced blobs and recompresses the others.
+//! Frees disk space: purges deleted accounts and collects unreferenced blobs.
 //!
-//! Invariants:
-//! - No blob is recompressed before the cluster format allows it, so a node can go back to its previous
-//!   program until then.
-//! - Blocking work ends soon after its future is dropped, so it does not hold up a shutdown.
+//! Blocking work ends soon after its future is dropped, so it does not hold up a shutdown.
 
 use crate::{Error, MailStore};
-use estafette_directory::{FORMAT_RECOMPRESSION, Removed};
+use estafette_directory::Removed;
 use estafette_mailbox::{AccountRef, Action};
 use estafette_node::job::{Done, Job, Jobs};
-use estafette_storage::{Store, now_ms};
+use estafette_storage::Store;
 use futures_util::StreamExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -19,9 +16,6 @@ use std::time::Duration;
 const GC_INTERVAL: Duration = Duration::from_secs(30);
 /// The number of blobs that one round examines. Commits wait for a round.
 const GC_BLOBS_MAX: usize = 500;
-/// The bounds of the pause between two passes of recompression.
-const RECOMPRESS_PAUSE_MIN: Duration = Duration::from_secs(1);
-const RECOMPRESS_PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// The scheduling priority of the work, as a nice value.
 const NICENESS: i32 = 10;
 /// The number of accounts whose mail is deleted concurrently, so that they share log entries.
@@ -38,8 +32,6 @@ pub struct Compacted {
     pub bytes_after: u64,
     /// The number of blobs that were garbage-collected.
     pub deleted: u64,
-    /// The number of blobs that were recompressed.
-    pub recompressed: u64,
 }
 
 struct StopOnDrop(Arc<AtomicBool>);
@@ -89,8 +81,7 @@ impl MailStore {
         Ok(done.await.ok().and_then(Result::ok).unwrap_or(Err(estafette_storage::Error::Closed))?)
     }
 
-    /// Starts deleting unreferenced blobs after their grace period, except while `is_paused`, and
-    /// recompressing the blobs that are older than `storage.recompress_after`.
+    /// Starts deleting unreferenced blobs after their grace period, except while `is_paused`.
     pub(crate) fn start_blob_maintenance(
         self: &Arc<Self>,
         is_paused: Arc<dyn Fn() -> bool + Send + Sync>,
@@ -104,31 +95,10 @@ impl MailStore {
             run.await?;
             Ok(Done)
         });
-        let Some(age) = self.recompress_after else { return };
-        let job = Job::every("blob-recompression", age.clamp(RECOMPRESS_PAUSE_MIN, RECOMPRESS_PAUSE_MAX));
-        jobs.add(job, self, move |mail| async move {
-            mail.recompress(age).await?;
-            Ok(Done)
-        });
-    }
-
-    async fn recompress(&self, age: Duration) -> Result<u64, Error> {
-        if self.recompress_after.is_none() || self.directory().read().format() < FORMAT_RECOMPRESSION {
-            return Ok(0);
-        }
-        let before_ms = now_ms().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
-        let pass = self
-            .in_background(move |store, stop| store.recompress(before_ms, &|| stop.load(Ordering::Relaxed)));
-        let done = pass.await?;
-        metrics::counter!("estafette_storage_recompressed_bytes_total", "form" => "original")
-            .increment(done.bytes);
-        metrics::counter!("estafette_storage_recompressed_bytes_total", "form" => "stored")
-            .increment(done.stored_bytes);
-        Ok(done.blobs)
     }
 
     /// Does all pending work that frees space on this node: expires the deleted mail of the shards that
-    /// it leads, collects garbage unless `is_paused`, recompresses, and rewrites the files.
+    /// it leads, collects garbage unless `is_paused`, and rewrites the files.
     ///
     /// # Errors
     /// [`Error::Storage`] if the store fails, or has too little free space for the work.
@@ -140,13 +110,13 @@ impl MailStore {
         let collect = self.in_background(move |store, stop| {
             collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed))
         });
-        let (deleted, recompressed) = (collect.await?, self.recompress(Duration::ZERO).await?);
+        let deleted = collect.await?;
         for group in self.peers.raft().groups() {
             group.compact().await?;
         }
         tokio::time::sleep(LOG_PURGE_WAIT).await;
         self.in_background(Store::compact_all).await?;
-        Ok(Compacted { bytes_before, bytes_after: self.store.disk_bytes(), deleted, recompressed })
+        Ok(Compacted { bytes_before, bytes_after: self.store.disk_bytes(), deleted })
     }
 
     /// Deletes the mail of accounts that the directory has forgotten. Returns whether all is gone. The

@@ -47,12 +47,6 @@ pub struct Settings {
     /// Whether this node keeps a search index. Searches give the same results without it, but scan
     /// all messages. Disabling it deletes the index.
     pub search_index: bool,
-    /// Whether stored mail is compressed in the background, with a dictionary that is trained on the
-    /// node's own mail. The dictionary keeps passages that many messages share, even after those are
-    /// deleted.
-    pub recompress: bool,
-    /// The age at which mail is recompressed. Reading it is then slightly slower.
-    pub recompress_after: TimeSpan,
 }
 
 impl Default for Settings {
@@ -71,8 +65,6 @@ impl Default for Settings {
             max_spool_size: Size::gib(16),
             scrub_rate: Size::mib(1),
             search_index: true,
-            recompress: true,
-            recompress_after: TimeSpan::hours(1),
         }
     }
 }

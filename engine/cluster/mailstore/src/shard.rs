@@ -20,6 +20,7 @@ use estafette_record::AsBytes;
 use estafette_storage::{BlobHash, Family, Read, Transaction};
 use estafette_tickets as tickets;
 use estafette_types::{AccountId, ShardId};
+use minicbor::bytes::ByteSlice;
 use parking_lot::RwLock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -90,10 +91,10 @@ impl ShardMachine {
         record: Option<Record>,
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
-        let commands: Vec<Vec<u8>> = unpack(commands)?;
+        let commands = unpack(commands)?;
         let (mut responses, mut delivered) = (Vec::with_capacity(commands.len()), Vec::new());
         for command in commands {
-            let (account, response) = self.mailbox(context, &command, tx)?;
+            let (account, response) = self.mailbox(context, command, tx)?;
             if !matches!(response, Response::Refused(_)) {
                 delivered.push(Destination::Mailbox(account));
             }
@@ -137,9 +138,9 @@ fn pack(parts: Vec<Vec<u8>>) -> Vec<u8> {
     estafette_record::encode(&AsBytes(parts))
 }
 
-pub(crate) fn unpack(bytes: &[u8]) -> Result<Vec<Vec<u8>>, MachineError> {
-    estafette_record::decode(bytes)
-        .map(|AsBytes(parts)| parts)
+pub(crate) fn unpack(bytes: &[u8]) -> Result<Vec<&[u8]>, MachineError> {
+    estafette_record::decode::<Vec<&ByteSlice>>(bytes)
+        .map(|parts| parts.into_iter().map(|part| &**part).collect())
         .map_err(|_| MachineError::BadCommand { tag: MAILBOXES })
 }
 
@@ -458,7 +459,7 @@ impl Shards {
             let parts = unpack(&response)
                 .map_err(|_| Error::Queue(estafette_queue::Error::Undecodable { what: "a response" }))?;
             for part in parts {
-                responses.push(Response::decode(&part)?);
+                responses.push(Response::decode(part)?);
             }
         }
         Ok(responses)

@@ -27,8 +27,6 @@ pub struct MailStore {
     pub(crate) quarantines: Arc<crate::quarantine::Index>,
     pub(crate) indexer: Arc<crate::indexer::Indexer>,
     pub(crate) directory_signal: Arc<crate::sharing::DirectorySignal>,
-    /// `None` if recompression is disabled.
-    pub(crate) recompress_after: Option<std::time::Duration>,
     pub(crate) purging: std::sync::atomic::AtomicU64,
     locator: AccountLocator,
     wakeup: Arc<Wakeup>,
@@ -95,7 +93,6 @@ impl MailStore {
             quarantines: Arc::default(),
             indexer: crate::indexer::Indexer::new(settings.search_index),
             directory_signal: Arc::default(),
-            recompress_after: settings.recompress.then(|| settings.recompress_after.get()),
             purging: 0.into(),
             wakeup: Arc::default(),
             feedback: OnceLock::new(),

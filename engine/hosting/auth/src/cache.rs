@@ -6,6 +6,9 @@
 //! every login whether the account may log in. Evicting the entries of changed accounts is not
 //! needed for correctness.
 //!
+//! Guesses at such a tag are cheap for somebody who has a copy of the memory, so it lives for minutes.
+//! The second tier, [`Retained`], keeps only a reduced Argon2id hash of the tag, and for much longer.
+//!
 //! Only the correct password produces a hit. Every other attempt is verified as if there were no
 //! cache, and the lookup costs the same whether or not the login name exists.
 //!
@@ -13,11 +16,13 @@
 //! login because of a miss.
 
 use crate::Settings;
+use crate::retained::{self, Retained};
 use blake3::Hash;
-use estafette_directory::password::HashError;
+use estafette_directory::password::{HashError, Hasher};
 use estafette_directory::{Change, Directory, Login, Observer};
-use estafette_types::AccountId;
+use estafette_types::{AccountId, CustomerId, DomainId};
 use metrics::Counter;
+use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -36,13 +41,18 @@ pub struct CredentialCache {
     lifetime: Duration,
     /// `None` if the cache is disabled.
     entries: Option<Cache<AccountId, Entry>>,
+    /// The time by which an entry of the second tier outlives that of the first.
+    retention: Duration,
+    retained: Mutex<Retained>,
     hits: Counter,
+    retained_hits: Counter,
     misses: Counter,
 }
 
 #[derive(Clone)]
 struct Entry {
     tag: Zeroizing<Hash>,
+    domain: Option<DomainId>,
     until: Instant,
 }
 
@@ -50,7 +60,26 @@ struct Entry {
 /// a password.
 pub(super) struct Credential {
     account: Option<AccountId>,
+    domain: Option<DomainId>,
     tag: Zeroizing<Hash>,
+    /// `None` if the attempt does not use the second tier.
+    retained_as: Option<retained::Key>,
+    reduced: Option<Hash>,
+}
+
+impl Credential {
+    /// Computes the hash for the second tier. Blocks equally long for known and unknown names.
+    pub(super) fn reduce(&mut self, hasher: &Hasher) {
+        self.reduced = self.retained_as.and_then(|_| hasher.reduced(self.tag.as_bytes())).map(Hash::from);
+    }
+}
+
+/// The tier that has answered a lookup, if any.
+#[derive(Clone, Copy)]
+pub(super) enum Lookup {
+    Hit,
+    Retained,
+    Miss,
 }
 
 impl CredentialCache {
@@ -67,7 +96,10 @@ impl CredentialCache {
             key,
             lifetime: config.cache_ttl.get(),
             entries: on.then(|| Cache::new(config.cache_entries)),
+            retention: if on { config.cache_retention.get() } else { Duration::ZERO },
+            retained: Mutex::new(Retained::new(config.cache_entries)),
             hits: counter("hit"),
+            retained_hits: counter("retained"),
             misses: counter("miss"),
         })
     }
@@ -84,7 +116,20 @@ impl CredentialCache {
         hasher.update(password.as_bytes());
         let tag = Zeroizing::new(hasher.finalize());
         hasher.zeroize();
-        Credential { account, tag }
+        let domain = login.and_then(|login| login.account.domain);
+        Credential { account, domain, tag, retained_as: None, reduced: None }
+    }
+
+    /// Lets the attempt use the second tier, within the share of `customer`.
+    pub(super) fn allow_retention(&self, credential: &mut Credential, customer: Option<CustomerId>) {
+        let key = (customer, credential.account.unwrap_or(NO_ACCOUNT));
+        credential.retained_as = (!self.retention.is_zero()).then_some(key);
+    }
+
+    /// Whether the second tier has the credential, which must have been [reduced](Credential::reduce).
+    pub(super) fn retains(&self, credential: &Credential, now: Instant) -> bool {
+        let entry = credential.retained_as.zip(credential.reduced);
+        entry.is_some_and(|(key, hash)| self.retained.lock().contains(key, &hash, now))
     }
 
     /// Whether the credential was verified within the time to live.
@@ -96,19 +141,28 @@ impl CredentialCache {
         entry.is_some_and(|entry| (*entry.tag == *credential.tag) & (now < entry.until))
     }
 
-    /// Caches a verified credential, replacing the account's previous entry.
+    /// Caches a verified credential in both tiers, replacing the account's previous entries.
     pub(super) fn insert(&self, credential: Credential, now: Instant) {
         if let (Some(entries), Some(account), Some(until)) =
             (&self.entries, credential.account, now.checked_add(self.lifetime))
         {
-            entries.insert(account, Entry { tag: credential.tag, until });
+            entries.insert(account, Entry { tag: credential.tag, domain: credential.domain, until });
+            if let (Some(key), Some(hash), Some(until)) =
+                (credential.retained_as, credential.reduced, until.checked_add(self.retention))
+            {
+                self.retained.lock().insert(key, hash, until);
+            }
         }
     }
 
-    /// Counts a hit or a miss in the metrics.
-    pub(super) fn count(&self, hit: bool) {
+    /// Counts a lookup in the metrics.
+    pub(super) fn count(&self, lookup: Lookup) {
         if self.entries.is_some() {
-            if hit { self.hits.increment(1) } else { self.misses.increment(1) }
+            match lookup {
+                Lookup::Hit => self.hits.increment(1),
+                Lookup::Retained => self.retained_hits.increment(1),
+                Lookup::Miss => self.misses.increment(1),
+            }
         }
     }
 
@@ -117,11 +171,18 @@ impl CredentialCache {
         if let Some(entries) = &self.entries {
             entries.retain(|_, entry| now < entry.until);
         }
+        self.retained.lock().expire(now);
     }
 
     fn evict(&self, account: AccountId) {
         if let Some(entries) = &self.entries {
             entries.remove(&account);
+        }
+    }
+
+    fn evict_domain(&self, domain: DomainId) {
+        if let Some(entries) = &self.entries {
+            entries.retain(|_, entry| entry.domain != Some(domain));
         }
     }
 
@@ -144,12 +205,16 @@ impl fmt::Debug for CredentialCache {
 }
 
 impl Observer for CredentialCache {
-    fn applied(&self, _: &Directory, change: &Change) {
+    fn applied(&self, directory: &Directory, change: &Change) {
         match change {
-            Change::SetPassword { account, .. }
-            | Change::ChangeAccount { account, .. }
-            | Change::DeleteAccount { account } => self.evict(*account),
-            Change::ChangeDomain { .. } | Change::DeleteDomain { .. } => self.evict_all(),
+            Change::SetPassword { account, .. } => {
+                self.evict(*account);
+                self.retained.lock().remove((directory.customer_of_account(*account), *account));
+            }
+            Change::ChangeAccount { account, .. } | Change::DeleteAccount { account } => self.evict(*account),
+            Change::ChangeDomain { domain, .. } | Change::DeleteDomain { domain } => {
+                self.evict_domain(*domain);
+            }
             _ => {}
         }
     }
@@ -162,7 +227,7 @@ impl Observer for CredentialCache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use estafette_directory::password::{Hasher, Parameters, PasswordHash};
+    use estafette_directory::password::{Parameters, PasswordHash};
     use estafette_directory::{Account, Role, Services};
     use estafette_types::Username;
     use std::sync::Arc;
@@ -182,7 +247,7 @@ mod tests {
         let account = Account {
             id: AccountId(id),
             username: Username::parse("example0001").unwrap(),
-            domain: None,
+            domain: Some(DomainId(1)),
             addresses: Vec::new(),
             real_name: "".into(),
             quota_bytes: None,
@@ -284,8 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn account_changes_evict_one_entry_and_domain_changes_all() {
-        use estafette_types::DomainId;
+    fn account_changes_evict_one_entry_and_domain_changes_those_of_the_domain() {
         let (cache, now) = (cache(300, 10), Instant::now());
         let account = AccountId(1);
         let fill = || {
@@ -307,6 +371,7 @@ mod tests {
         }
         fill();
         cache.applied(&Directory::default(), &Change::SetServices { account, services: Services::default() });
+        cache.applied(&Directory::default(), &Change::DeleteDomain { domain: DomainId(2) });
         assert_eq!(cache.len(), 2);
         cache.applied(&Directory::default(), &Change::DeleteDomain { domain: DomainId(1) });
         assert_eq!(cache.len(), 0);

@@ -9,7 +9,8 @@
 //! and logged whether or not its client waits for the result.
 //!
 //! A credential that was verified recently is accepted from the [`CredentialCache`], on the
-//! session's thread and without Argon2.
+//! session's thread and without Argon2. A client that returns later pays a reduced hash, under the
+//! same permits and limits as a full one.
 //!
 //! The [`SessionRegistry`] ends a session as soon as its login would no longer succeed.
 //! [`SignIns`] keeps the web sessions and the sign-in histories.
@@ -24,6 +25,7 @@ mod history;
 mod limits;
 mod pending;
 pub mod request;
+mod retained;
 mod scram;
 pub mod secrets;
 mod sessions;
@@ -51,7 +53,7 @@ use app_passwords::{RECORD_INTERVAL, password_login};
 use arc_swap::ArcSwap;
 use async_recursion::async_recursion as boxed;
 use attempt::{ABANDONED_MAX_BYTES, Attempt, Undecided};
-use cache::Credential;
+use cache::{Credential, Lookup};
 use estafette_directory::password::{HashError, Hasher, Parameters};
 use estafette_directory::{Account, Directory, Login};
 use estafette_node::Peers;
@@ -79,7 +81,7 @@ const FAMILIAR_MAX: usize = 200_000;
 const LOGGED_NAME_MAX_BYTES: usize = 256;
 /// The interval at which failures are batched into one proposal.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(200);
-/// The interval at which expired credentials are removed from the cache.
+/// The interval at which expired credentials are removed from the cache, and idle Argon2 buffers freed.
 const EXPIRE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Verifies logins, with a bounded number of concurrent password hashes.
@@ -222,14 +224,14 @@ impl Authenticator {
             auth.flush().await?;
             Ok(Done)
         });
-        jobs.add(
-            Job::every("credential-cache-expiry", EXPIRE_INTERVAL),
-            &self.verified,
-            |cache| async move {
-                cache.expire(Instant::now());
-                Ok(Done)
-            },
-        );
+        jobs.add(Job::every("credential-cache-expiry", EXPIRE_INTERVAL), self, |auth| async move {
+            let expire = move || {
+                auth.verified.expire(Instant::now());
+                auth.hasher.free_buffers();
+            };
+            tokio::task::spawn_blocking(expire).await?;
+            Ok(Done)
+        });
     }
 
     /// Returns the authenticated sessions of this node.
@@ -352,8 +354,9 @@ impl Authenticator {
     ) -> BoxFuture<'a, bool> {
         Box::pin(async move {
             let login = Login { account: Arc::clone(account), block: None };
-            let permit = self.hashes.acquire(self.peers.claimant(account.id)).await;
-            self.verify(&permit, Some(&login), password).await
+            let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
+            let verify = move || hasher.verify(login.password_hash(), &password);
+            self.hashes.run(self.peers.claimant(account.id), verify).await.unwrap_or(false)
         })
     }
 
@@ -483,7 +486,7 @@ impl Authenticator {
         let (login, credential) = self.look_up(listener, name, password);
         let is_cached = self.verified.contains(&credential, Instant::now());
         if is_cached && self.may_answer_at_once(pair) {
-            self.verified.count(true);
+            self.verified.count(Lookup::Hit);
             return self
                 .recheck(listener, name, password, login.clone(), outcome_of_correct_password(login))
                 .await;
@@ -502,11 +505,11 @@ impl Authenticator {
         }
         // Clients often open several connections at once, so the credential may be cached by now.
         let (login, credential) = self.look_up(listener, name, password);
-        let known = self.verified.contains(&credential, Instant::now());
-        self.verified.count(known);
-        let outcome = match known {
-            true => outcome_of_correct_password(login.clone()),
-            false => self.verify_and_cache(&permit, login.clone(), password, credential).await,
+        let outcome = if self.verified.contains(&credential, Instant::now()) {
+            self.verified.count(Lookup::Hit);
+            outcome_of_correct_password(login.clone())
+        } else {
+            self.verify_and_cache(&permit, login.clone(), password, credential).await
         };
         let wrong = matches!(outcome, Outcome::InvalidCredentials);
         if wrong {
@@ -561,35 +564,44 @@ impl Authenticator {
         self.verify_and_cache(&permit, login, password, credential).await
     }
 
+    /// Verifies a password by the second tier of the cache, or else by its stored hash.
     async fn verify_and_cache(
         &self,
         permit: &Permit,
         login: Option<Login>,
         password: &str,
-        credential: Credential,
+        mut credential: Credential,
     ) -> Outcome {
-        if !self.verify(permit, login.as_ref(), password).await {
-            return Outcome::InvalidCredentials;
-        }
-        let outcome = outcome_of_correct_password(login);
-        if matches!(outcome, Outcome::Accepted(_)) {
-            self.verified.insert(credential, Instant::now());
-        }
-        outcome
+        let (hasher, cache) = (self.hasher(), Arc::clone(&self.verified));
+        let password = Zeroizing::new(password.to_owned());
+        let verify = move || {
+            credential.reduce(&hasher);
+            let is_retained = cache.retains(&credential, Instant::now());
+            cache.count(if is_retained { Lookup::Retained } else { Lookup::Miss });
+            if !is_retained && !hasher.verify(login.as_ref().and_then(Login::password_hash), &password) {
+                return Outcome::InvalidCredentials;
+            }
+            let outcome = outcome_of_correct_password(login);
+            if matches!(outcome, Outcome::Accepted(_)) {
+                cache.insert(credential, Instant::now());
+            }
+            outcome
+        };
+        permit.run(verify).await.unwrap_or(Outcome::InvalidCredentials)
     }
 
     /// Looks up a login name in the directory, and computes the cache key of the attempt.
     fn look_up(&self, listener: &str, name: &str, password: &str) -> (Option<Login>, Credential) {
-        let login = password_login(&self.peers.directory().read(), listener, name);
-        let credential = self.verified.credential(login.as_ref(), password);
+        let directory = self.peers.directory().read();
+        let login = password_login(&directory, listener, name);
+        let customer = login.as_ref().and_then(|login| directory.customer_of_domain(login.account.domain?));
+        drop(directory);
+        let mut credential = self.verified.credential(login.as_ref(), password);
+        // A browser returns with its cookie, and not with the password.
+        if listener != WEB_LISTENER {
+            self.verified.allow_retention(&mut credential, customer);
+        }
         (login, credential)
-    }
-
-    /// Verifies a password. This costs one hash even if the login name is unknown.
-    async fn verify(&self, permit: &Permit, login: Option<&Login>, password: &str) -> bool {
-        let hash = login.and_then(Login::password_hash).cloned();
-        let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
-        permit.run(move || hasher.verify(hash.as_ref(), &password)).await.unwrap_or(false)
     }
 }
 

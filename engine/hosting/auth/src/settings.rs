@@ -37,7 +37,11 @@ pub struct Settings {
     /// How long a verified password is cached, which makes reconnecting cheap. A password change
     /// takes effect immediately. 0 disables the cache. Maximum: 1d.
     pub cache_ttl: TimeSpan,
-    /// The maximum number of accounts in the password cache, at about 100 bytes each. Maximum:
+    /// How long a password stays cached after `cache_ttl`, as an Argon2id hash with 1/64 of the
+    /// usual cost. A login in this time pays only that hash and renews the entry, which serves
+    /// clients that poll. 0 keeps nothing after `cache_ttl`. Maximum: 30d.
+    pub cache_retention: TimeSpan,
+    /// The maximum number of accounts in the password cache, at about 200 bytes each. Maximum:
     /// 10000000.
     pub cache_entries: usize,
     /// The memory cost of new Argon2id password hashes, rounded down to whole KiB. Existing hashes
@@ -76,7 +80,8 @@ impl Default for Settings {
             max_failure_delay: TimeSpan::seconds(8),
             max_concurrent_hashes: 0,
             cache_ttl: TimeSpan::minutes(5),
-            cache_entries: 100_000,
+            cache_retention: TimeSpan::days(1),
+            cache_entries: 1_000_000,
             argon2_memory: Size::mib(19),
             argon2_passes: 2,
             session_idle_timeout: TimeSpan::minutes(120),
@@ -111,6 +116,7 @@ impl Settings {
         check_range("login.addresses_per_account", self.addresses_per_account >= 2, "at least 2")?;
         check_range("login.max_concurrent_hashes", self.max_concurrent_hashes <= 4096, "at most 4096")?;
         check_range("login.cache_ttl", self.cache_ttl <= TimeSpan::days(1), "at most 1d")?;
+        check_range("login.cache_retention", self.cache_retention <= TimeSpan::days(30), "at most 30d")?;
         check_range("login.cache_entries", self.cache_entries <= 10_000_000, "at most 10000000")?;
         for (name, value) in [
             ("login.session_idle_timeout", self.session_idle_timeout),

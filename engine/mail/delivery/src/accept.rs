@@ -251,6 +251,7 @@ pub struct Acceptor {
     /// Answers the lookups of Sieve scripts, which fail without it.
     mail: Option<Arc<MailStore>>,
     filter: Arc<OnceLock<Box<dyn GeneratedFilter>>>,
+    deliveries: metrics::Counter,
 }
 
 /// The parameters of one delivery.
@@ -328,7 +329,8 @@ impl Acceptor {
     /// Creates an acceptor whose Sieve scripts cannot look up mailboxes or duplicates.
     pub fn new(locator: AccountLocator) -> Acceptor {
         let queue = QueueClient::new(locator.shards().clone());
-        Acceptor { locator, queue, hostname: None, mail: None, filter: Arc::default() }
+        let deliveries = metrics::counter!("estafette_local_deliveries_total");
+        Acceptor { locator, queue, hostname: None, mail: None, filter: Arc::default(), deliveries }
     }
 
     /// Treats `postmaster@hostname` like `postmaster` without a domain (RFC 5321 §4.5.1), unless
@@ -634,6 +636,9 @@ impl Acceptor {
                 }
                 Err(error) => return vec![(shard, mailboxes, Err(error))],
             };
+        if !responses.contains(&Response::Refused(Refusal::Moved)) {
+            return vec![(shard, mailboxes, Ok(responses))];
+        }
         let is_moved = |(_, response): &(Mailbox, Response)| *response == Response::Refused(Refusal::Moved);
         let (moved, here): (Vec<_>, Vec<_>) = mailboxes.into_iter().zip(responses).partition(is_moved);
         let (mailboxes, responses) = here.into_iter().unzip();
@@ -677,7 +682,7 @@ impl Acceptor {
                         }
                         let done = problem.is_none();
                         plan.settle(&mailbox.owners, problem);
-                        metrics::counter!("estafette_local_deliveries_total").increment(1);
+                        self.deliveries.increment(1);
                         tracing::debug!(queue_id = %job.options.message, account = mailbox.account.0, done, "delivery");
                         let is_first = mailbox.filing.copy == 0;
                         let asks =

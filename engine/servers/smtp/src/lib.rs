@@ -38,6 +38,7 @@ mod stored;
 mod submission;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 pub use estafette_smtp::server::Kind;
 pub use record::{DeliveryObserver, Observer};
@@ -125,6 +126,7 @@ impl Inbound {
             Kind::Submission => "submission",
             Kind::Lmtp => "lmtp",
         };
-        SmtpProtocol { name, inbound: Arc::clone(self), config: Arc::new(config) }
+        let traffic = Arc::new(traffic::Traffic::register(name));
+        SmtpProtocol { name, inbound: Arc::clone(self), config: Arc::new(config), traffic }
     }
 }

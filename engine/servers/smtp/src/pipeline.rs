@@ -123,7 +123,7 @@ impl Pipeline<'_> {
         let scan = scan?;
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
         // LMTP has a reply for each recipient.
-        let key = Fingerprint::of(message).filter(|_| self.kind != Kind::Lmtp);
+        let key = Some(message).filter(|_| self.kind != Kind::Lmtp).and_then(Fingerprint::of);
         let retriable = key.map(|key| (key, content.unmarked()));
         let variants = self.add_headers(&content, scan.as_deref(), &groups).await?;
         let taken = self.take_reports(&variants, scan.as_deref()).await?;

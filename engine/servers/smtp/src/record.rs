@@ -128,10 +128,16 @@ impl Pipeline<'_> {
         }
         let failed = outcomes.iter().filter(|outcome| !outcome.is_done()).count();
         let what = if failed < outcomes.len() { "message accepted" } else { "message not accepted" };
-        let sender = self.envelope.reverse_path.to_string();
         let logged = recipients.addresses.get(..LOGGED_RECIPIENTS_MAX).unwrap_or(&recipients.addresses);
-        let (recipient, recipients) = (logged.join(","), outcomes.len());
-        tracing::info!(sender, recipient, recipients, failed, size, "{what}");
+        // The fields are formatted only if the line is logged.
+        tracing::info!(
+            sender = self.envelope.reverse_path.to_string(),
+            recipient = logged.join(","),
+            recipients = outcomes.len(),
+            failed,
+            size,
+            "{what}"
+        );
     }
 
     /// Gives the filter its counts, and queues its challenges.

@@ -3,6 +3,7 @@
 use crate::large::Partial;
 use crate::log::{NO_POSITION, Refused, new_queue_id};
 use crate::pipeline::{Pipeline, Transaction};
+use crate::traffic::{Traffic, result_label};
 use crate::{Inbound, limits, replies};
 use bytes::Bytes;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
@@ -27,6 +28,7 @@ pub(crate) struct SmtpProtocol {
     pub(crate) name: &'static str,
     pub(crate) inbound: Arc<Inbound>,
     pub(crate) config: Arc<ServerConfig>,
+    pub(crate) traffic: Arc<Traffic>,
 }
 
 impl Protocol for SmtpProtocol {
@@ -40,6 +42,7 @@ impl Protocol for SmtpProtocol {
     fn open(&self, peer: Peer) -> (Session, SmtpService) {
         let service = SmtpService {
             name: self.name,
+            traffic: Arc::clone(&self.traffic),
             kind: self.config.kind,
             inbound: Arc::clone(&self.inbound),
             peer,
@@ -62,6 +65,7 @@ impl Protocol for SmtpProtocol {
 /// Handles the requests of one session.
 pub(crate) struct SmtpService {
     name: &'static str,
+    traffic: Arc<Traffic>,
     kind: Kind,
     inbound: Arc<Inbound>,
     peer: Peer,
@@ -149,6 +153,7 @@ impl SmtpService {
         let address = SocketAddr::new(client, 0);
         SmtpService {
             name,
+            traffic: Arc::new(Traffic::register(name)),
             kind: Kind::Submission,
             inbound: Arc::clone(inbound),
             peer: Peer { session: SessionId(0), remote: address, local: address, implicit_tls: false },
@@ -226,8 +231,7 @@ impl SmtpService {
     /// Counts the outcome of a RCPT command, and logs it if `refusal` is present.
     fn report_recipient(&self, recipient: &Recipient, envelope: &Envelope, refusal: Option<&Reply>) {
         let result = result_label(refusal.map(|reply| reply.code));
-        let labels = [("listener", self.name), ("result", result)];
-        metrics::counter!("estafette_smtp_recipients_total", &labels).increment(1);
+        self.traffic.count_recipient(result);
         let Some(reply) = refusal else { return };
         // The filter in `deploy/fail2ban` matches this text and the first three fields, in this
         // order. Values that the client chose must come last, and be logged as quoted strings.
@@ -324,13 +328,10 @@ impl SmtpService {
             Ok(replies) => replies.iter().map(|reply| reply.code).min(),
             Err(reply) => Some(reply.code),
         };
-        let labels = [("listener", self.name), ("result", result_label(code))];
-        metrics::counter!("estafette_smtp_messages_total", &labels).increment(1);
+        self.traffic.count_message(result_label(code));
         let replies =
             replies.inspect_err(|reply| pipeline.log_refused(reply, 0..envelope.recipients.len()))?;
-        metrics::histogram!("estafette_smtp_message_duration_seconds", "listener" => self.name)
-            .record(began.elapsed());
-        metrics::counter!("estafette_smtp_message_bytes_total", "listener" => self.name).increment(size);
+        self.traffic.record_processed(size, began.elapsed());
         Ok(limits::merge_replies(oversized, replies))
     }
 
@@ -436,15 +437,6 @@ fn resume(spool_handle: Option<SpoolHandle>) -> Result<Option<Partial>, Reply> {
     spool_handle
         .map(|handle| handle.open::<Partial>().map(|partial| *partial).ok_or_else(replies::temporary))
         .transpose()
-}
-
-/// Returns the `result` label for an SMTP reply code. An absent code means success.
-fn result_label(code: Option<u16>) -> &'static str {
-    match code {
-        Some(500..) => "rejected",
-        Some(400..) => "deferred",
-        _ => "accepted",
-    }
 }
 
 fn accepted(checked: Result<(), Reply>) -> Response {

@@ -19,7 +19,7 @@ cluster_formats!(Change {
         ChangeAccountLimits, HoldSending, ReleaseSending, RenameDomain, MoveAccount, ActivateFormat,
         ChangeCustomerLimits,
     ],
-    FORMAT_RECOMPRESSION: [SetRebalancing],
+    FORMAT_REBALANCING: [SetRebalancing],
 } nested {
     ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
     SignIn: change, Permissions: 0, ImapImport: change, Customer: 0,

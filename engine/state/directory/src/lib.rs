@@ -81,7 +81,7 @@ pub use domain::certificates::{
 pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
 pub use domain::srs::{SrsChange, SrsSettings};
 pub use error::Error;
-pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_RECOMPRESSION};
+pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING};
 pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainDetails, DomainInfo, PAGE_MAX, PlanInfo, PlanUsage,

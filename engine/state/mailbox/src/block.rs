@@ -1,8 +1,8 @@
 //! The index of existing UIDs, in rows that cover [`BLOCK_UIDS`] UIDs each.
 //!
-//! A block is encoded as runs, or as a bitmap if that is shorter. A delivery therefore writes about
-//! ten bytes here regardless of the mailbox size, and a mailbox of a million messages is read from
-//! a few hundred rows. An empty block has no row.
+//! A block is encoded as runs, or as a bitmap if that is shorter. A mailbox of a million messages is
+//! therefore read from a few hundred rows. An empty block has no row. The newest UIDs are only in
+//! [`MailboxRow::last_run`], so that a delivery writes no block.
 
 use crate::codec::{Reader, Writer};
 use crate::key::{Kind, MailboxRef, Parsed};
@@ -83,11 +83,13 @@ where
     Ok(set.unwrap_or_default())
 }
 
-/// Reads the UIDs of `block` and all later blocks.
+/// Reads the UIDs of `block` and all later blocks, and those of the last run.
 pub(crate) fn read_from<R>(rows: &R, at: MailboxRef, block: u32) -> Result<UidSet, crate::Error>
 where
     R: estafette_storage::Read + ?Sized,
 {
+    // The run is read first, because without a snapshot it can move into the blocks meanwhile.
+    let newest = crate::read::mailbox(rows, at)?.map(|row| row.last_uids()).unwrap_or_default();
     let mut runs: Vec<(Uid, Uid)> = Vec::new();
     for row in crate::read::scan(rows, at.kind_from(Kind::Block, &block.to_be_bytes()))? {
         let row = row?;
@@ -95,6 +97,7 @@ where
         let set = number.and_then(|number| decode(number, &row.value));
         runs.extend(set.ok_or_else(|| crate::read::damaged(Kind::Block, &row.key))?.runs());
     }
+    runs.extend(newest.runs());
     Ok(UidSet::from_runs(runs))
 }
 
@@ -117,6 +120,7 @@ where
     for block in blocks(&wanted) {
         runs.extend(read(rows, at, block)?.intersection(&wanted).runs());
     }
+    runs.extend(row.last_uids().intersection(&wanted).runs());
     Ok(UidSet::from_runs(runs))
 }
 

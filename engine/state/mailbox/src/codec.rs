@@ -12,6 +12,11 @@ pub(crate) fn decode<T: estafette_record::Record>(bytes: &[u8]) -> Option<T> {
     estafette_record::decode(bytes).ok()
 }
 
+/// Maps numbers near zero to small unsigned ones.
+pub(crate) fn zigzag(value: i64) -> u64 {
+    ((value << 1) ^ (value >> 63)).cast_unsigned()
+}
+
 /// Writes the value of a row.
 #[derive(Debug)]
 pub(crate) struct Writer(Vec<u8>);
@@ -19,7 +24,11 @@ pub(crate) struct Writer(Vec<u8>);
 impl Writer {
     /// Starts a value with its version byte.
     pub(crate) fn new(version: u8) -> Writer {
-        let mut bytes = Vec::with_capacity(64);
+        Writer::with_capacity(version, 64)
+    }
+
+    pub(crate) fn with_capacity(version: u8, capacity: usize) -> Writer {
+        let mut bytes = Vec::with_capacity(capacity);
         bytes.push(version);
         Writer(bytes)
     }
@@ -33,19 +42,26 @@ impl Writer {
         self.byte(u8::from(value))
     }
 
+    #[inline]
     pub(crate) fn number(mut self, value: impl Into<u64>) -> Writer {
-        let mut rest: u64 = value.into();
+        self.push_number(value.into());
+        self
+    }
+
+    /// Like [`Writer::number`], but in place, which is faster in a loop.
+    #[inline(always)]
+    pub(crate) fn push_number(&mut self, mut rest: u64) {
         while rest >= 0x80 {
             self.0.push(rest.to_le_bytes()[0] | 0x80);
             rest >>= 7;
         }
         self.0.push(rest.to_le_bytes()[0]);
-        self
     }
 
     /// Writes a signed number in zigzag encoding.
+    #[inline]
     pub(crate) fn signed(self, value: i64) -> Writer {
-        self.number(((value << 1) ^ (value >> 63)).cast_unsigned())
+        self.number(zigzag(value))
     }
 
     pub(crate) fn raw(mut self, bytes: &[u8]) -> Writer {
@@ -97,9 +113,10 @@ impl<'a> Reader<'a> {
         self.byte().filter(|byte| *byte <= 1).map(|byte| byte == 1)
     }
 
+    #[inline]
     pub(crate) fn number(&mut self) -> Option<u64> {
-        let mut value = 0u64;
-        for shift in (0..64).step_by(7) {
+        let (mut value, mut shift) = (0u64, 0);
+        while shift < 64 {
             let byte = self.byte()?;
             let part = u64::from(byte & 0x7F);
             if shift == 63 && part > 1 {
@@ -109,6 +126,7 @@ impl<'a> Reader<'a> {
             if byte & 0x80 == 0 {
                 return Some(value);
             }
+            shift += 7;
         }
         None
     }
@@ -117,6 +135,7 @@ impl<'a> Reader<'a> {
         u32::try_from(self.number()?).ok()
     }
 
+    #[inline]
     pub(crate) fn signed(&mut self) -> Option<i64> {
         let folded = self.number()?;
         Some((folded >> 1).cast_signed() ^ -(folded & 1).cast_signed())

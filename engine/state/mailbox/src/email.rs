@@ -5,7 +5,8 @@
 //! copies is. Every row has a bounded size.
 
 use super::codec::{Reader, Writer};
-use super::flags::SystemFlags;
+use super::flags::{KeywordSet, SystemFlags};
+use super::page::{Columns, Packed};
 use estafette_record::{Decode, DecodeError, Decoder, Encode};
 use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ThreadId, Uid};
@@ -46,20 +47,25 @@ impl From<Vec<u64>> for ThreadLinks {
     }
 }
 
-/// One message row of an email.
+/// One copy of an email.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EmailCopy {
     /// The mailbox. It may be deleted and not purged yet.
     pub mailbox: MailboxId,
     /// The UID in that mailbox.
     pub uid: Uid,
-    /// The system flags of this copy.
+    /// The flags that the counts of JMAP depend on: `\Seen`, `\Draft` and `\Deleted`.
     pub flags: SystemFlags,
     /// Whether the mailbox is internal to the server, like the quarantine.
     pub hidden: bool,
 }
 
 impl EmailCopy {
+    /// Reduces the flags of a message to those of [`EmailCopy::flags`].
+    pub(crate) fn counted(flags: SystemFlags) -> SystemFlags {
+        flags.without(SystemFlags::ANSWERED.with(SystemFlags::FLAGGED))
+    }
+
     /// Whether JMAP shows this copy.
     pub fn is_visible(&self) -> bool {
         !self.hidden && !self.flags.has(SystemFlags::DELETED)
@@ -71,7 +77,7 @@ impl EmailCopy {
 pub struct EmailRow {
     /// Its thread.
     pub thread: ThreadId,
-    /// The hash of the blob. The message rows hold the references.
+    /// The hash of the blob.
     pub blob: BlobHash,
     /// The size in bytes.
     pub size: u64,
@@ -98,44 +104,158 @@ impl EmailRow {
         self.copies.iter().any(EmailCopy::is_visible)
     }
 
-    pub(crate) fn presence(&self) -> Presence {
-        let visible = || self.copies.iter().filter(|copy| copy.is_visible());
-        let mut mailboxes: Vec<MailboxId> = visible().map(|copy| copy.mailbox).collect();
+    pub(crate) fn join(id: EmailId, copies: Copies, content: EmailContent) -> EmailRow {
+        let EmailContent { blob, size, received_ms, links } = content;
+        EmailRow { thread: copies.thread(id), blob, size, received_ms, links, copies: copies.all }
+    }
+}
+
+impl Presence {
+    pub(crate) fn of(copies: Option<&Copies>) -> Presence {
+        let (mut mailboxes, mut is_read) = (Vec::new(), false);
+        for copy in copies.into_iter().flat_map(|copies| &copies.all).filter(|copy| copy.is_visible()) {
+            mailboxes.push(copy.mailbox);
+            is_read |= copy.flags.has(SystemFlags::SEEN) || copy.flags.has(SystemFlags::DRAFT);
+        }
         mailboxes.sort_unstable();
         mailboxes.dedup();
-        let is_read =
-            visible().any(|one| one.flags.has(SystemFlags::SEEN) || one.flags.has(SystemFlags::DRAFT));
         Presence { is_unread: !is_read && !mailboxes.is_empty(), mailboxes }
     }
+}
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
-        let row = Writer::new(1).raw(&self.blob.0).number(self.thread.0).number(self.size);
+/// The row of an email that is written once. It holds the reference to the blob and keeps the links
+/// alive, for all copies and afterwards for the history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EmailContent {
+    /// The hash of the blob.
+    pub blob: BlobHash,
+    /// The size in bytes.
+    pub size: u64,
+    /// The INTERNALDATE of all copies, in ms since 1970.
+    pub received_ms: i64,
+    /// The links by which later emails find its thread.
+    pub links: ThreadLinks,
+}
+
+impl EmailContent {
+    /// Encodes the row in its on-disk format.
+    pub fn encode(&self) -> Vec<u8> {
+        let row = Writer::new(2).raw(&self.blob.0).number(self.size);
         let row = row.signed(self.received_ms).number(self.links.0.len() as u64);
-        let row = self.links.iter().fold(row, |row, link| row.raw(&link.to_be_bytes()));
-        let row = row.number(self.copies.len() as u64);
-        let copy = |row: Writer, copy: &EmailCopy| {
-            row.number(copy.mailbox.0).number(copy.uid.value()).byte(copy.flags.bits()).flag(copy.hidden)
-        };
-        self.copies.iter().fold(row, copy).done()
+        self.links.iter().fold(row, |row, link| row.raw(&link.to_be_bytes())).done()
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<EmailRow> {
-        let mut reader = Reader::new(bytes, 1)?;
+    /// Reads what [`EmailContent::encode`] wrote; `None` for anything else.
+    pub fn decode(bytes: &[u8]) -> Option<EmailContent> {
+        let mut reader = Reader::new(bytes, 2)?;
         let blob = BlobHash(reader.raw(32)?.try_into().ok()?);
-        let (thread, size, received_ms) = (ThreadId(reader.number()?), reader.number()?, reader.signed()?);
-        let (mut links, mut copies) = (Vec::new(), Vec::new());
+        let (size, received_ms, mut links) = (reader.number()?, reader.signed()?, Vec::new());
         for _ in 0..reader.number()? {
             links.push(u64::from_be_bytes(reader.raw(8)?.try_into().ok()?));
         }
-        for _ in 0..reader.number()? {
-            copies.push(EmailCopy {
-                mailbox: MailboxId(reader.short()?),
-                uid: Uid::new(reader.short()?)?,
-                flags: SystemFlags::from_bits(reader.byte()?),
-                hidden: reader.flag()?,
-            });
+        reader.end(EmailContent { blob, size, received_ms, links: links.into() })
+    }
+
+    /// Decodes only the hash.
+    pub(crate) fn blob_of(bytes: &[u8]) -> Option<BlobHash> {
+        Some(BlobHash(Reader::new(bytes, 2)?.raw(32)?.try_into().ok()?))
+    }
+}
+
+/// The part of an email that changes. It has an entry while it has a copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Copies {
+    /// `None` if the email has always been alone in its thread. The thread then has the ID of the
+    /// email, and no [`ThreadRow`].
+    pub(crate) shared_thread: Option<ThreadId>,
+    /// The copies, oldest first.
+    pub(crate) all: Vec<EmailCopy>,
+}
+
+impl Copies {
+    pub(crate) fn thread(&self, id: EmailId) -> ThreadId {
+        self.shared_thread.unwrap_or(ThreadId(id.0))
+    }
+}
+
+impl Packed for Copies {
+    const WIDTH: u64 = 32;
+
+    fn write(&self, offset: u64, previous: &mut Columns, row: &mut Writer) {
+        let (thread, count) = (self.shared_thread.map_or(0, |id| id.0), self.all.len() as u64);
+        for copy in &self.all {
+            let (uid, flags) = (u64::from(copy.uid.value()).wrapping_sub(offset), copy.flags.bits().into());
+            previous.write(row, [thread, count, copy.mailbox.0.into(), uid, flags, copy.hidden.into()]);
         }
-        reader.end(EmailRow { thread, blob, size, received_ms, links: links.into(), copies })
+    }
+
+    #[inline]
+    fn read(offset: u64, previous: &mut Columns, reader: &mut Reader<'_>) -> Option<Copies> {
+        let mut all = Vec::with_capacity(1);
+        loop {
+            let [thread, count, mailbox, uid, flags, hidden] = previous.read(reader)?;
+            all.push(EmailCopy {
+                mailbox: MailboxId(u32::try_from(mailbox).ok()?),
+                uid: Uid::new(u32::try_from(uid.wrapping_add(offset)).ok()?)?,
+                flags: SystemFlags::from_bits(u8::try_from(flags).ok()?),
+                hidden: hidden != 0,
+            });
+            if all.len() as u64 >= count {
+                return Some(Copies { shared_thread: (thread != 0).then_some(ThreadId(thread)), all });
+            }
+        }
+    }
+}
+
+/// The copy that an email lost last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LastCopy {
+    pub(crate) mailbox: MailboxId,
+    pub(crate) flags: SystemFlags,
+    pub(crate) keywords: KeywordSet,
+    pub(crate) size: u64,
+}
+
+/// A deleted email that can be restored. Its [`EmailContent`] still exists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Kept {
+    /// The sequence number of the queue entry that names it.
+    pub(crate) entry: u64,
+    pub(crate) deleted_ms: u64,
+    pub(crate) last: LastCopy,
+}
+
+/// An email of the history, which has lost its last copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Deleted {
+    Kept(Kept),
+    /// It came back under this ID.
+    Restored(EmailId),
+}
+
+impl Packed for Deleted {
+    const WIDTH: u64 = 64;
+
+    fn write(&self, _: u64, previous: &mut Columns, row: &mut Writer) {
+        let values = match *self {
+            Deleted::Kept(Kept { entry, deleted_ms, last }) => {
+                let (flags, [low, high]) = (last.flags.bits().into(), last.keywords.halves());
+                [0, last.size, entry, deleted_ms, last.mailbox.0.into(), flags, low, high]
+            }
+            Deleted::Restored(email) => [email.0, 0, 0, 0, 0, 0, 0, 0],
+        };
+        previous.write(row, values);
+    }
+
+    fn read(_: u64, previous: &mut Columns, reader: &mut Reader<'_>) -> Option<Deleted> {
+        let [restored, size, entry, deleted_ms, mailbox, flags, low, high] = previous.read(reader)?;
+        if restored != 0 {
+            return Some(Deleted::Restored(EmailId(restored)));
+        }
+        let mailbox = MailboxId(u32::try_from(mailbox).ok()?);
+        let flags = SystemFlags::from_bits(u8::try_from(flags).ok()?);
+        let last = LastCopy { mailbox, flags, keywords: KeywordSet::from_halves(low, high), size };
+        Some(Deleted::Kept(Kept { entry, deleted_ms, last }))
     }
 }
 
@@ -146,7 +266,7 @@ pub(crate) struct Share {
     pub(crate) unread: u32,
 }
 
-/// A thread. It has a row while it has an email.
+/// A thread. It has an entry from the arrival of its second email until it loses the last.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ThreadRow {
     /// All of its emails, visible or not, ascending.
@@ -167,22 +287,28 @@ impl ThreadRow {
             }
         }
     }
+}
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
-        let (mut row, mut previous) = (Writer::new(1).number(self.emails.len() as u64), 0);
+impl Packed for ThreadRow {
+    /// A page must fit into a batch of a shard move even if each thread is in every mailbox.
+    const WIDTH: u64 = 16;
+
+    fn write(&self, _: u64, _: &mut Columns, row: &mut Writer) {
+        row.push_number(self.emails.len() as u64);
+        let mut previous = 0;
         for email in &self.emails {
-            row = row.number(email.0.saturating_sub(previous));
+            row.push_number(email.0.saturating_sub(previous));
             previous = email.0;
         }
-        row = row.number(self.shares.len() as u64);
+        row.push_number(self.shares.len() as u64);
         for (mailbox, share) in &self.shares {
-            row = row.number(mailbox.0).number(share.emails).number(share.unread);
+            for number in [mailbox.0, share.emails, share.unread] {
+                row.push_number(number.into());
+            }
         }
-        row.done()
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<ThreadRow> {
-        let mut reader = Reader::new(bytes, 1)?;
+    fn read(_: u64, _: &mut Columns, reader: &mut Reader<'_>) -> Option<ThreadRow> {
         let (mut row, mut previous) = (ThreadRow::default(), 0_u64);
         for _ in 0..reader.number()? {
             previous = previous.checked_add(reader.number()?)?;
@@ -192,11 +318,11 @@ impl ThreadRow {
             let mailbox = MailboxId(reader.short()?);
             row.shares.insert(mailbox, Share { emails: reader.short()?, unread: reader.short()? });
         }
-        reader.end(row)
+        Some(row)
     }
 }
 
-/// A link. It has a row while an email has it.
+/// A link. It has a row while an [`EmailContent`] has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LinkRow {
     /// The thread that new emails with this link join, unless it is full or gone.
@@ -217,7 +343,7 @@ impl LinkRow {
     }
 }
 
-/// An entry of a mailbox's index by date: one visible email.
+/// An entry of a listing by date: one visible email.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Received {
     /// Its INTERNALDATE, in ms since 1970.
@@ -226,26 +352,4 @@ pub struct Received {
     pub email: EmailId,
     /// Its thread.
     pub thread: ThreadId,
-}
-
-impl Received {
-    /// The key suffix as a number, which sorts by date and then by email.
-    pub(crate) fn rank(received_ms: i64, email: EmailId) -> u128 {
-        (u128::from((received_ms ^ i64::MIN).cast_unsigned()) << 64) | u128::from(email.0)
-    }
-
-    pub(crate) fn encode(thread: ThreadId) -> Vec<u8> {
-        Writer::new(1).number(thread.0).done()
-    }
-
-    pub(crate) fn decode(tail: &[u8], value: &[u8]) -> Option<Received> {
-        let (date, email) = tail.split_first_chunk::<8>()?;
-        let mut reader = Reader::new(value, 1)?;
-        let entry = Received {
-            received_ms: i64::from_be_bytes(*date) ^ i64::MIN,
-            email: EmailId(u64::from_be_bytes(email.try_into().ok()?)),
-            thread: ThreadId(reader.number()?),
-        };
-        reader.end(entry)
-    }
 }

@@ -164,8 +164,13 @@ impl KeywordSet {
         })
     }
 
-    pub(crate) fn len(self) -> u32 {
-        self.0.count_ones()
+    /// The lower and the upper 64 bits.
+    pub(crate) fn halves(self) -> [u64; 2] {
+        [self.0 << 64, self.0].map(|bits| (bits >> 64) as u64)
+    }
+
+    pub(crate) fn from_halves(low: u64, high: u64) -> KeywordSet {
+        KeywordSet(u128::from(high) << 64 | u128::from(low))
     }
 }
 

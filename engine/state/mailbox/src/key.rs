@@ -4,10 +4,9 @@
 //! range. Account-level rows use mailbox 0; mailbox IDs start at 1. The rows that span all mailboxes
 //! and grow with the mail use [`INDEX`], and those of the history use [`HISTORY`].
 
-use crate::email::Received;
 use crate::error::HexKey;
 pub(crate) use crate::tables::Kind;
-use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, Uid};
+use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid};
 use std::ops::Range;
 
 /// The place of emails, threads, links and the change log. No mailbox has this ID.
@@ -62,7 +61,7 @@ impl AccountRef {
         self.mailbox(HISTORY)
     }
 
-    /// The key of an email, a thread, a link or a row of the log.
+    /// The key of an email, a link or a row of the log.
     pub(crate) fn indexed(self, kind: Kind, number: u64) -> Vec<u8> {
         self.index().key(kind, &number.to_be_bytes())
     }
@@ -111,32 +110,12 @@ impl MailboxRef {
         key
     }
 
-    pub(crate) fn message(self, uid: Uid) -> Vec<u8> {
-        self.key(Kind::Message, &uid.value().to_be_bytes())
-    }
-
     pub(crate) fn block(self, block: u32) -> Vec<u8> {
         self.key(Kind::Block, &block.to_be_bytes())
     }
 
-    pub(crate) fn deleted(self, uid: Uid) -> Vec<u8> {
-        self.key(Kind::Deleted, &uid.value().to_be_bytes())
-    }
-
-    pub(crate) fn change(self, modseq: ModSeq, uid: Uid) -> Vec<u8> {
-        let mut tail = [0; 12];
-        let (high, low) = tail.split_at_mut(8);
-        high.copy_from_slice(&modseq.0.to_be_bytes());
-        low.copy_from_slice(&uid.value().to_be_bytes());
-        self.key(Kind::Change, &tail)
-    }
-
     pub(crate) fn expunged(self, modseq: ModSeq) -> Vec<u8> {
         self.key(Kind::Expunged, &modseq.0.to_be_bytes())
-    }
-
-    pub(crate) fn received(self, received_ms: i64, email: EmailId) -> Vec<u8> {
-        self.key(Kind::Received, &Received::rank(received_ms, email).to_be_bytes())
     }
 
     /// Every row of one kind.
@@ -213,12 +192,6 @@ impl<'a> Parsed<'a> {
         Some(u64::from_be_bytes(self.tail.try_into().ok()?))
     }
 
-    /// The tail as ModSeq and UID.
-    pub(crate) fn change(&self) -> Option<(ModSeq, Uid)> {
-        let (modseq, uid) = self.tail.split_first_chunk::<8>()?;
-        Some((ModSeq(u64::from_be_bytes(*modseq)), Uid::new(u32::from_be_bytes(uid.try_into().ok()?))?))
-    }
-
     /// The tail as a ModSeq.
     pub(crate) fn modseq(&self) -> Option<ModSeq> {
         Some(ModSeq(u64::from_be_bytes(self.tail.try_into().ok()?)))
@@ -240,15 +213,15 @@ mod tests {
 
     #[test]
     fn keys_have_the_layout_of_version_one() {
-        let key = at().message(Uid::new(0x0A0B).unwrap());
-        assert_eq!(key, [0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 1, 2, 0, 0, 0, 3, 19, 0, 0, 0x0A, 0x0B]);
+        let key = at().key(Kind::UniqueId, &0x0A0B_u32.to_be_bytes());
+        assert_eq!(key, [0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 1, 2, 0, 0, 0, 3, 24, 0, 0, 0x0A, 0x0B]);
         let parsed = Parsed::of(&key).unwrap();
-        assert_eq!((parsed.at, parsed.kind, parsed.uid()), (at(), Kind::Message, Uid::new(0x0A0B)));
+        assert_eq!((parsed.at, parsed.kind, parsed.uid()), (at(), Kind::UniqueId, Uid::new(0x0A0B)));
     }
 
     #[test]
     fn ranges_hold_their_rows_and_no_others() {
-        let key = at().change(ModSeq(9), Uid::MIN);
+        let key = at().key(Kind::Change, &[9]);
         assert!(at().kind_range(Kind::Change).contains(&key));
         assert!(at().range().contains(&key));
         assert!(at().owner().mailboxes_range().contains(&key));

@@ -14,7 +14,8 @@
 //! - An email keeps its ID and its thread in every mailbox that it is copied or moved to. Every
 //!   change of mail appears in the account's change log, in the same write ([`AccountView`]).
 //! - A command with a [`Retention`] keeps what it deletes or overwrites in the [`History`].
-//! - A delivery writes a few small rows, regardless of the mailbox size.
+//! - A delivery writes a few small rows, regardless of the mailbox size. A command on many messages
+//!   reads and writes pages of them.
 //!
 //! This crate must not read a clock, use randomness, open sockets or depend on a protocol.
 //!
@@ -54,8 +55,12 @@ mod links;
 mod log;
 mod lookup;
 mod maildrops;
+mod messages;
 mod mirror;
 mod objects;
+mod page;
+mod page_index;
+mod pages;
 pub mod read;
 mod rows;
 mod sign_ins;
@@ -81,7 +86,9 @@ pub use documents::{
 };
 pub use duplicates::SeenId;
 pub use edit::{EDITS_MAX, Edit, Edited, Outcome, Patch};
-pub use email::{EMAIL_COPIES_MAX, EmailCopy, EmailRow, Received, THREAD_EMAILS_MAX, ThreadLinks};
+pub use email::{
+    EMAIL_COPIES_MAX, EmailContent, EmailCopy, EmailRow, Received, THREAD_EMAILS_MAX, ThreadLinks,
+};
 pub use error::{Error, HexKey};
 pub use estafette_types::{
     KEYWORD_MAX_BYTES, Keyword, KeywordError, LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES,

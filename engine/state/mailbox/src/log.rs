@@ -4,7 +4,7 @@
 //! key is the number of the last one. A state is the number of a change, so it means the same on
 //! every replica, and after a shard move.
 //!
-//! Changes of rows carry the old value, except that the blob of an expunged message is not kept.
+//! Changes that differ only in consecutive UIDs and IDs are stored as one range, which readers expand.
 //! Changes of JMAP objects follow those of the rows that caused them.
 
 use crate::email::ThreadLinks;
@@ -13,7 +13,7 @@ use crate::flags::{KeywordSet, SystemFlags};
 use crate::key::{Kind, Parsed};
 use crate::objects::ObjectKind;
 use crate::read::damaged;
-use crate::rows::{DATA_TYPES, LogHead, MessageRow, NameRow};
+use crate::rows::{DATA_TYPES, LogHead, NameRow};
 use estafette_record::{Decode, Encode};
 use estafette_storage::Row;
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
@@ -24,7 +24,7 @@ pub const CHANGE_RETENTION_MS: u64 = 30 * 24 * 3600 * 1000;
 /// The number of changes beyond which the oldest are dropped early. A delivery makes five.
 pub const CHANGES_MAX: u64 = 2_000_000;
 /// The maximum number of changes in a row.
-pub(crate) const ROW_CHANGES_MAX: usize = 256;
+pub(crate) const ROW_CHANGES_MAX: usize = 1024;
 
 /// What happened to an object (RFC 8620 §5.2).
 #[rustfmt::skip]
@@ -71,8 +71,6 @@ pub enum Change {
         #[n(0)] email: EmailId,
         /// Its thread.
         #[n(1)] thread: ThreadId,
-        /// Its links.
-        #[n(2)] links: ThreadLinks,
     },
     /// A copy was added to a mailbox.
     #[n(2)] Added {
@@ -106,8 +104,14 @@ pub enum Change {
         #[n(0)] mailbox: MailboxId,
         /// The UID.
         #[n(1)] uid: Uid,
-        /// The row that was removed.
-        #[n(2)] old: MessageRow,
+        /// The email.
+        #[n(2)] email: EmailId,
+        /// Its thread.
+        #[n(3)] thread: ThreadId,
+        /// The system flags that it had.
+        #[n(4)] old_flags: SystemFlags,
+        /// The keywords that it had, by their numbers in the mailbox.
+        #[n(5)] old_keywords: KeywordSet,
     },
     /// A name was added or removed, or its mailbox, special use or subscription changed.
     #[n(5)] Name {
@@ -162,9 +166,37 @@ pub enum Change {
         /// What happened to it.
         #[n(2)] event: Event,
     },
+    /// A dropped email released its blob and its links, at once or when it left the history.
+    #[n(12)] Erased {
+        /// The email.
+        #[n(0)] email: EmailId,
+        /// Its links.
+        #[n(1)] links: ThreadLinks,
+    },
 }
 
 impl Change {
+    /// The next change of a range: the same for the next UID, email and thread.
+    fn successor(&self) -> Option<Change> {
+        let mut next = self.clone();
+        let thread = match &mut next {
+            Change::Added { uid, email, thread, .. }
+            | Change::Flagged { uid, email, thread, .. }
+            | Change::Removed { uid, email, thread, .. } => {
+                (uid.0, email.0) = (uid.0.checked_add(1)?, email.0.checked_add(1)?);
+                thread
+            }
+            Change::Dropped { email, thread } | Change::Email { id: email, thread, .. } => {
+                email.0 = email.0.checked_add(1)?;
+                thread
+            }
+            Change::Thread { id, .. } => id,
+            _ => return None,
+        };
+        thread.0 = thread.0.checked_add(1)?;
+        Some(next)
+    }
+
     /// The ID and event of the object that this changes, if it is of the given type.
     pub fn event(&self, of: DataType) -> Option<(u64, Event)> {
         match (self, of) {
@@ -272,11 +304,22 @@ pub(crate) struct LogRow {
 
 impl LogRow {
     pub(crate) fn encode(time_ms: u64, changes: &[Change]) -> Vec<u8> {
-        crate::codec::encode(&(time_ms, changes))
+        let ranges = changes.chunk_by(|one, next| one.successor().as_ref() == Some(next));
+        let ranges: Vec<(&Change, usize)> =
+            ranges.filter_map(|all| Some((all.first()?, all.len()))).collect();
+        crate::codec::encode(&(time_ms, ranges))
     }
 
     pub(crate) fn decode(last: u64, bytes: &[u8]) -> Option<LogRow> {
-        let (time_ms, changes): (u64, Vec<Change>) = crate::codec::decode(bytes)?;
+        let (time_ms, ranges): (u64, Vec<(Change, usize)>) = crate::codec::decode(bytes)?;
+        let mut changes = Vec::with_capacity(ranges.len());
+        for (first, count) in ranges {
+            changes.len().checked_add(count).filter(|total| *total <= ROW_CHANGES_MAX)?;
+            changes.push(first);
+            for _ in 1..count {
+                changes.push(changes.last()?.successor()?);
+            }
+        }
         Some(LogRow { after: last.checked_sub(changes.len() as u64)?, last, time_ms, changes })
     }
 

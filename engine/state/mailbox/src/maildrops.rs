@@ -4,7 +4,7 @@
 use crate::cache::{Delta, Derived, MailboxCache};
 use crate::error::Error;
 use crate::key::MailboxRef;
-use crate::read;
+use crate::messages;
 use estafette_storage::Read;
 use estafette_types::{Uid, UidSet};
 use std::collections::BTreeMap;
@@ -39,9 +39,9 @@ impl Maildrop {
         from: Option<Uid>,
     ) -> Result<Maildrop, Error> {
         if let Some(from) = from {
-            for message in read::messages(rows, at, from..=Uid::MAX)? {
-                let message = message?;
-                known.push((message.uid, u32::try_from(message.row.size).unwrap_or(u32::MAX)));
+            for message in messages::states(rows, at, from..=Uid::MAX)? {
+                let (uid, state) = message?;
+                known.push((uid, u32::try_from(state.size).unwrap_or(u32::MAX)));
             }
             for found in crate::mirror::unique_ids(rows, at, from)? {
                 let (uid, id) = found?;

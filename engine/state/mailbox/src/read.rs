@@ -3,19 +3,25 @@
 //! Related rows, such as a mailbox and its messages, must be read from the same snapshot.
 
 use crate::block;
-use crate::email::{EmailRow, ThreadRow};
+use crate::email::{Copies, EmailContent, EmailRow};
 use crate::error::{Error, HexKey};
 use crate::flags::KeywordTable;
 use crate::key::{AccountRef, Kind, MailboxRef, Parsed, after};
 use crate::log::LogRow;
 use crate::objects::{Object, ObjectKind};
-use crate::rows::{AccountRow, AccountState, MailboxRow, MessageRow, NameRow, ShardMoveId, SpecialUse};
+use crate::page_index::Found;
+use crate::pages::{Paged, Pages};
+use crate::rows::{
+    AccountRow, AccountState, MailboxRow, MessageRow, MessageState, NameRow, ShardMoveId, SpecialUse,
+};
 use crate::sign_ins::SignInHistory;
 use estafette_storage::{Direction, Family, Read, Row, Scan};
 use estafette_types::MailboxName;
-use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, ThreadId, Uid, UidSet};
+use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, Uid, UidSet};
 use std::collections::BTreeSet;
-use std::ops::{Range, RangeInclusive};
+use std::ops::Range;
+
+pub use crate::messages::{MessageFlags, flags, flags_of, message, messages, messages_of};
 
 /// A name in the list of mailboxes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,6 +68,10 @@ pub enum Vanished {
 
 pub(crate) fn damaged(kind: Kind, key: &[u8]) -> Error {
     Error::Damaged { what: kind.name(), key: HexKey(key.to_vec()) }
+}
+
+pub(crate) fn missing(kind: Kind, key: Vec<u8>) -> Error {
+    Error::Missing { what: kind.name(), key: HexKey(key) }
 }
 
 pub(crate) fn row<R, T>(
@@ -239,8 +249,7 @@ pub fn mailbox<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<Option<Mail
 }
 
 fn existing_mailbox<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<MailboxRow, Error> {
-    let missing = || Error::Missing { what: Kind::Mailbox.name(), key: HexKey(at.key(Kind::Mailbox, &[])) };
-    mailbox(rows, at)?.ok_or_else(missing)
+    mailbox(rows, at)?.ok_or_else(|| missing(Kind::Mailbox, at.key(Kind::Mailbox, &[])))
 }
 
 /// Looks up a mailbox by name; `None` for an unknown name or a placeholder.
@@ -274,83 +283,20 @@ pub fn uids<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error>
     block::read_from(rows, at, 0)
 }
 
-/// Reads one message row.
-///
-/// # Errors
-/// [`Error`] if the store fails or a row is corrupt.
-pub fn message<R: Read + ?Sized>(rows: &R, at: MailboxRef, uid: Uid) -> Result<Option<MessageRow>, Error> {
-    row(rows, Kind::Message, at.message(uid), MessageRow::decode)
-}
-
-/// From this many consecutive UIDs on, a scan is cheaper than point lookups.
-const SCAN_MIN: usize = 6;
-
-/// Reads several message rows at once. `uids` must be ascending; those that do not exist are
-/// skipped.
-///
-/// # Errors
-/// [`Error`] if the store fails or a row is corrupt.
-pub fn messages_of<R: Read + ?Sized>(rows: &R, at: MailboxRef, uids: &[Uid]) -> Result<Vec<Message>, Error> {
-    // A single lookup is cheaper than a multi-get.
-    if let [uid] = uids {
-        let row = message(rows, at, *uid)?;
-        return Ok(row.map(|row| Message { uid: *uid, row }).into_iter().collect());
-    }
-    if let ([first, .., last], SCAN_MIN..) = (uids, uids.len())
-        && last.value().saturating_sub(first.value()) as usize + 1 == uids.len()
-    {
-        return messages(rows, at, *first..=*last)?.collect();
-    }
-    let keys: Vec<Vec<u8>> = uids.iter().map(|uid| at.message(*uid)).collect();
-    let values = rows.read_many(Family::Row, &keys)?;
-    let mut found = Vec::with_capacity(uids.len());
-    for ((uid, key), value) in uids.iter().zip(&keys).zip(values) {
-        if let Some(value) = value {
-            let row = MessageRow::decode(&value).ok_or_else(|| damaged(Kind::Message, key))?;
-            found.push(Message { uid: *uid, row });
-        }
-    }
-    Ok(found)
-}
-
-/// Iterates lazily over a range of UIDs in ascending order. This is suitable for scanning a whole
-/// mailbox.
-///
-/// # Errors
-/// [`Error`] if the store fails or a row is corrupt.
-pub fn messages<R: Read + ?Sized>(
-    rows: &R,
-    at: MailboxRef,
-    uids: RangeInclusive<Uid>,
-) -> Result<impl Iterator<Item = Result<Message, Error>> + '_, Error> {
-    let mut range = at.kind_from(Kind::Message, &uids.start().value().to_be_bytes());
-    if let Some(next) = uids.end().value().checked_add(1).and_then(Uid::new) {
-        range.end = at.message(next);
-    }
-    let parse = |key: &[u8], value: &[u8]| {
-        let uid = Parsed::of(key).and_then(|key| key.uid());
-        let message = uid.zip(MessageRow::decode(value));
-        message.map(|(uid, row)| Message { uid, row }).ok_or_else(|| damaged(Kind::Message, key))
-    };
-    let mut rows = scan(rows, range)?;
-    Ok(std::iter::from_fn(move || Some(rows.next_with(parse)?.unwrap_or_else(|error| Err(error.into())))))
-}
-
 /// Reads the UIDs of the messages with `\Deleted`.
 ///
 /// # Errors
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn deleted<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error> {
-    let parse = |row: Row| {
-        let uid = Parsed::of(&row.key).and_then(|key| key.uid());
-        uid.map(|uid| (uid, uid)).ok_or_else(|| damaged(Kind::Deleted, &row.key))
-    };
-    let found = scan(rows, at.kind_range(Kind::Deleted))?.map(|row| parse(row?));
-    Ok(UidSet::from_runs(found.collect::<Result<Vec<_>, Error>>()?))
+    let (mut index, mut uids) = (scan(rows, at.kind_range(Kind::Deleted))?, Vec::new());
+    while let Some(found) = Found::<0>::next(Kind::Deleted, &mut index)? {
+        uids.extend(found.uids());
+    }
+    Ok(uids.into_iter().collect())
 }
 
 /// Returns the existing messages that were added or changed after `modseq`. `all` must be the
-/// mailbox's UIDs in the same snapshot. The cost is about one row per change.
+/// mailbox's UIDs in the same snapshot. The cost is at most one row per change.
 ///
 /// # Errors
 /// [`Error`] if the store fails or a row is corrupt.
@@ -360,14 +306,8 @@ pub fn changed_since<R: Read + ?Sized>(
     all: &UidSet,
     modseq: ModSeq,
 ) -> Result<UidSet, Error> {
-    let Some(next) = modseq.0.checked_add(1).map(ModSeq) else { return Ok(UidSet::new()) };
-    let mut changed = Vec::new();
-    for row in scan(rows, at.kind_from(Kind::Change, &next.0.to_be_bytes()))? {
-        let row = row?;
-        let parsed = Parsed::of(&row.key).and_then(|key| key.change());
-        let (_, uid) = parsed.ok_or_else(|| damaged(Kind::Change, &row.key))?;
-        changed.push(uid);
-    }
+    let changes = changes_after(rows, at, modseq, usize::MAX)?.changed;
+    let mut changed: Vec<Uid> = changes.into_iter().map(|(_, uid)| uid).collect();
     changed.sort_unstable();
     let changed: UidSet = changed.into_iter().collect();
     let fresh = match first_arrived_after(rows, at, all, modseq)? {
@@ -393,20 +333,19 @@ pub fn changes_after<R: Read + ?Sized>(
     let mut changed: Vec<(ModSeq, Uid)> = Vec::new();
     // The index of the first change with the current mod-sequence.
     let mut group_start = 0;
-    for row in scan(rows, at.kind_from(Kind::Change, &next.to_be_bytes()))? {
-        let row = row?;
-        let parsed = Parsed::of(&row.key).and_then(|key| key.change());
-        let change = parsed.ok_or_else(|| damaged(Kind::Change, &row.key))?;
-        if changed.last().is_none_or(|last| last.0 != change.0) {
+    let mut index = scan(rows, at.kind_from(Kind::Change, &next.to_be_bytes()))?;
+    while let Some(found) = Found::next(Kind::Change, &mut index)? {
+        let modseq = ModSeq(u64::from_be_bytes(found.prefix));
+        if changed.last().is_none_or(|last| last.0 != modseq) {
             group_start = changed.len();
         }
+        changed.extend(found.uids().map(|uid| (modseq, uid)));
         // The first mod-sequence is returned in full, even beyond the limit.
-        if changed.len() >= limit && group_start > 0 {
+        if changed.len() > limit && group_start > 0 {
             changed.truncate(group_start);
             let through = changed.last().map(|last| last.0);
             return Ok(Changes { changed, through });
         }
-        changed.push(change);
     }
     Ok(Changes { changed, through: None })
 }
@@ -419,10 +358,10 @@ fn first_arrived_after<R: Read + ?Sized>(
     all: &UidSet,
     modseq: ModSeq,
 ) -> Result<Option<Uid>, Error> {
-    let is_after = |sequence: u32| -> Result<bool, Error> {
+    let mut pages = Pages::<MessageState>::new(at);
+    let mut is_after = |sequence: u32| -> Result<bool, Error> {
         let Some(uid) = all.uid_at(sequence) else { return Ok(false) };
-        let missing = || Error::Missing { what: Kind::Message.name(), key: HexKey(at.message(uid)) };
-        Ok(message(rows, at, uid)?.ok_or_else(missing)?.arrival > modseq)
+        Ok(pages.existing(rows, uid.value().into())?.arrival > modseq)
     };
     // Messages from sequence number `after` on are newer than `modseq`; those up to `before` are
     // not.
@@ -531,27 +470,23 @@ pub fn recent_count<R: Read + ?Sized>(rows: &R, at: MailboxRef, row: &MailboxRow
     Ok(block::existing(rows, at, row, &UidSet::range(row.first_recent, row.uid_next))?.len())
 }
 
-/// Reads an email with all of its copies, whether JMAP shows them or not.
+/// Reads an email with all of its copies, whether JMAP shows them or not. `rows` must be a snapshot.
 ///
 /// # Errors
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn email<R: Read + ?Sized>(rows: &R, at: AccountRef, id: EmailId) -> Result<Option<EmailRow>, Error> {
-    row(rows, Kind::Email, at.indexed(Kind::Email, id.0), EmailRow::decode)
+    let Some(copies) = Copies::find(rows, at.index(), id.0)? else { return Ok(None) };
+    Ok(Some(EmailRow::join(id, copies, content(rows, at, id)?)))
 }
 
-/// Reads an email that another row refers to.
-pub(crate) fn existing_email<R: Read + ?Sized>(
+/// Reads the content of an email that another row refers to.
+pub(crate) fn content<R: Read + ?Sized>(
     rows: &R,
     at: AccountRef,
     id: EmailId,
-) -> Result<EmailRow, Error> {
-    let missing = || Error::Missing { what: Kind::Email.name(), key: HexKey(at.indexed(Kind::Email, id.0)) };
-    email(rows, at, id)?.ok_or_else(missing)
-}
-
-/// Reads a thread. One that does not exist has no emails.
-pub(crate) fn thread<R: Read + ?Sized>(rows: &R, at: AccountRef, id: ThreadId) -> Result<ThreadRow, Error> {
-    Ok(row(rows, Kind::Thread, at.indexed(Kind::Thread, id.0), ThreadRow::decode)?.unwrap_or_default())
+) -> Result<EmailContent, Error> {
+    let key = at.indexed(Kind::Email, id.0);
+    row(rows, Kind::Email, &key, EmailContent::decode)?.ok_or_else(|| missing(Kind::Email, key))
 }
 
 /// Iterates over the rows of the change log that have a change after number `since`.

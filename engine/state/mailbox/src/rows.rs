@@ -6,9 +6,10 @@
 
 use super::codec::{Reader, Writer};
 use super::flags::{KeywordSet, SystemFlags};
+use super::page::{Columns, Packed};
 use estafette_record::{Decode, Encode};
 use estafette_storage::BlobHash;
-use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidValidity};
+use estafette_types::{EmailId, MailboxId, ModSeq, ThreadId, Uid, UidSet, UidValidity};
 
 /// The lifecycle state of an account in one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,6 +72,8 @@ pub struct LogHead {
     pub last: u64,
     /// The number of the latest change that was trimmed.
     pub floor: u64,
+    /// No email has left the account after the change with this number.
+    pub last_dropped: u64,
     /// The time of the oldest change that is kept, in ms since 1970.
     pub(crate) oldest_ms: u64,
     /// The number of the latest change of each type.
@@ -81,14 +84,17 @@ pub struct LogHead {
 
 impl LogHead {
     fn write(&self, row: Writer) -> Writer {
-        let numbers =
-            [self.last, self.floor, self.oldest_ms].into_iter().chain(self.states).chain(self.floors);
+        let numbers = [self.last, self.floor, self.oldest_ms, self.last_dropped]
+            .into_iter()
+            .chain(self.states)
+            .chain(self.floors);
         numbers.fold(row, Writer::number)
     }
 
     fn read(reader: &mut Reader<'_>) -> Option<LogHead> {
         let (last, floor, oldest_ms) = (reader.number()?, reader.number()?, reader.number()?);
-        let mut head = LogHead { last, floor, oldest_ms, ..LogHead::default() };
+        let mut head =
+            LogHead { last, floor, oldest_ms, last_dropped: reader.number()?, ..LogHead::default() };
         for number in head.states.iter_mut().chain(&mut head.floors) {
             *number = reader.number()?;
         }
@@ -333,6 +339,8 @@ pub struct MailboxRow {
     pub sort_order: u32,
     /// The counts that JMAP shows.
     pub totals: Totals,
+    /// The newest messages, which the UID blocks do not list yet: the first UID and that after the last.
+    pub last_run: (Uid, Uid),
 }
 
 impl MailboxRow {
@@ -354,11 +362,18 @@ impl MailboxRow {
             hidden: false,
             sort_order: 0,
             totals: Totals::default(),
+            last_run: (Uid::MIN, Uid::MIN),
         }
     }
 
+    /// The UIDs of `last_run`.
+    pub(crate) fn last_uids(&self) -> UidSet {
+        let (first, end) = self.last_run;
+        UidSet::from_runs(Uid::new(end.value() - 1).filter(|last| first <= *last).map(|last| (first, last)))
+    }
+
     pub(crate) fn encode(&self) -> Vec<u8> {
-        Writer::new(3)
+        Writer::new(4)
             .number(self.uid_validity.0.get())
             .number(self.uid_next.value())
             .number(self.highest_modseq.0)
@@ -377,11 +392,13 @@ impl MailboxRow {
             .number(self.totals.unread_emails)
             .number(self.totals.threads)
             .number(self.totals.unread_threads)
+            .number(self.last_run.0.value())
+            .number(self.last_run.1.value())
             .done()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<MailboxRow> {
-        let mut reader = Reader::new(bytes, 3)?;
+        let mut reader = Reader::new(bytes, 4)?;
         let row = MailboxRow {
             uid_validity: UidValidity(reader.short()?.try_into().ok()?),
             uid_next: Uid::new(reader.short()?)?,
@@ -403,86 +420,115 @@ impl MailboxRow {
                 threads: reader.short()?,
                 unread_threads: reader.short()?,
             },
+            last_run: (Uid::new(reader.short()?)?, Uid::new(reader.short()?)?),
         };
         reader.end(row)
     }
 }
 
 /// A message in a mailbox.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MessageRow {
     /// The mod-sequence at which the message was added. It never decreases with the UID.
-    #[n(0)] pub arrival: ModSeq,
+    pub arrival: ModSeq,
     /// The ModSeq of its last change; equal to `arrival` when its flags were never changed.
-    #[n(1)] pub modseq: ModSeq,
+    pub modseq: ModSeq,
     /// System flags.
-    #[n(2)] pub flags: SystemFlags,
+    pub flags: SystemFlags,
     /// Keywords, by their numbers in the mailbox.
-    #[n(3)] pub keywords: KeywordSet,
+    pub keywords: KeywordSet,
     /// INTERNALDATE, ms since 1970.
-    #[n(4)] pub internal_date_ms: i64,
+    pub internal_date_ms: i64,
     /// SAVEDATE (RFC 8514): when it came into this mailbox, ms since 1970.
-    #[n(5)] pub save_date_ms: u64,
+    pub save_date_ms: u64,
     /// RFC822.SIZE in bytes.
-    #[n(6)] pub size: u64,
+    pub size: u64,
     /// The hash of the blob.
-    #[n(7)] pub blob: BlobHash,
+    pub blob: BlobHash,
     /// EMAILID.
-    #[n(8)] pub email: EmailId,
+    pub email: EmailId,
     /// THREADID.
-    #[n(9)] pub thread: ThreadId,
+    pub thread: ThreadId,
 }
 
-impl MessageRow {
-    /// Whether the flags have changed since the message was added.
-    pub fn is_changed(&self) -> bool {
-        self.modseq != self.arrival
-    }
+/// A message as its page stores it: a [`MessageRow`] without the blob.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct MessageState {
+    pub(crate) arrival: ModSeq,
+    pub(crate) modseq: ModSeq,
+    pub(crate) flags: SystemFlags,
+    pub(crate) keywords: KeywordSet,
+    pub(crate) received_ms: i64,
+    pub(crate) save_date_ms: u64,
+    pub(crate) size: u64,
+    pub(crate) email: EmailId,
+    pub(crate) thread: ThreadId,
+}
 
-    /// Encodes the row in its on-disk format.
-    pub fn encode(&self) -> Vec<u8> {
-        let writer = Writer::new(2)
-            .raw(&self.blob.0)
-            .number(self.arrival.0)
-            .number(self.modseq.0.saturating_sub(self.arrival.0))
-            .byte(self.flags.bits())
-            .number(self.keywords.len());
-        self.keywords
-            .ids()
-            .fold(writer, Writer::byte)
-            .signed(self.internal_date_ms)
-            .number(self.save_date_ms)
-            .number(self.size)
-            .number(self.email.0)
-            .number(self.thread.0)
-            .done()
-    }
-
-    /// Reads what [`MessageRow::encode`] wrote; `None` for anything else.
-    pub fn decode(bytes: &[u8]) -> Option<MessageRow> {
-        let mut reader = Reader::new(bytes, 2)?;
-        let blob = BlobHash(reader.raw(32)?.try_into().ok()?);
-        let arrival = reader.number()?;
-        let modseq = ModSeq(arrival.checked_add(reader.number()?)?);
-        let flags = SystemFlags::from_bits(reader.byte()?);
-        let mut keywords = KeywordSet::default();
-        for _ in 0..reader.number()? {
-            keywords = keywords.with(KeywordSet::one(reader.byte()?));
-        }
-        let row = MessageRow {
-            arrival: ModSeq(arrival),
+impl MessageState {
+    /// A copy of an email that has no flags and is in no mailbox yet.
+    pub(crate) fn new(email: EmailId, thread: ThreadId, size: u64, received_ms: i64) -> MessageState {
+        let (modseq, flags, keywords) = (ModSeq(0), SystemFlags::NONE, KeywordSet::default());
+        MessageState {
+            arrival: modseq,
             modseq,
             flags,
             keywords,
-            internal_date_ms: reader.signed()?,
-            save_date_ms: reader.number()?,
-            size: reader.number()?,
+            received_ms,
+            save_date_ms: 0,
+            size,
+            email,
+            thread,
+        }
+    }
+
+    pub(crate) fn with_blob(self, blob: BlobHash) -> MessageRow {
+        let MessageState { arrival, modseq, flags, keywords, save_date_ms, size, email, thread, .. } = self;
+        let internal_date_ms = self.received_ms;
+        MessageRow {
+            arrival,
+            modseq,
+            flags,
+            keywords,
+            internal_date_ms,
+            save_date_ms,
+            size,
             blob,
-            email: EmailId(reader.number()?),
-            thread: ThreadId(reader.number()?),
-        };
-        reader.end(row)
+            email,
+            thread,
+        }
+    }
+}
+
+impl Packed for MessageState {
+    const WIDTH: u64 = 32;
+
+    #[inline]
+    fn write(&self, offset: u64, previous: &mut Columns, row: &mut Writer) {
+        let age = self.save_date_ms.wrapping_sub(self.received_ms.cast_unsigned());
+        let changed = if self.modseq == self.arrival { 0 } else { self.modseq.0 };
+        let (email, thread) = (self.email.0.wrapping_sub(offset), self.email.0.wrapping_sub(self.thread.0));
+        let (saved, flags, [low, high]) =
+            (self.save_date_ms, self.flags.bits().into(), self.keywords.halves());
+        previous
+            .write(row, [self.size, saved, age, self.arrival.0, changed, email, thread, flags, low, high]);
+    }
+
+    #[inline(always)]
+    fn read(offset: u64, previous: &mut Columns, reader: &mut Reader<'_>) -> Option<MessageState> {
+        let [size, saved, age, arrival, changed, email, thread, flags, low, high] = previous.read(reader)?;
+        let email = email.wrapping_add(offset);
+        Some(MessageState {
+            arrival: ModSeq(arrival),
+            modseq: ModSeq(arrival.max(changed)),
+            flags: SystemFlags::from_bits(u8::try_from(flags).ok()?),
+            keywords: KeywordSet::from_halves(low, high),
+            received_ms: saved.wrapping_sub(age).cast_signed(),
+            save_date_ms: saved,
+            size,
+            email: EmailId(email),
+            thread: ThreadId(email.wrapping_sub(thread)),
+        })
     }
 }
 
@@ -524,6 +570,7 @@ impl Delivered {
 
 #[cfg(test)]
 mod tests {
+    use super::super::page::Page;
     use super::*;
     use std::num::NonZeroU32;
 
@@ -547,11 +594,18 @@ mod tests {
             request_period: 10,
             last_shard_move: ShardMoveId(300),
             installed: 2,
-            log: LogHead { last: 20, floor: 11, oldest_ms: 12, states: [13; 9], floors: [4; 9] },
+            log: LogHead {
+                last: 20,
+                floor: 11,
+                last_dropped: 15,
+                oldest_ms: 12,
+                states: [13; 9],
+                floors: [4; 9],
+            },
             next_expiry_ms: Some(14),
         };
         let start = [5, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10, 0xAC, 2, 2];
-        let bytes = [&[4][..], &start, &[20, 11, 12], &[13; 9], &[4; 9], &[1, 14]].concat();
+        let bytes = [&[4][..], &start, &[20, 11, 12, 15], &[13; 9], &[4; 9], &[1, 14]].concat();
         assert_eq!(account.encode(), bytes);
         assert_eq!(AccountRow::decode(&bytes), Some(account));
         // Earlier versions have no change log, and exist only in stores that are refused.
@@ -577,7 +631,7 @@ mod tests {
     }
 
     #[test]
-    fn mailboxes_of_version_three() {
+    fn mailboxes_of_version_four() {
         let mailbox = MailboxRow {
             uid_validity: validity(1),
             uid_next: Uid::new(2).unwrap(),
@@ -594,8 +648,9 @@ mod tests {
             hidden: true,
             sort_order: 12,
             totals: Totals { emails: 13, unread_emails: 14, threads: 15, unread_threads: 16 },
+            last_run: (Uid::MIN, Uid::new(2).unwrap()),
         };
-        let bytes = [3, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 2, 1, 12, 13, 14, 15, 16];
+        let bytes = [4, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 2, 1, 12, 13, 14, 15, 16, 1, 2];
         assert_eq!(mailbox.encode(), bytes);
         assert_eq!(MailboxRow::decode(&bytes), Some(mailbox));
         assert_eq!(MailboxRow::decode(&bytes[..18]), None);
@@ -603,26 +658,24 @@ mod tests {
     }
 
     #[test]
-    fn messages_of_version_two() {
-        let message = MessageRow {
+    fn pages_of_messages_store_differences() {
+        let message = |id, size| MessageState {
             arrival: ModSeq(5),
             modseq: ModSeq(7),
             flags: SystemFlags::SEEN.with(SystemFlags::DRAFT),
-            keywords: KeywordSet::one(2).with(KeywordSet::one(100)),
-            internal_date_ms: -2,
-            save_date_ms: 300,
-            size: 9,
-            blob: BlobHash([0xAB; 32]),
-            email: EmailId(4),
-            thread: ThreadId(3),
+            keywords: KeywordSet::one(2).with(KeywordSet::one(65)),
+            save_date_ms: 30,
+            ..MessageState::new(EmailId(id), ThreadId(id - 1), size, -2)
         };
-        let mut bytes = vec![2];
-        bytes.extend_from_slice(&[0xAB; 32]);
-        bytes.extend_from_slice(&[5, 2, 17, 2, 2, 100, 3, 0xAC, 2, 9, 4, 3]);
-        assert_eq!(message.encode(), bytes);
-        assert_eq!(MessageRow::decode(&bytes), Some(message));
+        let mut page = Page::default();
+        for (uid, size) in [(1, 9), (2, 9), (4, 8)] {
+            page.set(uid, Some(message(uid + 3, size)));
+        }
+        let bytes = [1, 0, 0b10110, 0xFF, 7, 18, 60, 64, 10, 14, 6, 2, 34, 8, 4, 0, 1, 1];
+        assert_eq!(page.encode(), bytes);
+        assert_eq!(Page::decode(&bytes), Some(page));
         for cut in 0..bytes.len() {
-            assert_eq!(MessageRow::decode(&bytes[..cut]), None);
+            assert_eq!(Page::<MessageState>::decode(&bytes[..cut]), None);
         }
     }
 }

@@ -1,12 +1,12 @@
-//! The MIME structure cache. A message is parsed once; the result is kept in memory and in a row
-//! next to its blob.
+//! The MIME structure cache. A structure comes from the first of these sources that has it:
 //!
-//! Fetching headers, envelopes or structures therefore reads one row instead of the blob. The row
-//! is written on first use without an fsync, because it can be recomputed. The store deletes it
-//! together with the blob.
+//! 1. the memory;
+//! 2. a row next to the blob, which the store deletes together with the blob;
+//! 3. the outline that the caller has from the search index, and the header in the blob;
+//! 4. the whole blob. The row is then written, without an fsync because it can be recomputed.
 
 use crate::error::{Error, HexKey};
-use estafette_mime::{DecodeError, PRINTED_MAX_BYTES, Scanner, Structure};
+use estafette_mime::{DecodeError, HEADER_KEPT_MAX_BYTES, PRINTED_MAX_BYTES, Scanner, Structure};
 use estafette_storage::{Batch, Blob, BlobHash, Family, Read, Store};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
@@ -18,11 +18,15 @@ pub const STRUCTURES_BYTES: u64 = 64 << 20;
 const SCAN_BYTES: u64 = 1 << 20;
 /// The size of a typical structure in bytes, used to size the hash table.
 const USUAL_BYTES: u64 = 4096;
+/// The header of a larger message is copied to its row, because reading it from the blob costs more.
+const HEADER_IN_BLOB_MAX_BYTES: u64 = 32 * 1024;
 
 #[derive(Clone, Debug)]
 struct Known {
     structure: Arc<Structure>,
     bytes: u64,
+    /// Whether the header block was left out.
+    is_outline: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -64,9 +68,25 @@ impl Structures {
     /// # Errors
     /// [`Error::Storage`] if the store cannot be read. A failure to write the row is ignored.
     pub fn read(&self, store: &Store, hash: &BlobHash) -> Result<Option<Arc<Structure>>, Error> {
-        let found = self
-            .cache
-            .get_or_insert_with(hash, || load(store, hash).and_then(|known| known.ok_or(Miss::None)));
+        self.read_with(store, hash, None)
+    }
+
+    /// Like [`Structures::read`]. With the result of [`Structure::encode_outline`], it reads no more of
+    /// the blob than the header.
+    ///
+    /// # Errors
+    /// As [`Structures::read`].
+    pub fn read_with(
+        &self,
+        store: &Store,
+        hash: &BlobHash,
+        outline: Option<&[u8]>,
+    ) -> Result<Option<Arc<Structure>>, Error> {
+        let load = || load(store, hash, outline)?.ok_or(Miss::None);
+        let found = self.cache.get_or_insert_with(hash, load).and_then(|known| match known.is_outline {
+            true => load().inspect(|whole| self.cache.insert(*hash, whole.clone())),
+            false => Ok(known),
+        });
         match found {
             Ok(known) => Ok(Some(known.structure)),
             Err(Miss::None) => Ok(None),
@@ -76,7 +96,21 @@ impl Structures {
 
     /// Returns the structure of a blob if it is in memory.
     pub fn cached(&self, hash: &BlobHash) -> Option<Arc<Structure>> {
+        self.cache.get(hash).filter(|known| !known.is_outline).map(|known| known.structure)
+    }
+
+    /// Like [`Structures::cached`], for a caller that does not need the header block.
+    pub fn cached_outline(&self, hash: &BlobHash) -> Option<Arc<Structure>> {
         self.cache.get(hash).map(|known| known.structure)
+    }
+
+    /// Decodes the outline of a blob; `None` if it is damaged. With `keeps`, it stays in memory.
+    pub fn decode_outline(&self, hash: &BlobHash, outline: &[u8], keeps: bool) -> Option<Arc<Structure>> {
+        let known = Known { is_outline: true, ..known(outline).ok()? };
+        if keeps {
+            self.cache.insert(*hash, known.clone());
+        }
+        Some(known.structure)
     }
 
     /// Encodes the structure of a message that was parsed on arrival. Attaching it with
@@ -97,21 +131,41 @@ impl From<estafette_storage::Error> for Miss {
     }
 }
 
-fn load(store: &Store, hash: &BlobHash) -> Result<Option<Known>, Miss> {
+fn load(store: &Store, hash: &BlobHash, outline: Option<&[u8]>) -> Result<Option<Known>, Miss> {
     // A corrupt row is recomputed from the blob.
     if let Some(row) = store.read(Family::Structure, hash.as_ref())?
         && let Ok(known) = known(&row)
     {
         return Ok(Some(known));
     }
+    if let Some(outline) = outline.and_then(|outline| known(outline).ok()) {
+        return Ok(Some(add_header(store, hash, outline)?));
+    }
     let Some(blob) = store.blob(hash)? else { return Ok(None) };
     let row = scan(&blob)?.encode();
-    let mut batch = Batch::new();
-    batch.put(Family::Structure, hash, &row);
-    // Reads must work even if the store rejects writes.
-    let _unwritten = store.apply_batch(batch);
+    write_row(store, hash, &row);
     let damaged = |_| Error::Damaged { what: "structure", key: HexKey(hash.as_ref().to_vec()) };
     known(&row).map(Some).map_err(|error| Miss::Error(damaged(error)))
+}
+
+fn add_header(store: &Store, hash: &BlobHash, outline: Known) -> Result<Known, estafette_storage::Error> {
+    let (size, end) = outline.structure.root().map_or((0, 0), |root| (root.body_end, root.body_start));
+    if end > HEADER_KEPT_MAX_BYTES as u64 {
+        return Ok(outline);
+    }
+    let header = store.blob_with_len(*hash, size).read(0..end)?.concat();
+    let structure = Arc::new(Arc::unwrap_or_clone(outline.structure).with_header(header.into()));
+    if size > HEADER_IN_BLOB_MAX_BYTES {
+        write_row(store, hash, &structure.encode());
+    }
+    Ok(Known { structure, bytes: outline.bytes.saturating_add(end), is_outline: false })
+}
+
+fn write_row(store: &Store, hash: &BlobHash, row: &[u8]) {
+    let mut batch = Batch::new();
+    batch.put(Family::Structure, hash, row);
+    // Reads must work even if the store rejects writes.
+    let _unwritten = store.apply_batch(batch);
 }
 
 /// Decodes a copy of the row, so that the cache neither pins database memory nor holds the parser's
@@ -120,7 +174,7 @@ fn known(row: &[u8]) -> Result<Known, DecodeError> {
     let structure = Structure::decode(bytes::Bytes::copy_from_slice(row))?;
     // Reserve the maximum size of the encoded envelope, which is cached later.
     let bytes = row.len().saturating_add(structure.list_bytes()).saturating_add(PRINTED_MAX_BYTES);
-    Ok(Known { structure: Arc::new(structure), bytes: bytes as u64 })
+    Ok(Known { structure: Arc::new(structure), bytes: bytes as u64, is_outline: false })
 }
 
 fn scan(blob: &Blob) -> Result<Structure, estafette_storage::Error> {

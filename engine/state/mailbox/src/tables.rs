@@ -5,10 +5,9 @@
 //! - The numbers are on disk: never change or reuse one.
 //! - The first kind of a section has its lowest number.
 
-use crate::history::{self, Deleted};
+use crate::email::EmailContent;
 use crate::key::{HISTORY, INDEX, Parsed};
 use crate::objects::{Object, ObjectKind};
-use crate::rows::MessageRow;
 use estafette_storage::BlobHash;
 use estafette_types::MailboxId;
 
@@ -37,17 +36,13 @@ pub(crate) struct BlobReference {
     read: fn(&[u8]) -> Option<Blob>,
 }
 
-const MESSAGE: BlobReference = BlobReference {
-    is_valid_key: |key| key.uid().is_some(),
-    read: |value| MessageRow::decode(value).map(|row| Some((row.blob, row.size))),
+const EMAIL: BlobReference = BlobReference {
+    is_valid_key: |key| key.long().is_some(),
+    read: |value| EmailContent::decode(value).map(|row| Some((row.blob, row.size))),
 };
 const OBJECT: BlobReference = BlobReference {
     is_valid_key: |key| ObjectKind::parse(key.tail).is_some(),
     read: |value| Object::decode(value).map(|object| object.blob.map(|blob| (blob.hash, blob.size))),
-};
-const DELETED_EMAIL: BlobReference = BlobReference {
-    is_valid_key: |key| key.long().is_some(),
-    read: |value| history::decode::<Deleted>(value).map(|deleted| deleted.blob()),
 };
 
 macro_rules! tables {
@@ -125,23 +120,25 @@ tables! {
         17 Keywords: "keyword", blob: None;
         /// Which UIDs of a block exist.
         18 Block: "UID block", blob: None;
-        /// A message.
-        19 Message: "message", blob: Some(MESSAGE);
-        /// ModSeq and UID of a message changed since its arrival.
+        /// A page of messages.
+        19 Message: "message", blob: None;
+        /// ModSeq and page → the messages whose flags last changed then.
         20 Change: "change", blob: None;
         /// ModSeq → UIDs expunged by it.
         21 Expunged: "expunge", blob: None;
-        /// A message with `\Deleted`.
+        /// Page → its messages with `\Deleted`.
         22 Deleted: "\\Deleted", blob: None;
-        /// Date and ID of a visible email → its thread.
+        /// Direction, first date and page → the last date of the page.
         23 Received: "date index", blob: None;
         /// UID → the POP3 unique ID that the message had on another server.
         24 UniqueId: "POP3 unique ID", blob: None;
     }
     Index {
-        /// An email and its copies.
-        32 Email: "email", blob: None;
-        /// The emails of a thread.
+        /// A page of emails with their copies.
+        31 Copies: "email copies", blob: None;
+        /// The content of an email that has a copy or is kept by the history.
+        32 Email: "email", blob: Some(EMAIL);
+        /// A page of the threads that have had several emails.
         33 Thread: "thread", blob: None;
         /// A hash of message ID and subject → a thread.
         34 Link: "thread link", blob: None;
@@ -153,10 +150,10 @@ tables! {
         48 History: "history", blob: None;
         /// Queue and sequence number → records of the history, in the order in which they expire.
         49 HistoryQueue: "history queue", blob: None;
-        /// Mailbox, UID and sequence number → a former state of a message.
+        /// Mailbox, page and sequence number → a former state of some of its messages.
         50 Version: "message version", blob: None;
-        /// An email that has lost its last copy.
-        51 DeletedEmail: "deleted email", blob: Some(DELETED_EMAIL);
+        /// A page of emails that have lost their last copy.
+        51 DeletedEmail: "deleted email", blob: None;
     }
 }
 
@@ -192,7 +189,10 @@ mod tests {
         let kinds = |mailbox| Kind::ALL.iter().copied().filter(move |kind| kind.belongs_in(mailbox));
         let first = [MailboxId(0), MailboxId(1), HISTORY].map(|mailbox| kinds(mailbox).min().unwrap());
         assert_eq!(first, [Kind::Account, Kind::Mailbox, Kind::History]);
-        assert!(kinds(INDEX).eq([Kind::Email, Kind::Thread, Kind::Link, Kind::Log]), "see transfer/index.rs");
-        assert!(Kind::with_blobs(MailboxId(1)).eq([Kind::Message]), "see `purge_mailbox`");
+        assert!(
+            kinds(INDEX).eq([Kind::Copies, Kind::Email, Kind::Thread, Kind::Link, Kind::Log]),
+            "see transfer/index.rs"
+        );
+        assert!(Kind::with_blobs(MailboxId(1)).next().is_none(), "see `purge_mailbox`");
     }
 }

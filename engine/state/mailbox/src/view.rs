@@ -2,21 +2,28 @@
 //!
 //! Hidden mailboxes and copies with `\Deleted` do not appear, except where a method says so.
 
-use crate::email::{EmailRow, Received};
-use crate::error::{Error, HexKey};
-use crate::flags::Flags;
-use crate::key::{AccountRef, Kind, Parsed};
+use crate::email::{Copies, EmailContent, EmailCopy, EmailRow, Received, ThreadRow};
+use crate::error::Error;
+use crate::flags::{Flags, KeywordTable};
+use crate::key::{AccountRef, Kind};
 use crate::log::{Change, DataType, Event, LogRow, Logged, States};
+use crate::messages::contents;
 use crate::objects::{Object, ObjectKind};
-use crate::read::{self, damaged};
-use crate::rows::{AccountRow, MailboxRow, SpecialUse};
-use estafette_storage::{BlobHash, Direction, Family, Read, Row, Scan, View};
+use crate::page_index::ByDate;
+use crate::pages::{self, Pages};
+use crate::read;
+use crate::rows::{AccountRow, MailboxRow, MessageState, SpecialUse};
+use estafette_storage::{BlobHash, Direction, Read, View};
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
-use std::collections::{BTreeMap, BinaryHeap};
+use parking_lot::Mutex;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::ops::Range;
+use std::sync::Arc;
 
 /// The maximum number of log entries that [`AccountView::changes`] reads in one call.
 const CHANGES_READ_MAX: usize = 500_000;
+/// The number of lookups after which an [`EmailReader`] forgets its pages.
+const LOOKUPS_MAX: usize = 512;
 
 /// A mailbox as JMAP sees it (RFC 8621 §2).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,13 +97,15 @@ pub struct AccountView {
     rows: View,
     at: AccountRef,
     row: AccountRow,
+    reader: Arc<Mutex<EmailReader>>,
 }
 
 #[allow(clippy::missing_errors_doc, reason = "the type documents the errors of all methods")]
 impl AccountView {
     /// Opens an account; `None` if it has no rows yet, is deleted, or is not complete in this shard.
     pub fn new(rows: View, at: AccountRef) -> Result<Option<AccountView>, Error> {
-        Ok(read::account(&rows, at)?.map(|row| AccountView { rows, at, row }))
+        let reader = Arc::new(Mutex::new(EmailReader::new(at)));
+        Ok(read::account(&rows, at)?.map(|row| AccountView { rows, at, row, reader }))
     }
 
     /// The account and its shard.
@@ -189,7 +198,10 @@ impl AccountView {
 
     /// Reads an email.
     pub fn email(&self, id: EmailId) -> Result<Option<Email>, Error> {
-        visible_email(&self.rows, self.at, id)
+        let found = self.reader.lock().visible(&self.rows, id)?;
+        let Some(Visible { state, flags, copies }) = found else { return Ok(None) };
+        let EmailContent { blob, size, received_ms, .. } = read::content(&self.rows, self.at, id)?;
+        Ok(Some(Email { id, thread: state.thread, blob, size, received_ms, flags, copies }))
     }
 
     /// Iterates over all emails with a higher ID, ascending, whether they are visible or not.
@@ -197,41 +209,45 @@ impl AccountView {
         &self,
         after: EmailId,
     ) -> Result<impl Iterator<Item = Result<(EmailId, EmailRow), Error>> + '_, Error> {
-        let range = self.at.index().kind_from(Kind::Email, &after.0.saturating_add(1).to_be_bytes());
-        let parse = |row: Row| {
-            let id = Parsed::of(&row.key).and_then(|key| key.long()).map(EmailId);
-            id.zip(EmailRow::decode(&row.value)).ok_or_else(|| damaged(Kind::Email, &row.key))
-        };
-        Ok(read::scan(&self.rows, range)?.map(move |row| parse(row?)))
+        let ids = after.0.saturating_add(1)..=u64::MAX;
+        let pages = pages::scan::<Copies, _>(&self.rows, self.at.index(), ids, Direction::Forward)?;
+        Ok(pages::flatten(pages.map(move |page| {
+            let (number, page) = page?;
+            let later = page.into_entries(number).filter(|(id, _)| *id > after.0);
+            let (ids, copies): (Vec<_>, Vec<_>) = later.map(|(id, copies)| (EmailId(id), copies)).unzip();
+            let (found, mut emails) =
+                (contents(&self.rows, self.at, &ids, EmailContent::decode)?, Vec::new());
+            for ((id, copies), content) in ids.into_iter().zip(copies).zip(found) {
+                let missing = || read::missing(Kind::Email, self.at.indexed(Kind::Email, id.0));
+                emails.push((id, EmailRow::join(id, copies, content.ok_or_else(missing)?)));
+            }
+            Ok(emails)
+        })))
     }
 
     /// Lists the emails of a thread by date, oldest first (RFC 8621 §3). An unknown thread has none.
     pub fn thread(&self, id: ThreadId) -> Result<Vec<EmailId>, Error> {
         let mut emails = Vec::new();
-        for email in read::thread(&self.rows, self.at, id)?.emails {
-            let row = read::existing_email(&self.rows, self.at, email)?;
-            if row.is_visible() {
-                emails.push((row.received_ms, email));
-            }
+        for email in self.reader.lock().thread(&self.rows, id)? {
+            emails.push((read::content(&self.rows, self.at, email)?.received_ms, email));
         }
         emails.sort_unstable();
         Ok(emails.into_iter().map(|(_, email)| email).collect())
     }
 
     /// Iterates over the emails in any of `mailboxes` whose date is in `range_ms`, by date and then
-    /// by ID. Each email comes once. The cost depends on the number taken, not on the mailbox sizes.
+    /// by ID. Each email comes once. The cost depends on the number taken, and on the number of
+    /// pages that lie before the range.
     pub fn received(
         &self,
         mailboxes: &[MailboxId],
         range_ms: Range<i64>,
         direction: Direction,
     ) -> Result<impl Iterator<Item = Result<Received, Error>> + use<'_>, Error> {
-        let mut merge = Merge { scans: Vec::new(), heads: BinaryHeap::new(), direction, previous: None };
+        let mut merge = ByDate::new(&self.rows, range_ms.clone(), direction);
         for at in mailboxes.iter().map(|id| self.at.mailbox(*id)).filter(|_| !range_ms.is_empty()) {
             if read::mailbox(&self.rows, at)?.is_some_and(|row| row.totals.emails > 0) {
-                let range = at.received(range_ms.start, EmailId(0))..at.received(range_ms.end, EmailId(0));
-                merge.scans.push(self.rows.scan(Family::Row, range, direction)?);
-                merge.advance(merge.scans.len() - 1)?;
+                merge.add(at)?;
             }
         }
         Ok(std::iter::from_fn(move || merge.step().transpose()))
@@ -264,63 +280,82 @@ pub(crate) fn split_path(
     (parent.map(|(id, _)| id), rest.to_owned())
 }
 
-pub(crate) fn visible_email<R: Read + ?Sized>(
-    rows: &R,
+/// The visible copies of an email.
+pub(crate) struct Visible {
+    /// One of them.
+    pub(crate) state: MessageState,
+    /// The union of their flags.
+    pub(crate) flags: Flags,
+    /// Their places, ascending.
+    pub(crate) copies: Vec<(MailboxId, Uid)>,
+}
+
+/// Looks up emails and threads, and keeps the latest pages. The rows must not change meanwhile.
+#[derive(Debug)]
+pub(crate) struct EmailReader {
     at: AccountRef,
-    id: EmailId,
-) -> Result<Option<Email>, Error> {
-    let Some(row) = read::email(rows, at, id)? else { return Ok(None) };
-    let (mut flags, mut copies) = (Flags::default(), Vec::new());
-    for copy in row.copies.iter().filter(|copy| copy.is_visible()) {
-        let mailbox = at.mailbox(copy.mailbox);
-        // The copies in a deleted mailbox remain until it is purged.
-        if read::mailbox(rows, mailbox)?.is_none() {
-            continue;
-        }
-        let missing =
-            || Error::Missing { what: Kind::Message.name(), key: HexKey(mailbox.message(copy.uid)) };
-        let message = read::message(rows, mailbox, copy.uid)?.ok_or_else(missing)?;
-        flags.system = flags.system.with(message.flags);
-        if !message.keywords.is_empty() {
-            flags.extend(read::keywords(rows, mailbox)?.names(message.keywords));
-        }
-        copies.push((copy.mailbox, copy.uid));
-    }
-    copies.sort_unstable();
-    let EmailRow { thread, blob, size, received_ms, .. } = row;
-    Ok((!copies.is_empty()).then_some(Email { id, thread, blob, size, received_ms, flags, copies }))
+    emails: Pages<Copies>,
+    threads: Pages<ThreadRow>,
+    /// `None` for a deleted mailbox, whose copies remain until it is purged.
+    mailboxes: BTreeMap<MailboxId, Option<(Pages<MessageState>, KeywordTable)>>,
+    lookups: usize,
 }
 
-/// A merge of the date indexes of several mailboxes.
-struct Merge<'a> {
-    scans: Vec<Scan<'a>>,
-    /// The next entry of each scan that has one, with its priority and the number of the scan.
-    heads: BinaryHeap<(u128, usize, Received)>,
-    direction: Direction,
-    previous: Option<EmailId>,
-}
-
-impl Merge<'_> {
-    fn advance(&mut self, scan: usize) -> Result<(), Error> {
-        let parse = |key: &[u8], value: &[u8]| {
-            let entry = Parsed::of(key).and_then(|key| Received::decode(key.tail, value));
-            entry.ok_or_else(|| damaged(Kind::Received, key))
-        };
-        if let Some(entry) = self.scans.get_mut(scan).and_then(|rows| rows.next_with(parse)) {
-            let entry = entry??;
-            let rank = Received::rank(entry.received_ms, entry.email);
-            self.heads.push((if self.direction == Direction::Backward { rank } else { !rank }, scan, entry));
-        }
-        Ok(())
+impl EmailReader {
+    pub(crate) fn new(at: AccountRef) -> EmailReader {
+        let (emails, threads) = (Pages::new(at.index()), Pages::new(at.index()));
+        EmailReader { at, emails, threads, mailboxes: BTreeMap::new(), lookups: 0 }
     }
 
-    fn step(&mut self) -> Result<Option<Received>, Error> {
-        while let Some((_, scan, entry)) = self.heads.pop() {
-            self.advance(scan)?;
-            if self.previous.replace(entry.email) != Some(entry.email) {
-                return Ok(Some(entry));
+    fn count_lookup(&mut self) {
+        self.lookups += 1;
+        if self.lookups > LOOKUPS_MAX {
+            *self = EmailReader::new(self.at);
+        }
+    }
+
+    pub(crate) fn visible<R: Read + ?Sized>(
+        &mut self,
+        rows: &R,
+        id: EmailId,
+    ) -> Result<Option<Visible>, Error> {
+        self.count_lookup();
+        let Some(row) = self.emails.get(rows, id.0)? else { return Ok(None) };
+        let (mut found, mut flags, mut copies) = (None, Flags::default(), Vec::new());
+        for copy in row.all.iter().filter(|copy| copy.is_visible()) {
+            let at = self.at.mailbox(copy.mailbox);
+            let mailbox = match self.mailboxes.entry(copy.mailbox) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => {
+                    entry.insert(read::mailbox(rows, at)?.map(|_| (Pages::new(at), KeywordTable::default())))
+                }
+            };
+            let Some((pages, table)) = mailbox else { continue };
+            let state = found.insert(*pages.existing(rows, copy.uid.value().into())?);
+            self.lookups += 1;
+            if !state.keywords.is_empty() && table.all().is_empty() {
+                *table = read::keywords(rows, at)?;
+            }
+            flags.system = flags.system.with(state.flags);
+            flags.extend(table.names(state.keywords));
+            copies.push((copy.mailbox, copy.uid));
+        }
+        copies.sort_unstable();
+        Ok(found.map(|state| Visible { state, flags, copies }))
+    }
+
+    /// The visible emails of a thread.
+    fn thread(&mut self, rows: &View, id: ThreadId) -> Result<Vec<EmailId>, Error> {
+        let mut visible = Vec::new();
+        for email in
+            self.threads.get(rows, id.0)?.map_or_else(|| vec![EmailId(id.0)], |row| row.emails.clone())
+        {
+            self.count_lookup();
+            let row = self.emails.get(rows, email.0)?.filter(|row| row.thread(email) == id);
+            if row.is_some_and(|row| row.all.iter().any(EmailCopy::is_visible)) {
+                visible.push(email);
             }
         }
-        Ok(None)
+        Ok(visible)
     }
 }

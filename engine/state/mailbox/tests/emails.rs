@@ -63,7 +63,7 @@ fn threads_form_in_any_order_and_never_change() {
     assert_eq!(node.view().thread(ThreadId(1)).unwrap(), [EmailId(2), EmailId(8)]);
     node.assert_consistent();
     node.run(Action::Expunge { mailbox: INBOX, uids: set(1, 99), only_deleted: false });
-    assert_eq!(rows(&node.store).keys().filter(|key| [23, 32, 33, 34].contains(&key[16])).count(), 0);
+    assert_eq!(rows(&node.store).keys().filter(|key| [19, 23, 31, 32, 33, 34].contains(&key[16])).count(), 0);
 }
 
 #[test]

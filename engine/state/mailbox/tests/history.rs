@@ -1,13 +1,14 @@
 //! The limits of the history, and what it leaves out. `model::history` tests its views.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
+use crate::rules::rows;
 use estafette_mailbox::{
-    AccountRef, Action, Command, Context, CurrentLocation, DeliveryId, FlagChange, Flags, History,
+    AccountRef, Action, Command, Context, CurrentLocation, DeliveryId, Edit, FlagChange, Flags, History,
     HistoryAction, HistoryOutcome, HistoryUsage, MailboxName, Mirror, MirrorFolder, MirrorMessage,
     MirrorStep, NewMessage, PastMessage, Refusal, Response, Retention, Source, SystemFlags, Target, apply,
     check, read,
 };
-use estafette_storage::{BlobHash, Direction, Family, Read, Settings, Store};
+use estafette_storage::{BlobHash, Direction, Family, Read, Settings, Store, rows_read};
 use estafette_types::{AccountId, EmailId, MailboxId, ShardId, Uid, UidSet, UidValidity};
 
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
@@ -254,7 +255,7 @@ fn expiry_and_purges_work_in_batches() {
     assert_eq!(node.run(Action::History(HistoryAction::Expire)), outcome(2048, true));
     assert_eq!(node.run(Action::History(HistoryAction::Expire)), outcome(952, false));
     assert_eq!((node.usage().evicted_ms, node.references()), (0, 2200));
-    assert_eq!((node.run(Action::DeleteAccount), node.references()), (Response::Purged { more: true }, 153));
+    assert_eq!((node.run(Action::DeleteAccount), node.references()), (Response::Purged { more: true }, 154));
     assert_eq!(node.run(Action::Purge), Response::Purged { more: false });
     assert_eq!((node.history_rows(), node.references()), (0, 0));
 }
@@ -281,4 +282,40 @@ fn without_a_retention_time_nothing_is_kept() {
     node.retention.keep_ms = 0;
     node.append_and_expunge(1, 1);
     assert_eq!((node.run(Action::History(HistoryAction::Expire)), node.references()), (outcome(1, false), 0));
+}
+
+#[test]
+fn bulk_commands_read_and_write_pages() {
+    const COUNT: usize = 2048;
+    let mut node = Node::new(u64::MAX, u64::MAX);
+    node.append(COUNT, 4096);
+    let store = |flags: SystemFlags| {
+        let (change, flags) = (FlagChange::Add, flags.into());
+        Action::Store { mailbox: INBOX, uids: all(), change, flags, unchanged_since: None }
+    };
+    let (from, to) = (MailboxId(2), MailboxId(3));
+    let edits = (1..=1024).map(|id| Edit::DestroyEmail { id: EmailId(id) }).collect();
+    // The budgets are rows read and rows changed for every 64 messages.
+    for (action, reads_max, writes_max) in [
+        (store(SystemFlags::SEEN), 5, 9),
+        (Action::Copy { from: INBOX, to: from, uids: all(), quota: None, require_all: false }, 7, 9),
+        (Action::Move { from, to, uids: all(), require_all: false }, 7, 17),
+        (store(SystemFlags::DELETED), 5, 13),
+        (Action::Edit { if_state: None, edits, quota: None }, 5, 6),
+        (Action::Expunge { mailbox: INBOX, uids: all(), only_deleted: true }, 6, 16),
+    ] {
+        let (before, start) = (rows(&node.store), rows_read());
+        node.run(action);
+        let (reads, after) = (rows_read() - start, rows(&node.store));
+        let removed = before.keys().filter(|key| !after.contains_key(*key)).count();
+        let put: Vec<_> = after.iter().filter(|(key, value)| before.get(*key) != Some(value)).collect();
+        let (writes, bytes) =
+            (removed + put.len(), put.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>());
+        assert!(reads <= reads_max * COUNT as u64 / 64, "{reads} rows read");
+        assert!(
+            (1..=writes_max * COUNT / 64).contains(&writes) && bytes < 20 * COUNT,
+            "{writes} rows, {bytes} bytes"
+        );
+        assert_eq!(node.references(), COUNT as i64);
+    }
 }

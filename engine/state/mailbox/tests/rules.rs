@@ -109,15 +109,12 @@ fn a_delivery_into_a_large_mailbox_writes_a_handful_of_small_rows() {
     for (key, bytes) in &changed {
         println!("kind {}: key {} bytes, value {bytes} bytes", key[16], key.len());
     }
-    // Account, delivery, mailbox, block, message, date index, email, thread, link, change log.
-    assert_eq!(
-        changed.iter().map(|(key, _)| key[16]).collect::<Vec<_>>(),
-        [1, 4, 16, 18, 19, 23, 32, 33, 34, 35]
-    );
+    // Account, delivery, mailbox, page of messages, page of emails, content, link, change log.
+    assert_eq!(changed.iter().map(|(key, _)| key[16]).collect::<Vec<_>>(), [1, 4, 16, 19, 31, 32, 34, 35]);
     let largest = changed.iter().map(|(_, bytes)| *bytes).max().unwrap();
     assert!(largest <= 258, "{largest}");
     let total: usize = changed.iter().map(|(key, bytes)| key.len() + bytes).sum();
-    assert!(total < 950, "{total}");
+    assert!(total < 650, "{total}");
     node.assert_consistent();
 }
 
@@ -413,7 +410,6 @@ fn damage_is_found() {
             let mut tx = node.store.transaction();
             match damage {
                 None => tx.delete(Family::Row, &key),
-                Some(bytes) if [20, 22].contains(&key[16]) && !bytes.is_empty() => continue,
                 Some(bytes) => tx.put(Family::Row, &key, bytes),
             }
             let report = check(&tx, SHARD, &mut |_, _| {}).unwrap();

@@ -347,7 +347,7 @@ fn stale_and_invalid_batches_are_rejected() {
         row(&[0, 0, 0, 0, 19], b"a message of no mailbox"),
         row(&[0, 0, 0, 1, 2], b"a name in a mailbox"),
         row(&[0, 0, 0, 1, 99], b"of no kind"),
-        row(&[0, 0, 0, 1, 19, 0, 0, 0, 1], b"no message"),
+        row(&[0xFF, 0xFF, 0xFF, 0xFF, 32, 0, 0, 0, 0, 0, 0, 0, 1], b"no email"),
         row(&[0, 0], b"short"),
     ];
     for row in rows {
@@ -428,9 +428,9 @@ fn a_second_pass_sends_little() {
     while node.send(&mut pass, None) {}
     node.append(ONE, 1);
     let batch = node.pass(OF, ONE, TWO, 500).transfer.next(&node.store.view(), 500, 1 << 20).unwrap();
-    // The message, its block, its date and the mailbox's own row; then what the change log names.
+    // The page of the message and the mailbox's own row; then what the change log names.
     let kinds: Vec<u8> = batch.rows.iter().map(|row| row.tail[4]).collect();
-    assert_eq!((kinds, batch.last), (vec![18, 19, 23, 16, 32, 33, 34, 34, 35], true));
+    assert_eq!((kinds, batch.last), (vec![19, 16, 31, 32, 34, 34, 35], true));
 }
 
 /// Only the rows that the change log names are compared, so a row that it does not name goes unnoticed.
@@ -454,4 +454,18 @@ fn a_second_pass_does_not_read_all_emails() {
     node.append(ONE, 1);
     assert!(is_sent(&node));
     node.finish(ShardMoveId(11), ONE, TWO, 3);
+}
+
+#[test]
+fn the_log_of_a_large_rename_fits_into_batches() {
+    let mut node = Node::new();
+    let name = |text: &str| MailboxName::parse(text).unwrap();
+    let level = "x".repeat(255);
+    for number in 0..1030 {
+        let name = name(&format!("a/{level}/{level}/{level}/{number:0254}"));
+        node.run(ONE, Action::Create { name, special_use: None });
+    }
+    assert_eq!(node.run(ONE, Action::Rename { from: name("a"), to: name("b") }), DONE);
+    let largest = node.rows(ONE).values().map(Vec::len).max().unwrap();
+    assert!(largest < estafette_mailbox::INSTALL_BYTES_MAX / 2, "{largest}");
 }

@@ -3,7 +3,7 @@
 
 use crate::key::{self, Section};
 use crate::{
-    Body, Counters, Destination, Error, FAMILY, Party, Position, Record, Scope, Status, day_of, read,
+    Body, Counters, Destination, Error, FAMILY, Party, Position, Record, Scope, Status, day_of, index, read,
 };
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read, Transaction};
@@ -97,8 +97,8 @@ impl<'a> Writer<'a> {
             return Ok(());
         }
         self.tx.put(FAMILY, row, value);
-        for entry in key::index_entries(self.shard, record) {
-            self.tx.put(FAMILY, entry, []);
+        for entry in key::index_entries(record) {
+            index::set(self.tx, self.shard, entry, true)?;
         }
         key::parties(record).into_iter().try_for_each(|party| self.mark(party))?;
         if is_counted { self.count(record) } else { Ok(()) }
@@ -187,18 +187,16 @@ impl<'a> Writer<'a> {
         let (shard, marker) = (self.shard, key::account(self.shard, account));
         let Some(value) = self.tx.read(FAMILY, &marker)? else { return Ok(false) };
         let domain: Option<DomainId> = crate::decode(&value).ok_or_else(|| Error::Damaged(marker.clone()))?;
-        let mut entries = Vec::new();
+        let (scope, mut entries) = (Scope::Account(account), Vec::new());
         for day in read::days(&*self.tx, shard, Section::Log)? {
-            let index = key::index(shard, day, Scope::Account(account)).range();
-            for row in self.tx.scan(FAMILY, index, Direction::Forward)?.take(FORGOTTEN_MAX - entries.len()) {
-                entries.push(row?.key);
+            let listed = index::scan(&*self.tx, shard, (day, scope), 0..=u64::MAX, Direction::Forward)?;
+            for at in listed.take(FORGOTTEN_MAX - entries.len()) {
+                entries.push(at?);
             }
         }
-        for entry in &entries {
-            if let Some(at) = key::position_in(entry) {
-                self.forget_in(account, at)?;
-            }
-            self.tx.delete(FAMILY, entry);
+        for at in &entries {
+            self.forget_in(account, *at)?;
+            index::set(self.tx, shard, (scope, *at), false)?;
         }
         if entries.len() == FORGOTTEN_MAX {
             return Ok(true);
@@ -221,8 +219,7 @@ impl<'a> Writer<'a> {
     fn forget_in(&mut self, account: AccountId, at: Position) -> Result<(), Error> {
         let (shard, is_own) = (self.shard, |party: Party| party.account == Some(account));
         let mut rows = read::records_near(&*self.tx, shard, at)?;
-        let mut stale: BTreeSet<Vec<u8>> =
-            rows.iter().flat_map(|(_, record)| key::index_entries(shard, record)).collect();
+        let mut stale: BTreeSet<_> = rows.iter().flat_map(|(_, record)| key::index_entries(record)).collect();
         let mut destinations = BTreeSet::new();
         for (_, record) in &mut rows {
             if let Body::Arrival(message, recipients) = &mut record.body {
@@ -239,12 +236,11 @@ impl<'a> Writer<'a> {
                 self.tx.delete(FAMILY, row);
                 continue;
             }
-            for entry in key::index_entries(shard, &record) {
+            for entry in key::index_entries(&record) {
                 stale.remove(&entry);
             }
             self.tx.put(FAMILY, row, record.encode());
         }
-        stale.into_iter().for_each(|entry| self.tx.delete(FAMILY, entry));
-        Ok(())
+        stale.into_iter().try_for_each(|entry| index::set(self.tx, shard, entry, false))
     }
 }

@@ -3,7 +3,7 @@
 //! | key after the shard | value |
 //! | --- | --- |
 //! | `1 ‖ day ‖ 0 ‖ queue ID ‖ slot` | a record |
-//! | `1 ‖ day ‖ scope ‖ time ‖ queue ID` | empty: an index entry |
+//! | `1 ‖ day ‖ scope ‖ slice of time`, or that `‖ entry` | index entries; see [`crate::index`] |
 //! | `2 ‖ day ‖ domain ‖ account ‖ address` | counters |
 //! | `3 ‖ account` | the account's domain; marks an account that has rows |
 //! | `4 ‖ day ‖ 0 ‖ domain` | the bytes that the domain stores in this shard |
@@ -87,15 +87,6 @@ pub(crate) fn index(shard: ShardId, day: u32, scope: Scope) -> Key {
     }
 }
 
-pub(crate) fn index_entry(shard: ShardId, scope: Scope, at: Position) -> Vec<u8> {
-    index(shard, day_of(at.time_ms), scope).u64(at.time_ms).bytes(&at.id.0).build()
-}
-
-pub(crate) fn position_in(index_entry: &[u8]) -> Option<Position> {
-    let (rest, id) = index_entry.split_last_chunk()?;
-    Some(Position { time_ms: u64::from_be_bytes(*rest.last_chunk()?), id: QueueId(*id) })
-}
-
 /// The submitter and the owners of the recipients of a record.
 pub(crate) fn parties(record: &Record) -> Vec<Party> {
     let Body::Arrival(message, recipients) = &record.body else { return Vec::new() };
@@ -106,10 +97,11 @@ pub(crate) fn parties(record: &Record) -> Vec<Party> {
     parties
 }
 
-/// The keys of the index entries of a record.
-pub(crate) fn index_entries(shard: ShardId, record: &Record) -> Vec<Vec<u8>> {
+/// The index entries of a record.
+pub(crate) fn index_entries(record: &Record) -> Vec<(Scope, Position)> {
     let Body::Arrival(message, _) = &record.body else { return Vec::new() };
-    let mut scopes = vec![Scope::All];
+    let mut scopes = Vec::with_capacity(4);
+    scopes.push(Scope::All);
     scopes.extend(message.signer.map(Scope::Domain));
     for party in parties(record) {
         scopes.extend(party.domain.map(Scope::Domain).into_iter().chain(party.account.map(Scope::Account)));
@@ -120,7 +112,7 @@ pub(crate) fn index_entries(shard: ShardId, record: &Record) -> Vec<Vec<u8>> {
     scopes.sort_unstable();
     scopes.dedup();
     let at = Position { time_ms: record.arrival_ms, id: record.id };
-    scopes.into_iter().map(|scope| index_entry(shard, scope, at)).collect()
+    scopes.into_iter().map(|scope| (scope, at)).collect()
 }
 
 pub(crate) fn counters_of_day(shard: ShardId, day: u32) -> Key {

@@ -25,6 +25,7 @@
 mod apply;
 mod counters;
 mod id;
+mod index;
 mod key;
 mod limit;
 mod read;

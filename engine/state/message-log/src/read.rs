@@ -6,7 +6,7 @@
 use crate::key::{self, Section};
 use crate::{
     Command, Counters, CountersQuery, Error, FAMILY, Filter, QueueId, Record, Scope, Settings, Total, Trace,
-    Viewer, counters, day_of,
+    Viewer, counters, day_of, index,
 };
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Direction, Read};
@@ -172,11 +172,9 @@ fn walk(rows: &dyn Read, shard: ShardId, days: &[u32], scope: Scope, search: &Se
     }
     let mut positions = Vec::new();
     for day in days {
-        let key_at = |at: Position| key::index(shard, day, scope).u64(at.time_ms).bytes(&at.id.0).build();
-        for row in rows.scan(FAMILY, key_at(first)..key_at(search.before), direction)? {
-            let entry = row?.key;
-            let at = key::position_in(&entry).ok_or_else(|| Error::Damaged(entry.to_vec()))?;
-            if search.after == Some(at) {
+        for at in index::scan(rows, shard, (day, scope), first.time_ms..=search.before.time_ms, direction)? {
+            let at = at?;
+            if search.after == Some(at) || !(first..search.before).contains(&at) {
                 continue;
             }
             let records = records_near(rows, shard, at)?.into_iter().map(|(_, record)| record).collect();

@@ -236,6 +236,27 @@ fn pages_cover_all_days_and_shards_once() {
 }
 
 #[test]
+fn messages_of_one_moment_share_index_rows_and_keep_their_order() {
+    let mut bench = Bench::new();
+    (0..16).for_each(|number| bench.record(submission(NOW + number * 7 % 16)));
+    // Each message has its record, its Message-ID and two accounts. Each of the two slices has all
+    // mail and two domains. Each account has its marker and a counter.
+    assert_eq!(bench.rows(), 16 * 4 + 2 * 3 + 2 * 2);
+    let at = |offset| Position { time_ms: NOW + offset, id: id(NOW + offset) };
+    for scope in [Scope::All, Scope::Domain(DomainId(2)), Scope::Account(AccountId(22))] {
+        for (after, expected) in [(Some(at(5)), vec![6, 7, 8, 9]), (None, vec![9, 8, 7, 6, 5, 4])] {
+            let (scopes, viewer, filter) = (vec![scope], Viewer::Operator, Filter::default());
+            let search =
+                Search { scopes, viewer, filter, before: at(10), after, since_ms: NOW + 4, limit: 9 };
+            let Ok(Answer::Hits(hits)) = Query::Search(Box::new(search)).run(&bench.tx, SHARD) else {
+                panic!()
+            };
+            assert_eq!(hits.positions, Vec::from_iter(expected.into_iter().map(at)));
+        }
+    }
+}
+
+#[test]
 fn a_shard_that_stopped_early_hides_older_matches_of_others() {
     let hits = |times: &[u64], next: Option<u64>| Hits {
         positions: times.iter().copied().map(Position::at).collect(),

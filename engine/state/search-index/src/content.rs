@@ -6,6 +6,7 @@
 
 use crate::Error;
 use crate::html::visible_text;
+use crate::opaque::is_opaque;
 use bytes::Bytes;
 use estafette_mailbox::Structures;
 use estafette_mime::{Field, HeaderBlock, Kind, Part, PartRef, Structure, decode_text, decode_words, fields};
@@ -24,6 +25,9 @@ const TEXT_MAX_BYTES: usize = 8 << 20;
 const FILE_NAME_MAX_BYTES: usize = 1024;
 /// Bytes of a body that are held at once.
 const READ_BYTES: u64 = 1 << 20;
+/// So many reads of a large message take only the bytes that they need, which leaves attachments
+/// packed. Further ones take whole chunks, because thousands of parts can lie in one chunk.
+const EXACT_READS_MAX: u32 = 16;
 
 /// Where messages are read from.
 #[derive(Clone, Copy)]
@@ -43,8 +47,9 @@ pub struct Content<'a> {
     hash: BlobHash,
     structure: Option<Arc<Structure>>,
     blob: Option<Blob>,
-    /// The chunks that were read last, with their offset. Thousands of parts can lie in one chunk.
+    /// The bytes that were read last, with their offset.
     window: (u64, Bytes),
+    reads: u32,
     bytes_read: u64,
 }
 
@@ -52,7 +57,15 @@ pub struct Content<'a> {
 impl<'a> Content<'a> {
     /// Refers to a message without reading it.
     pub fn new(source: Source<'a>, hash: BlobHash) -> Content<'a> {
-        Content { source, hash, structure: None, blob: None, window: (0, Bytes::new()), bytes_read: 0 }
+        Content {
+            source,
+            hash,
+            structure: None,
+            blob: None,
+            window: (0, Bytes::new()),
+            reads: 0,
+            bytes_read: 0,
+        }
     }
 
     /// The bytes that were read for it.
@@ -67,11 +80,12 @@ impl<'a> Content<'a> {
     }
 
     /// Reads and parses a small message at once. That is cheaper if all of it is needed, and keeps
-    /// the indexer from evicting the structures that clients use.
-    pub(crate) fn preload(&mut self) -> Result<(), Error> {
-        let blob = self.open()?;
-        if blob.len() <= READ_BYTES {
-            let whole = joined(blob.all()?);
+    /// the indexer from evicting the structures that clients use. A larger message was parsed on
+    /// arrival, so its attachments are never read.
+    pub(crate) fn preload(&mut self, size: u64) -> Result<(), Error> {
+        let blob = self.blob.insert(self.source.store.blob_with_len(self.hash, size));
+        if size <= READ_BYTES {
+            let whole = joined(blob.read(0..size)?);
             self.structure = Some(Arc::new(Structure::of([&whole])));
             self.window = (0, whole);
         }
@@ -96,6 +110,7 @@ impl<'a> Content<'a> {
     }
 
     /// Offers each header of the message and its parts as `Name: value`, and each decoded file name.
+    /// Opaque values, such as DKIM signatures, are left out.
     pub fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
         Ok(give_fields(&self.header_block()?, found)
             || self.part_headers(found)?
@@ -175,9 +190,12 @@ impl<'a> Content<'a> {
             return Ok(Bytes::new());
         }
         if range.start < self.window.0 || range.end > self.window.0 + self.window.1.len() as u64 {
-            let start = range.start - range.start % CHUNK;
-            let end = range.end.div_ceil(CHUNK).saturating_mul(CHUNK);
-            self.window = (start, joined(self.open()?.read(start..end)?));
+            let blob = self.open()?;
+            self.reads = self.reads.saturating_add(1);
+            let unit = if blob.len() > CHUNK && self.reads <= EXACT_READS_MAX { 1 } else { CHUNK };
+            let start = range.start - range.start % unit;
+            let end = range.end.div_ceil(unit).saturating_mul(unit);
+            self.window = (start, joined(blob.read(start..end)?));
         }
         let (start, window) = &self.window;
         let offset = |at: u64| usize::try_from(at - start).unwrap_or(usize::MAX).min(window.len());
@@ -212,8 +230,13 @@ fn joined(pieces: Vec<Bytes>) -> Bytes {
 }
 
 /// The decoded value of a header field, as far as it is searched.
-pub(crate) fn value_of<'a>(field: &Field<'a>) -> Cow<'a, str> {
+fn value_of<'a>(field: &Field<'a>) -> Cow<'a, str> {
     decode_words(field.value(), VALUE_MAX_BYTES)
+}
+
+/// The value of a header field for a search that does not name the field.
+pub(crate) fn text_of<'a>(field: &Field<'a>) -> Cow<'a, str> {
+    if is_opaque(field.name()) { Cow::Borrowed("") } else { value_of(field) }
 }
 
 /// Gives the fields of a block as text to `found`, until that says true.
@@ -221,7 +244,7 @@ fn give_fields(block: &[u8], found: &mut dyn FnMut(&str) -> bool) -> bool {
     let mut line = String::new();
     fields(block).any(|field| {
         line.clear();
-        line.extend([&*String::from_utf8_lossy(field.name()), ": ", &value_of(&field)]);
+        line.extend([&*String::from_utf8_lossy(field.name()), ": ", &text_of(&field)]);
         found(&line)
     })
 }

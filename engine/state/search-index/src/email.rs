@@ -6,7 +6,7 @@
 use crate::content::{Content, Source};
 use crate::error::Error;
 use crate::filter::Filter;
-use crate::reader::{Candidates, Reader};
+use crate::reader::{Candidates, Reader, Verdict};
 use crate::snippet::{self, Snippet};
 use crate::words::Field;
 use estafette_mailbox::Email;
@@ -70,7 +70,10 @@ enum Place {
 /// A filter, with the candidates that the index proposes for it in one snapshot.
 pub struct EmailSearch<'a, C> {
     source: Source<'a>,
-    root: Node<C>,
+    /// The conditions that every match fulfils and that need no text.
+    others: Node<C>,
+    /// The remaining conditions, which the index was asked about.
+    texts: Node<C>,
     candidates: Candidates,
 }
 
@@ -85,9 +88,11 @@ impl<'a, C: Clone> EmailSearch<'a, C> {
         index: &mut Reader<'_>,
         filter: &EmailFilter<C>,
     ) -> Result<EmailSearch<'a, C>, Error> {
-        let root = Node::new(filter, &mut 0)?;
-        let candidates = index.candidates(&root.words());
-        Ok(EmailSearch { source, root, candidates })
+        let (mut others, mut texts) = (Vec::new(), Vec::new());
+        Node::new(filter, &mut 0)?.split(&mut others, &mut texts);
+        let (others, texts) = (Node::And(others), Node::And(texts));
+        let candidates = index.candidates(&texts.words());
+        Ok(EmailSearch { source, others, texts, candidates })
     }
 }
 
@@ -116,8 +121,12 @@ impl<C> EmailSearch<'_, C> {
         may_read: &dyn Fn() -> Result<(), E>,
     ) -> Result<bool, E> {
         let content = &mut Content::new(self.source, email.blob);
-        Ok(self.may_match(email.id)
-            && self.root.matches(content, &mut |condition| other(condition, email), may_read)?)
+        let mut holds = |node: &Node<C>| node.matches(content, &mut |one| other(one, email), may_read);
+        Ok(match self.candidates.verdict(email.id) {
+            Verdict::Excluded => false,
+            Verdict::Possible => holds(&self.others)? && holds(&self.texts)?,
+            Verdict::Proven => holds(&self.others)?,
+        })
     }
 
     /// Marks the words and phrases of the filter in the subject and the body (RFC 8621 §5).
@@ -126,7 +135,7 @@ impl<C> EmailSearch<'_, C> {
     /// [`Error`] if the message cannot be read.
     pub fn snippet(&self, email: &Email) -> Result<Snippet, Error> {
         let (mut subject, mut body) = (Vec::new(), Vec::new());
-        self.root.collect_terms(false, &mut subject, &mut body);
+        self.texts.collect_terms(false, &mut subject, &mut body);
         snippet::snippet(&mut Content::new(self.source, email.blob), &subject, &body)
     }
 }
@@ -175,19 +184,31 @@ impl<C> Node<C> {
         }
     }
 
+    /// Sorts the operands of a conjunction by whether they read text.
+    fn split(self, others: &mut Vec<Node<C>>, texts: &mut Vec<Node<C>>) {
+        match self {
+            Node::And(all) => all.into_iter().for_each(|node| node.split(others, texts)),
+            node if node.cost() == 0 => others.push(node),
+            node => texts.push(node),
+        }
+    }
+
     fn words(&self) -> Filter {
         match self {
             Node::And(all) => Filter::all_of(all.iter().map(Node::words)),
             Node::Or(some) => Filter::any_of(some.iter().map(Node::words)),
-            Node::Not(_) | Node::Other(_) => Filter::default(),
-            Node::Terms(place, terms) => {
-                let fields = match place {
-                    Place::Header(name) => vec![Field::of_header(name.as_bytes())],
-                    Place::Body => vec![Field::Body],
-                    Place::Anywhere => vec![Field::Subject, Field::From, Field::Recipients, Field::Body],
-                };
-                Filter::all_of(terms.iter().map(|term| Filter::words(&fields, term)))
-            }
+            Node::Not(one) => one.words().negated(),
+            Node::Other(_) => Filter::default(),
+            Node::Terms(place, terms) => Filter::all_of(terms.iter().map(|term| {
+                use Field::{Bcc, Body, Cc, FileNames, From, Rendered, Subject, To};
+                match place {
+                    Place::Header(name) => Filter::header_words(name, term),
+                    Place::Body => Filter::words(&[Body, Rendered], term),
+                    Place::Anywhere => {
+                        Filter::words(&[Subject, From, To, Cc, Bcc, FileNames, Body, Rendered], term)
+                    }
+                }
+            })),
         }
     }
 

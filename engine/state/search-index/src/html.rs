@@ -11,13 +11,19 @@ const HIDDEN: [&str; 3] = ["script", "style", "title"];
 /// Removes tags and comments, and decodes character references.
 pub(crate) fn visible_text(html: &str) -> String {
     let (mut text, mut rest) = (String::with_capacity(html.len() / 2), html);
-    while let Some((before, tag)) = rest.split_once('<') {
-        text.push_str(&htmlize::unescape(before));
+    while let Some((before, tag)) = split_at_byte(rest, b'<') {
+        // Most tags are separated only by indentation.
+        if before.trim_ascii_start().is_empty() {
+            text.extend((!before.is_empty()).then_some(' '));
+        } else {
+            text.push_str(&htmlize::unescape(before));
+        }
         if let Some(comment) = tag.strip_prefix("!--") {
             rest = comment.split_once("-->").map_or("", |(_, after)| after);
-        } else if tag.starts_with(|c: char| c.is_ascii_alphabetic() || "/!?".contains(c)) {
+        } else if tag.starts_with(|c: char| c.is_ascii_alphabetic() || matches!(c, '/' | '!' | '?')) {
             let named = tag.strip_prefix('/').unwrap_or(tag);
-            let name = named.split(|c: char| !c.is_ascii_alphanumeric()).next().unwrap_or_default();
+            let name =
+                named.get(..named.bytes().take_while(u8::is_ascii_alphanumeric).count()).unwrap_or_default();
             let is_one_of = |names: &[&str]| names.iter().any(|known| known.eq_ignore_ascii_case(name));
             rest = after_tag(tag);
             if is_one_of(&HIDDEN) && !tag.starts_with('/') {
@@ -35,6 +41,12 @@ pub(crate) fn visible_text(html: &str) -> String {
     text
 }
 
+/// Like [`str::split_once`] for an ASCII character, but faster.
+fn split_at_byte(text: &str, byte: u8) -> Option<(&str, &str)> {
+    let at = memchr::memchr(byte, text.as_bytes())?;
+    Some((text.get(..at)?, text.get(at + 1..)?))
+}
+
 /// What follows the `>` that ends a tag. A quoted attribute value may contain that character.
 fn after_tag(mut tag: &str) -> &str {
     while let Some(at) = memchr::memchr2(b'>', b'=', tag.as_bytes()) {
@@ -43,11 +55,8 @@ fn after_tag(mut tag: &str) -> &str {
             return after;
         }
         tag = after.trim_ascii_start();
-        for quote in ['"', '\''] {
-            if let Some(value) = tag.strip_prefix(quote) {
-                tag = value.split_once(quote).map_or("", |(_, after)| after);
-                break;
-            }
+        if let Some(quote @ (b'"' | b'\'')) = tag.bytes().next() {
+            tag = tag.get(1..).and_then(|value| split_at_byte(value, quote)).map_or("", |(_, after)| after);
         }
     }
     ""

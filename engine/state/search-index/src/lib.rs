@@ -2,11 +2,12 @@
 //!
 //! The index of an account is a manifest and a list of segments. A segment covers a range of email
 //! IDs, and holds the folded words of those emails with their postings, and their sort keys. A
-//! [`Reader`] turns a [`Filter`] into [`Candidates`], and the caller confirms each of them on its
-//! [`Content`]. The [`Writer`] follows the account's change log. Every call here may block.
+//! [`Reader`] turns a [`Filter`] into [`Candidates`], and the caller confirms the unproven ones on
+//! their [`Content`]. The [`Writer`] follows the account's emails. Every call here may block.
 //!
 //! Invariants:
 //! - The candidates include every match. An email that no intact segment covers is a candidate.
+//! - A proven candidate matches when it is scanned.
 //! - A segment never misses an email in its range, because email IDs only grow and the content of
 //!   an email never changes.
 //! - The index is read from the same snapshot as the rows. Each write is one atomic batch.
@@ -16,15 +17,19 @@
 
 mod builder;
 mod content;
+mod draft;
 mod email;
 mod error;
 mod filter;
 mod html;
 mod manifest;
+mod opaque;
+mod outline;
 mod reader;
 mod rows;
 mod snippet;
 mod sort;
+mod vocabulary;
 mod words;
 mod writer;
 
@@ -35,7 +40,8 @@ pub use content::{Content, Source};
 pub use email::{EmailFilter, EmailSearch, TERMS_MAX, TextField};
 pub use error::Error;
 pub use filter::Filter;
-pub use reader::{Candidates, Need, Reader, Status};
+pub use outline::Outlines;
+pub use reader::{Candidates, Need, Reader, Status, Verdict};
 pub use rows::{next_indexed, remove, seal};
 pub use snippet::Snippet;
 pub use sort::{SortAddress, SortFields, SortKeys};

@@ -5,6 +5,7 @@
 
 use crate::error::Damaged;
 use crate::rows::{self, Cursor, Part};
+use crate::words::Fields;
 use bytes::Bytes;
 use estafette_mailbox::AccountView;
 use estafette_mime::FOLD_TABLES;
@@ -38,7 +39,7 @@ pub(crate) struct Segment {
     #[n(2)] pub(crate) emails: u16,
     /// The size of its rows before compression, in bytes.
     #[n(3)] pub(crate) bytes: u32,
-    /// The memory that building it took, in bytes.
+    /// The memory that merging it takes, in bytes.
     #[n(4)] pub(crate) memory: u32,
     /// How many of its emails have left the account.
     #[n(5)] pub(crate) dropped: u16,
@@ -48,6 +49,8 @@ pub(crate) struct Segment {
     #[n(7)] pub(crate) unreadable: Option<EmailId>,
     /// Whether it is to be built again from the messages. It is used until then.
     #[n(8)] pub(crate) is_stale: bool,
+    /// The fields that have words. The others have no rows.
+    #[n(9)] pub(crate) fields: Fields,
 }
 
 impl Manifest {

@@ -3,7 +3,7 @@
 
 use crate::content::{Content, Source};
 use crate::error::{Damaged, Error};
-use crate::filter::Filter;
+use crate::filter::{Filter, Selection};
 use crate::manifest::{Manifest, SegmentRows};
 use crate::rows::Part;
 use crate::sort::{self, Column, SortFields, SortKeys};
@@ -42,11 +42,22 @@ pub struct Status {
     pub bytes: u64,
 }
 
+/// What the index says about one email.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The email does not match.
+    Excluded,
+    /// The email must be read.
+    Possible,
+    /// The email matches.
+    Proven,
+}
+
 /// The emails that may match a filter.
 #[derive(Clone, Debug)]
 pub struct Candidates {
     /// Ascending.
-    listed: Vec<EmailId>,
+    listed: Vec<(EmailId, Verdict)>,
     /// The IDs about which the index says nothing, ascending.
     unindexed: Vec<Range<u64>>,
 }
@@ -54,8 +65,17 @@ pub struct Candidates {
 impl Candidates {
     /// Whether an email may match.
     pub fn contains(&self, email: EmailId) -> bool {
+        self.verdict(email) != Verdict::Excluded
+    }
+
+    /// Whether an email matches, as far as the index knows.
+    pub fn verdict(&self, email: EmailId) -> Verdict {
         let range = self.unindexed.get(self.unindexed.partition_point(|range| range.end <= email.0));
-        range.is_some_and(|range| range.contains(&email.0)) || self.listed.binary_search(&email).is_ok()
+        if range.is_some_and(|range| range.contains(&email.0)) {
+            return Verdict::Possible;
+        }
+        let at = self.listed.binary_search_by_key(&email, |(id, _)| *id).ok();
+        at.and_then(|at| self.listed.get(at)).map_or(Verdict::Excluded, |(_, verdict)| *verdict)
     }
 
     /// Lists them in ascending order; `None` if there are more than `max`. Some may not exist.
@@ -64,7 +84,7 @@ impl Candidates {
         if unindexed.saturating_add(self.listed.len() as u64) > max as u64 {
             return None;
         }
-        let mut all = self.listed.clone();
+        let mut all: Vec<EmailId> = self.listed.iter().map(|(id, _)| *id).collect();
         all.extend(self.unindexed.iter().cloned().flatten().map(EmailId));
         all.sort_unstable();
         Some(all)
@@ -107,10 +127,12 @@ impl<'a> Reader<'a> {
         let mut found = Candidates { listed: Vec::new(), unindexed: self.manifest.gaps(self.view).collect() };
         for segment in &self.manifest.segments {
             let rows = SegmentRows { view: self.view, segment };
-            let selected = filter.select(rows).and_then(|ordinals| {
-                if !ordinals.is_empty() {
-                    let emails = rows.emails()?.into_iter().enumerate();
-                    found.listed.extend(emails.filter(|(at, _)| ordinals.contains(*at)).map(|(_, id)| id));
+            let selected = filter.select(rows).and_then(|Selection { proven, possible }| {
+                if !possible.is_empty() {
+                    let verdict = |at| if proven.contains(at) { Verdict::Proven } else { Verdict::Possible };
+                    let emails =
+                        rows.emails()?.into_iter().enumerate().filter(|(at, _)| possible.contains(*at));
+                    found.listed.extend(emails.map(|(at, id)| (id, verdict(at))));
                 }
                 Ok(())
             });
@@ -161,9 +183,7 @@ impl<'a> Reader<'a> {
             if let Some(result) = result {
                 return Ok(result);
             }
-            let mut content = Content::new(source, email(item).1);
-            let records: Vec<Vec<u8>> =
-                columns.iter().map(|column| column.record(&mut content)).collect::<Result<_, Error>>()?;
+            let records = sort::compute(&columns, &mut Content::new(source, email(item).1))?;
             let records = columns.iter().copied().zip(records.iter().map(Vec::as_slice));
             // Records that were just computed always decode.
             Ok(map(item, &sort::decode(records, &mut references).unwrap_or_default()))

@@ -6,7 +6,7 @@
 
 use crate::error::{Damaged, Error};
 use crate::sort::Column;
-use crate::words::Field;
+use crate::words::{Field, Fields};
 use bytes::Bytes;
 use estafette_mailbox::AccountRef;
 use estafette_storage::{Batch, Direction, Family, Read, Store};
@@ -14,7 +14,7 @@ use estafette_types::{AccountId, ShardId};
 
 /// The version of the format, and of the words that a message yields. An index of another version
 /// is rebuilt.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 const CHECKSUM_BYTES: usize = 4;
 
 /// One row of a segment.
@@ -28,8 +28,9 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    pub(crate) fn all() -> impl Iterator<Item = Part> {
-        let lists = Field::ALL.into_iter().flat_map(|field| [Part::Words(field), Part::Postings(field)]);
+    /// The rows of a segment that has words in `fields`.
+    pub(crate) fn all(fields: Fields) -> impl Iterator<Item = Part> {
+        let lists = fields.iter().flat_map(|field| [Part::Words(field), Part::Postings(field)]);
         std::iter::once(Part::Emails).chain(lists).chain(Column::ALL.map(Part::Keys))
     }
 

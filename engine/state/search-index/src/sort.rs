@@ -7,7 +7,8 @@
 use crate::content::Content;
 use crate::error::{Damaged, Error};
 use crate::rows::{Cursor, put_bytes};
-use estafette_mime::{EnvelopeAddress, date, decode_words, fields};
+use estafette_mime::{Envelope, EnvelopeAddress, Field, date, decode_words, fields};
+use smallvec::SmallVec;
 
 /// The number of bytes of a subject that are kept.
 const SUBJECT_MAX_BYTES: usize = 512;
@@ -81,34 +82,45 @@ impl Column {
         let flags = [wanted.date, wanted.subject, wanted.addresses, wanted.references];
         Column::ALL.into_iter().zip(flags).filter(|(_, is_wanted)| *is_wanted).map(|(one, _)| one).collect()
     }
+}
 
-    /// Computes the record of a message. It is never empty.
-    pub(crate) fn record(self, content: &mut Content<'_>) -> Result<Vec<u8>, Error> {
-        let header = content.header_block()?;
-        let first =
-            |name| fields(&header).find(|field| field.is(name)).map_or(&[][..], |field| field.value());
-        let mut record = Vec::new();
-        match self {
-            Column::Date => put_optional(&mut record, sent(first("Date")).map(i64::to_be_bytes)),
+/// The first value of each header that sort keys come from.
+#[derive(Default)]
+pub(crate) struct KeyHeaders<'a>([Option<&'a [u8]>; 5]);
+
+impl<'a> KeyHeaders<'a> {
+    /// Takes the next field of the header.
+    pub(crate) fn note(&mut self, field: &Field<'a>) {
+        let names = ["Date", "Subject", "Message-ID", "References", "In-Reply-To"];
+        if let Some((_, value)) = names.into_iter().zip(&mut self.0).find(|(name, _)| field.is(name)) {
+            value.get_or_insert(field.value());
+        }
+    }
+
+    /// Appends the message's record in a column. It is never empty.
+    pub(crate) fn write(&self, column: Column, envelope: Option<&Envelope>, record: &mut Vec<u8>) {
+        let [date, subject, message_id, references, in_reply_to] = self.0.map(Option::unwrap_or_default);
+        match column {
+            Column::Date => put_optional(record, sent(date).map(i64::to_be_bytes)),
             Column::Subject => {
-                put_bytes(&mut record, decode_words(first("Subject"), SUBJECT_MAX_BYTES).as_bytes());
+                put_bytes(record, decode_words(subject, SUBJECT_MAX_BYTES).as_bytes());
             }
             Column::Addresses => {
-                let (structure, none) = (content.structure()?, EnvelopeAddress::default());
-                let lists = structure.envelope().map(|envelope| [&envelope.from, &envelope.to, &envelope.cc]);
+                let none = EnvelopeAddress::default();
+                let lists = envelope.map(|envelope| [&envelope.from, &envelope.to, &envelope.cc]);
                 for address in lists.map_or([None; 3], |lists| lists.map(|list| list.first())) {
                     let EnvelopeAddress { name, mailbox, host, .. } = address.unwrap_or(&none);
                     for part in [name, mailbox, host] {
                         let text = decode_words(part.as_deref().unwrap_or_default(), ADDRESS_MAX_BYTES);
-                        put_bytes(&mut record, text.as_bytes());
+                        put_bytes(record, text.as_bytes());
                     }
                 }
             }
             Column::References => {
-                put_optional(&mut record, message_ids(first("Message-ID")).next().map(hash));
-                let mut ids: Vec<&[u8]> = message_ids(first("References")).collect();
+                put_optional(record, message_ids(message_id).next().map(hash));
+                let mut ids: Vec<&[u8]> = message_ids(references).collect();
                 if ids.is_empty() {
-                    ids.extend(message_ids(first("In-Reply-To")).next());
+                    ids.extend(message_ids(in_reply_to).next());
                 }
                 if ids.len() > REFERENCES_MAX {
                     ids.drain(1..=ids.len() - REFERENCES_MAX);
@@ -116,8 +128,21 @@ impl Column {
                 record.extend(ids.into_iter().flat_map(hash));
             }
         }
-        Ok(record)
     }
+}
+
+/// Computes the records of a message that is not indexed. Without columns, it reads nothing.
+pub(crate) fn compute(columns: &[Column], content: &mut Content<'_>) -> Result<Vec<Vec<u8>>, Error> {
+    let mut records = vec![Vec::new(); columns.len()];
+    if !columns.is_empty() {
+        let (structure, header) = (content.structure()?, content.header_block()?);
+        let mut keys = KeyHeaders::default();
+        fields(&header).for_each(|field| keys.note(&field));
+        for (column, record) in columns.iter().zip(&mut records) {
+            keys.write(*column, structure.envelope(), record);
+        }
+    }
+    Ok(records)
 }
 
 /// Splits a column into the records of its emails.
@@ -194,7 +219,7 @@ fn message_ids(value: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// IDs that differ only in quoting or folding are equal (RFC 5256 §3).
 fn hash(id: &[u8]) -> [u8; 8] {
     let is_kept = |byte: &u8| !byte.is_ascii_whitespace() && !matches!(byte, b'"' | b'\\');
-    let id: Vec<u8> = id.iter().copied().filter(is_kept).collect();
+    let id: SmallVec<[u8; 128]> = id.iter().copied().filter(is_kept).collect();
     blake3::hash(&id).as_bytes().first_chunk().copied().unwrap_or_default()
 }
 

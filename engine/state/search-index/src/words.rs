@@ -5,13 +5,14 @@
 //! Scripts without spaces need no dictionary, because the word list is searched for substrings.
 //!
 //! - The word list is NUL, then each word in ascending order, each followed by NUL. The empty word
-//!   stands for all words that were not indexed: its emails are candidates for every search.
+//!   stands for all words that were not indexed: no search rules its emails out.
 //! - The postings are the offset (u32 LE) of every [`GROUP_WORDS`]th entry, as one string with its
 //!   length, and then one entry for each word. An entry begins with a number, whose two lowest bits
 //!   select the encoding of the ordinals.
 
 use crate::error::Damaged;
 use crate::rows::{Cursor, put_bytes, put_number};
+use estafette_record::{Decode, Encode};
 use memchr::memmem::Finder;
 
 /// The number of entries between two offsets.
@@ -28,30 +29,78 @@ const BITMAP: usize = 2;
 pub(crate) enum Field {
     Subject = 0,
     From = 1,
-    /// To, Cc and Bcc.
-    Recipients = 2,
+    To = 2,
+    Cc = 3,
+    Bcc = 4,
+    /// The words of parsed addresses that their headers lack.
+    Addresses = 5,
     /// All other headers, the names of all headers, and the headers of parts.
-    Headers = 3,
-    /// The text parts, the headers of attached messages, and file names.
-    Body = 4,
+    Headers = 6,
+    FileNames = 7,
+    /// The text parts and the headers of attached messages, as far as IMAP and JMAP agree.
+    Body = 8,
+    /// The words that only the source of HTML parts has. IMAP searches them.
+    Markup = 9,
+    /// The words that HTML parts have only without their markup. JMAP searches them.
+    Rendered = 10,
 }
 
 impl Field {
-    pub(crate) const ALL: [Field; 5] =
-        [Field::Subject, Field::From, Field::Recipients, Field::Body, Field::Headers];
+    /// In the order of their numbers.
+    pub(crate) const ALL: [Field; 11] = {
+        use Field::*;
+        [Subject, From, To, Cc, Bcc, Addresses, Headers, FileNames, Body, Markup, Rendered]
+    };
 
     /// The field that holds the values of a header.
     pub(crate) fn of_header(name: &[u8]) -> Field {
-        let is = |known: &str| name.eq_ignore_ascii_case(known.as_bytes());
-        if is("Subject") {
-            Field::Subject
-        } else if is("From") {
-            Field::From
-        } else if is("To") || is("Cc") || is("Bcc") {
-            Field::Recipients
-        } else {
-            Field::Headers
-        }
+        use Field::{Bcc, Cc, From, Headers, Subject, To};
+        let known = [("Subject", Subject), ("From", From), ("To", To), ("Cc", Cc), ("Bcc", Bcc)];
+        known.iter().find(|one| name.eq_ignore_ascii_case(one.0.as_bytes())).map_or(Headers, |one| one.1)
+    }
+}
+
+/// A set of fields, with one bit for each.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
+pub(crate) struct Fields(#[n(0)] u16);
+
+impl From<Field> for Fields {
+    fn from(field: Field) -> Fields {
+        Fields(1 << field as u16)
+    }
+}
+
+impl Fields {
+    pub(crate) fn of(fields: &[Field]) -> Fields {
+        fields.iter().fold(Fields::default(), |all, field| all.with((*field).into()))
+    }
+
+    pub(crate) fn with(self, other: Fields) -> Fields {
+        Fields(self.0 | other.0)
+    }
+
+    pub(crate) fn intersects(self, other: Fields) -> bool {
+        self.0 & other.0 != 0
+    }
+
+    pub(crate) fn has(self, field: Field) -> bool {
+        self.intersects(field.into())
+    }
+
+    pub(crate) fn iter(mut self) -> impl Iterator<Item = Field> {
+        std::iter::from_fn(move || {
+            let field = Field::ALL.get(self.0.trailing_zeros() as usize).copied()?;
+            self.0 &= self.0 - 1;
+            Some(field)
+        })
+    }
+
+    /// Leaves a word that both forms of a body have in [`Field::Body`] alone.
+    pub(crate) fn simplified(self) -> Fields {
+        let html = Fields::of(&[Field::Markup, Field::Rendered]).0;
+        let is_shared = self.has(Field::Body) || self.0 & html == html;
+        if is_shared { Fields(self.0 & !html).with(Field::Body.into()) } else { self }
     }
 }
 
@@ -69,8 +118,10 @@ impl Ordinals {
         Ordinals(vec![0; emails.div_ceil(8)])
     }
 
-    pub(crate) fn all(emails: usize) -> Ordinals {
-        Ordinals(vec![u8::MAX; emails.div_ceil(8)])
+    /// The result may include a few ordinals beyond the last email.
+    pub(crate) fn complement(mut self) -> Ordinals {
+        self.0.iter_mut().for_each(|byte| *byte = !*byte);
+        self
     }
 
     pub(crate) fn insert(&mut self, ordinal: usize) -> Result<(), Damaged> {
@@ -95,18 +146,38 @@ impl Ordinals {
     }
 }
 
-/// Encodes the word list and the postings. The words ascend, and so do the ordinals of each.
-pub(crate) fn encode<'a>(words: impl Iterator<Item = (&'a [u8], &'a [u16])>) -> (Vec<u8>, Vec<u8>) {
-    let (mut list, mut offsets, mut entries, mut body) = (vec![0], Vec::new(), Vec::new(), Vec::new());
-    for (number, (word, ordinals)) in words.enumerate() {
-        list.extend_from_slice(word);
+/// Encodes the word lists and the postings of a segment.
+#[derive(Default)]
+pub(crate) struct Encoders {
+    fields: [Encoder; Field::ALL.len()],
+    /// A buffer for the ordinals of one word.
+    body: Vec<u8>,
+}
+
+#[derive(Default)]
+struct Encoder {
+    words: usize,
+    list: Vec<u8>,
+    offsets: Vec<u8>,
+    entries: Vec<u8>,
+}
+
+impl Encoders {
+    /// Adds a word, unless it has no ordinals. The words of a field ascend, and so do the ordinals.
+    pub(crate) fn add(&mut self, field: Field, word: &[u8], ordinals: &[u16]) {
+        let (Some(encoder), Some(last)) = (self.fields.get_mut(field as usize), ordinals.last()) else {
+            return;
+        };
+        let (Encoder { words, list, offsets, entries }, body) = (encoder, &mut self.body);
         list.push(0);
-        if number % GROUP_WORDS == 0 {
+        list.extend_from_slice(word);
+        if words.is_multiple_of(GROUP_WORDS) {
             // The memory limit of a segment is far below 4 GiB.
             offsets.extend(u32::try_from(entries.len()).unwrap_or(u32::MAX).to_le_bytes());
         }
+        *words += 1;
         body.clear();
-        let last = usize::from(ordinals.last().copied().unwrap_or_default());
+        let last = usize::from(*last);
         let (value, kind) = if ordinals.len() == 1 {
             (last, SINGLE)
         } else if ordinals.len() > last / 8 {
@@ -120,17 +191,30 @@ pub(crate) fn encode<'a>(words: impl Iterator<Item = (&'a [u8], &'a [u16])>) -> 
         } else {
             let mut previous = 0;
             for ordinal in ordinals {
-                put_number(&mut body, u64::from(ordinal - std::mem::replace(&mut previous, *ordinal)));
+                put_number(body, u64::from(ordinal - std::mem::replace(&mut previous, *ordinal)));
             }
             (body.len(), DELTAS)
         };
-        put_number(&mut entries, ((value << 2) | kind) as u64);
-        entries.extend_from_slice(&body);
+        put_number(entries, ((value << 2) | kind) as u64);
+        entries.extend_from_slice(body);
     }
-    let mut postings = Vec::new();
-    put_bytes(&mut postings, &offsets);
-    postings.append(&mut entries);
-    (list, postings)
+
+    /// The number of words in the largest field.
+    pub(crate) fn most_words(&self) -> usize {
+        self.fields.iter().map(|field| field.words).max().unwrap_or_default()
+    }
+
+    /// The word list and the postings of each field that has words.
+    pub(crate) fn finish(self) -> impl Iterator<Item = (Field, Vec<u8>, Vec<u8>)> {
+        let used = Field::ALL.into_iter().zip(self.fields).filter(|(_, encoder)| encoder.words > 0);
+        used.map(|(field, Encoder { mut list, offsets, entries, .. })| {
+            let mut postings = Vec::new();
+            put_bytes(&mut postings, &offsets);
+            postings.extend_from_slice(&entries);
+            list.push(0);
+            (field, list, postings)
+        })
+    }
 }
 
 /// Reads the entries of a row of postings, in ascending order of their words.
@@ -153,7 +237,7 @@ impl<'a> Postings<'a> {
     pub(crate) fn read(
         &mut self,
         word: usize,
-        mut found: impl FnMut(usize) -> Result<(), Damaged>,
+        found: impl FnMut(usize) -> Result<(), Damaged>,
     ) -> Result<(), Damaged> {
         let group = word / GROUP_WORDS;
         if group > self.next / GROUP_WORDS {
@@ -164,6 +248,14 @@ impl<'a> Postings<'a> {
         while self.next < word {
             self.entry()?;
         }
+        self.read_next(found)
+    }
+
+    /// Passes the ordinals of the next word to `found`.
+    pub(crate) fn read_next(
+        &mut self,
+        mut found: impl FnMut(usize) -> Result<(), Damaged>,
+    ) -> Result<(), Damaged> {
         let (number, mut body) = self.entry()?;
         match number & 3 {
             SINGLE => found(number >> 2)?,
@@ -200,6 +292,11 @@ pub(crate) fn listed(list: &[u8]) -> impl Iterator<Item = &[u8]> {
     words.map(|word| word.strip_suffix(&[0]).unwrap_or(word))
 }
 
+/// Whether the first word of a word list is the empty one.
+pub(crate) fn has_empty_word(list: &[u8]) -> bool {
+    list.starts_with(&[0, 0])
+}
+
 /// One word of a search string. Where the string has a separator beside it, a word of the message
 /// must begin or end there too.
 #[derive(Clone, Debug)]
@@ -223,7 +320,7 @@ impl Pattern {
             rest = word.get(memchr::memchr(0, word)?..)?;
             number.checked_sub(1)
         });
-        list.starts_with(&[0, 0]).then_some(0).into_iter().chain(matches)
+        has_empty_word(list).then_some(0).into_iter().chain(matches)
     }
 }
 
@@ -237,14 +334,16 @@ mod tests {
         #[test]
         fn patterns_find_their_words_and_postings(
             words in btree_map("[abc]{0,6}", prop_oneof![
-                btree_set(0_u16..40, 1..30), btree_set(0_u16..4096, 1..4)], 0..300),
+                btree_set(0_u16..40, 1..30), btree_set(0_u16..4096, 1..4)], 1..300),
             wanted in "[abc]{1,4}",
             is_start: bool,
             is_end: bool,
         ) {
             let words: Vec<(String, Vec<u16>)> =
                 words.into_iter().map(|(word, set)| (word, set.into_iter().collect())).collect();
-            let (list, row) = encode(words.iter().map(|(word, set)| (word.as_bytes(), set.as_slice())));
+            let mut encoders = Encoders::default();
+            words.iter().for_each(|(word, set)| encoders.add(Field::Body, word.as_bytes(), set));
+            let (_, list, row) = encoders.finish().next().unwrap();
             prop_assert!(listed(&list).eq(words.iter().map(|(word, _)| word.as_bytes())));
             let holds = |word: &str| match (is_start, is_end) {
                 (true, true) => word == wanted,

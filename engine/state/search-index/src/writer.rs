@@ -1,13 +1,15 @@
 //! Keeps the index of an account up to date, in small steps.
 //!
-//! A step reads the change log to count the emails that have left each segment. It then merges
+//! If emails have left the account, a step counts them by segment in the change log. It then merges
 //! segments, indexes the first gap, or turns a stale segment into a gap. The manifest is the only
 //! state, so a crash loses at most the latest steps, and those are repeated.
 
 use crate::builder::Builder;
 use crate::content::{Content, Source};
+use crate::draft::{DamagedAt, Draft};
 use crate::error::{Damaged, Error};
 use crate::manifest::{Manifest, Segment, SegmentRows};
+use crate::outline::{self, NewOutlines};
 use crate::rows::{self, Part};
 use estafette_mailbox::{AccountView, Change, EmailRow, read};
 use estafette_storage::{Batch, Family};
@@ -18,14 +20,12 @@ use std::ops::Range;
 const MEMORY_MAX_BYTES: usize = 48 << 20;
 /// The text that one step splits into words, in bytes.
 const STEP_TEXT_BYTES: usize = 16 << 20;
-/// The size of the messages that one step reads, in bytes. Attachments are parsed but yield no text.
+/// The size of the messages that one step reads, in bytes. Attachments yield no text.
 const STEP_MAIL_BYTES: u64 = 256 << 20;
 /// The changes that one step reads.
 const STEP_CHANGES: usize = 32_768;
 /// The changes that may stay unread while there is nothing else to do.
 const UNREAD_CHANGES_MAX: u64 = 1024;
-/// A segment is merged with its successors once they have this many times its emails.
-const MERGE_RATIO: usize = 3;
 /// A segment is rewritten once one in so many of its emails has left the account.
 const DROPPED_SHARE: usize = 4;
 /// The words of an email leave the index at the latest so long after the email has left, in ms.
@@ -40,11 +40,13 @@ pub struct Limits {
     pub step_emails: u16,
     /// The most that a merge combines.
     pub segment_emails: u16,
+    /// A segment is merged with its successors once they have this many times its emails.
+    pub merge_ratio: usize,
 }
 
 impl Default for Limits {
     fn default() -> Limits {
-        Limits { batch_emails: 64, step_emails: 1024, segment_emails: 4096 }
+        Limits { batch_emails: 64, step_emails: 1024, segment_emails: 4096, merge_ratio: 7 }
     }
 }
 
@@ -112,7 +114,7 @@ impl<'a> Writer<'a> {
             match self.plan(limits, now_ms) {
                 Some(Work::Merge(positions)) => self.merge(positions)?,
                 Some(Work::Build(gap)) => self.build(gap, limits)?,
-                Some(Work::Drop(position)) => self.drop_segments(position..position + 1),
+                Some(Work::Drop(position)) => self.discard(position)?,
                 None => {}
             }
         }
@@ -128,9 +130,9 @@ impl<'a> Writer<'a> {
         self.read_log()?;
         for (position, segment) in before.segments.iter().enumerate().rev() {
             let rows = SegmentRows { view: self.view, segment };
-            if review >= Review::Verify && Part::all().any(|part| rows.read(part).is_err()) {
+            if review >= Review::Verify && Part::all(segment.fields).any(|part| rows.read(part).is_err()) {
                 count_damage();
-                self.drop_segments(position..position + 1);
+                self.discard(position)?;
             } else if (review == Review::Rebuild || self.has_recovered(segment)?)
                 && let Some(segment) = self.manifest.segments.get_mut(position)
             {
@@ -155,7 +157,8 @@ impl<'a> Writer<'a> {
     /// Counts the dropped emails in the next changes. Returns whether the end of the log is reached.
     fn read_log(&mut self) -> Result<bool, Error> {
         let (manifest, last) = (&mut self.manifest, self.view.row().log.last);
-        if manifest.position == last {
+        if manifest.position >= self.view.row().log.last_dropped {
+            manifest.position = last;
             return Ok(true);
         }
         let Some(changes) = self.view.log(manifest.position, STEP_CHANGES)?.filter(|log| !log.is_empty())
@@ -204,12 +207,15 @@ impl<'a> Writer<'a> {
 
     fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
         let (mut builder, mut mail_bytes) = (Builder::default(), 0_u64);
+        let mut outlines = NewOutlines::default();
         for email in self.emails(&range)? {
             let (id, row) = email?;
             mail_bytes = mail_bytes.saturating_add(row.size);
-            builder.add(id, Content::new(self.source, row.blob));
+            if let Some(structure) = builder.add(id, row.size, Content::new(self.source, row.blob)) {
+                outlines.add(id, &row.blob, &structure);
+            }
             if builder.len() >= limits.step_emails.into()
-                || builder.memory >= MEMORY_MAX_BYTES
+                || builder.memory() >= MEMORY_MAX_BYTES
                 || builder.text_bytes >= STEP_TEXT_BYTES
                 || mail_bytes >= STEP_MAIL_BYTES
             {
@@ -218,7 +224,8 @@ impl<'a> Writer<'a> {
             }
         }
         metrics::counter!("estafette_search_indexed_messages_total").increment(builder.len() as u64);
-        self.insert(builder, range);
+        outlines.replace(self.view, &range, &mut self.batch)?;
+        self.insert(builder.finish(), range);
         Ok(())
     }
 
@@ -226,33 +233,47 @@ impl<'a> Writer<'a> {
         let segments = self.manifest.segments.get(positions.clone()).unwrap_or_default().to_vec();
         let (Some(first), Some(last)) = (segments.first(), segments.last()) else { return Ok(()) };
         let range = first.range.start..last.range.end;
-        let existing: Vec<EmailId> =
-            self.emails(&range)?.map(|email| email.map(|(id, _)| id)).collect::<Result<_, _>>()?;
-        let mut builder = Builder::default();
-        for (position, segment) in positions.clone().zip(&segments) {
-            let rows = SegmentRows { view: self.view, segment };
-            if builder.absorb(rows, |email| existing.binary_search(&email).is_ok()).is_err() {
+        let has_dropped = segments.iter().any(|segment| segment.dropped > 0);
+        let mut existing = Vec::new();
+        if has_dropped {
+            existing = self.emails(&range)?.map(|email| email.map(|(id, _)| id)).collect::<Result<_, _>>()?;
+        }
+        let exists = |email: EmailId| !has_dropped || existing.binary_search(&email).is_ok();
+        let rows: Vec<_> = segments.iter().map(|segment| SegmentRows { view: self.view, segment }).collect();
+        let draft = match Draft::merge(&rows, exists) {
+            Ok(draft) => draft,
+            Err(DamagedAt(at)) => {
                 count_damage();
-                self.drop_segments(position..position + 1);
-                return Ok(());
+                return self.discard(positions.start + at);
             }
+        };
+        if has_dropped {
+            outline::retain(self.view, &range, exists, &mut self.batch)?;
         }
         self.drop_segments(positions);
-        self.insert(builder, range);
+        self.insert(draft, range);
         Ok(())
     }
 
-    fn insert(&mut self, builder: Builder, range: Range<u64>) {
+    /// Turns a segment into a gap.
+    fn discard(&mut self, position: usize) -> Result<(), Error> {
+        let Some(segment) = self.manifest.segments.get(position) else { return Ok(()) };
+        outline::retain(self.view, &segment.range, |_| false, &mut self.batch)?;
+        self.drop_segments(position..position + 1);
+        Ok(())
+    }
+
+    fn insert(&mut self, draft: Draft, range: Range<u64>) {
         let manifest = &mut self.manifest;
         let position = manifest.segments.partition_point(|segment| segment.range.end <= range.start);
         manifest.last_number = manifest.last_number.saturating_add(1);
-        let segment = builder.finish(self.view.at(), manifest.last_number, range, &mut self.batch);
+        let segment = draft.write(self.view.at(), manifest.last_number, range, &mut self.batch);
         manifest.segments.insert(position, segment);
     }
 
     fn drop_segments(&mut self, positions: Range<usize>) {
         for segment in self.manifest.segments.drain(positions) {
-            Part::all()
+            Part::all(segment.fields)
                 .for_each(|part| self.batch.delete(Family::Search, part.key(self.view.at(), segment.number)));
         }
     }
@@ -262,8 +283,8 @@ fn count_damage() {
     metrics::counter!("estafette_search_index_corruptions_total").increment(1);
 }
 
-/// How many of the first `segments` are to be replaced by one, if any. A segment grows fourfold in
-/// a merge, or twofold if it is full then, so an email is rewritten only a few times.
+/// How many of the first `segments` are to be replaced by one, if any. By default a segment grows
+/// eightfold in a merge, or twofold if it is full then, so an email is rewritten about twice.
 fn merge_length(segments: &[Segment], limits: Limits, now_ms: u64) -> Option<usize> {
     let first = segments.first().filter(|first| !first.is_stale)?;
     let live = |segment: &Segment| usize::from(segment.emails.saturating_sub(segment.dropped));
@@ -280,7 +301,7 @@ fn merge_length(segments: &[Segment], limits: Limits, now_ms: u64) -> Option<usi
             }
             break;
         }
-        if later >= MERGE_RATIO * live(first) {
+        if later >= limits.merge_ratio * live(first) {
             return Some(length);
         }
         end = next.range.end;

@@ -176,6 +176,4 @@ pub struct StoreCompaction {
     pub bytes_after: u64,
     /// The number of unreferenced messages that were deleted.
     pub deleted_messages: u64,
-    /// The number of messages that were recompressed.
-    pub recompressed_messages: u64,
 }

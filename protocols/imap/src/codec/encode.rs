@@ -71,6 +71,7 @@ impl Encoder {
         let _ = self.out.write_fmt(text);
     }
 
+    #[inline]
     pub(super) fn raw(&mut self, text: &str) {
         self.out.copy(text.as_bytes());
     }
@@ -177,7 +178,9 @@ impl Encoder {
         self.raw("(");
         let recent = if recent { Some("\\Recent") } else { None };
         for (i, flag) in flags.into_iter().chain(recent).enumerate() {
-            self.raw(if i == 0 { "" } else { " " });
+            if i > 0 {
+                self.raw(" ");
+            }
             self.raw(flag);
         }
         self.raw(")");
@@ -195,7 +198,9 @@ impl Encoder {
 
     /// `* n EXPUNGE`
     pub fn expunge(&mut self, number: u32) {
-        self.print(format_args!("* {number} EXPUNGE\r\n"));
+        self.raw("* ");
+        self.number(number.into());
+        self.raw(" EXPUNGE\r\n");
     }
 
     /// `* VANISHED [(EARLIER)] uids` (RFC 7162 §3.2.10); nothing for an empty set.

@@ -16,6 +16,7 @@ pub struct FetchWriter<'a> {
 }
 
 impl<'a> FetchWriter<'a> {
+    #[inline]
     pub(super) fn new(encoder: &'a mut Encoder, number: u32, name: &str) -> FetchWriter<'a> {
         encoder.raw("* ");
         encoder.number(number.into());
@@ -37,6 +38,7 @@ impl<'a> FetchWriter<'a> {
     }
 
     /// Begins an item: a space when it is not the first.
+    #[inline]
     pub(super) fn item(&mut self, name: &str) -> &mut Encoder {
         if !std::mem::replace(&mut self.empty, false) {
             self.encoder.raw(" ");
@@ -75,7 +77,8 @@ impl<'a> FetchWriter<'a> {
 
     /// `MODSEQ (n)` (RFC 7162)
     pub fn mod_seq(&mut self, mod_seq: ModSeq) {
-        self.item("MODSEQ ").print(format_args!("({mod_seq})"));
+        self.item("MODSEQ (").number(mod_seq.0);
+        self.encoder.raw(")");
     }
 
     /// `EMAILID (id)` (RFC 8474)
@@ -141,12 +144,12 @@ impl Encoder {
             SectionText::HeaderFields(fields) => ("HEADER.FIELDS", fields),
             SectionText::HeaderFieldsNot(fields) => ("HEADER.FIELDS.NOT", fields),
         };
-        self.print(format_args!("{name}"));
+        self.raw(name);
         for (i, field) in fields.iter().enumerate() {
-            self.print(format_args!("{}", if i == 0 { " (" } else { " " }));
+            self.raw(if i == 0 { " (" } else { " " });
             self.astring(field.as_bytes());
         }
-        self.print(format_args!("{}", if fields.is_empty() { "" } else { ")" }));
+        self.raw(if fields.is_empty() { "" } else { ")" });
     }
 
     fn origin(&mut self, partial: Option<Partial>) {

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 /// Pieces of at least this many bytes are kept by reference.
 pub const SHARE_MIN: usize = 4 * 1024;
-/// The tail buffer becomes a piece when it reaches this size.
+/// A full tail buffer becomes a piece instead of growing beyond this size.
 const PIECE: usize = 64 * 1024;
 
 /// The initial capacity of the tail buffer, which fits most responses.
@@ -35,16 +35,25 @@ impl Rope {
         Rope::default()
     }
 
-    /// Adds a copy.
+    /// Adds a copy. Inlining turns the copy of a short constant into a few instructions.
+    #[inline]
     pub fn copy(&mut self, bytes: &[u8]) {
         self.len += bytes.len();
-        if self.tail.capacity() == 0 {
-            self.tail.reserve_exact(bytes.len().max(FIRST));
+        if bytes.len() <= self.tail.capacity() - self.tail.len() {
+            self.tail.extend_from_slice(bytes);
+        } else {
+            self.copy_growing(bytes);
         }
-        self.tail.extend_from_slice(bytes);
-        if self.tail.len() >= PIECE {
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn copy_growing(&mut self, bytes: &[u8]) {
+        if self.tail.len() + bytes.len() > PIECE {
             self.close_tail();
         }
+        self.tail.reserve(bytes.len().max(FIRST));
+        self.tail.extend_from_slice(bytes);
     }
 
     /// The current end position, for [`Rope::repeat`].

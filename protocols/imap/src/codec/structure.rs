@@ -139,7 +139,8 @@ impl Encoder {
         }
         self.raw(" ");
         self.string(part.encoding.as_deref().unwrap_or(b"7bit"));
-        self.print(format_args!(" {}", part.octets()));
+        self.raw(" ");
+        self.number(part.octets());
         let message = part.message_with(global);
         if let Some(message) = message {
             self.raw(" ");
@@ -149,7 +150,8 @@ impl Encoder {
             self.part(message, extended, global);
         }
         if text || message.is_some() {
-            self.print(format_args!(" {}", part.lines));
+            self.raw(" ");
+            self.number(part.lines);
         }
         if extended {
             self.raw(" ");

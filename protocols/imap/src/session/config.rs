@@ -52,8 +52,8 @@ pub struct Config {
     pub unsent_bytes_max: usize,
     /// The maximum number of messages in one [`super::Request::Store`].
     pub store_batch_messages: u32,
-    /// The maximum number of changed messages per [`super::Request::Changes`], and of EXPUNGE
-    /// responses per step.
+    /// The maximum number of messages per [`super::Request::Changes`] and [`super::Request::Flags`],
+    /// and of EXPUNGE responses per step.
     pub changes_batch: u32,
     /// The maximum memory for the mailbox names of a NOTIFY command, and for the changed names in
     /// one [`super::Request::Events`]. More causes NOTIFICATIONOVERFLOW.
@@ -85,8 +85,8 @@ impl Default for Config {
             fetch_budget_bytes: 1024 * 1024,
             decode_bytes_max: 64 * 1024 * 1024,
             unsent_bytes_max: 256 * 1024,
-            store_batch_messages: 2_000,
-            changes_batch: 2_000,
+            store_batch_messages: 2_048,
+            changes_batch: 2_048,
             notify_bytes_max: 1024 * 1024,
             progress_interval: Duration::from_secs(10),
         }

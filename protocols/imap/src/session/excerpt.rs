@@ -40,9 +40,10 @@ impl Excerpt {
         }
         match in_structure(structure, &url.section, Global::Message)? {
             Located::Raw(range) => Some(Excerpt::Range(clip(&range, url.partial))),
-            Located::Fields(range, names, select) => {
-                Some(Excerpt::Fields(range, FieldFilter { names, select, partial: url.partial }))
-            }
+            Located::Fields(range, names, select) => Some(Excerpt::Fields(
+                range,
+                FieldFilter { names: names.to_vec(), select, partial: url.partial },
+            )),
             _ => None,
         }
     }

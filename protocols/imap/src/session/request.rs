@@ -205,6 +205,13 @@ pub enum Request {
         /// returned. A body that alone exceeds the limit is omitted and is read in ranges.
         budget_bytes: u64,
     },
+    /// Reads only the flags of messages. Returns [`Response::Flags`].
+    Flags {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages; at most [`super::Config::changes_batch`].
+        uids: UidSet,
+    },
     /// Reads byte ranges of fetched messages. This must work even after an expunge, because their
     /// length may already have been sent. Returns [`Response::Read`].
     Read {
@@ -223,6 +230,8 @@ pub enum Request {
         flags: Flags,
         /// Skips messages with a higher mod-sequence (RFC 7162 §3.1.3).
         unchanged_since: Option<ModSeq>,
+        /// Whether the response may omit the messages, because the client is not told of them.
+        silent: bool,
     },
     /// Copies or moves any number of messages. Returns [`Response::Copied`].
     Copy {
@@ -429,6 +438,13 @@ pub enum Response {
         messages: Vec<Message>,
         /// The last UID that the batch covers. Later ones must be requested again.
         through: Uid,
+        /// The highest MODSEQ of the mailbox now.
+        modseq: ModSeq,
+    },
+    /// The flags of a batch of messages.
+    Flags {
+        /// The messages that exist, by ascending UID.
+        messages: Vec<Changed>,
         /// The highest MODSEQ of the mailbox now.
         modseq: ModSeq,
     },
@@ -665,6 +681,8 @@ pub struct FetchItems {
     #[n(2)] pub preview: bool,
     /// Only messages changed after this (RFC 7162 §3.1.4).
     #[n(3)] pub changed_since: Option<ModSeq>,
+    /// Whether the structure may lack the header block.
+    #[n(4)] pub outline: bool,
 }
 
 /// An opaque key with which the backend finds the blob of a fetched message.
@@ -726,8 +744,8 @@ pub enum ModSeqScope {
 pub struct Changed {
     /// The message.
     #[n(0)] pub uid: Uid,
-    /// All its flags.
-    #[n(1)] pub flags: Flags,
+    /// All its flags. Messages with equal flags may share them.
+    #[cbor(n(1), with = "in_arc")] pub flags: Arc<Flags>,
     /// The mod-sequence of the latest change.
     #[n(2)] pub modseq: ModSeq,
 }

@@ -1,4 +1,4 @@
-//! Packed chunks: any bytes are restored exactly, and any bytes can be read as segments.
+//! Packed chunks: any bytes are restored exactly, and any bytes can be read as a packed value.
 
 pub fn run(data: &[u8]) {
     assert!(estafette_storage::survives_packing(data));

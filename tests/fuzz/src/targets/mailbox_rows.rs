@@ -10,6 +10,8 @@ mod email;
 mod flags;
 #[path = "../../../../engine/state/mailbox/src/objects.rs"]
 mod objects;
+#[path = "../../../../engine/state/mailbox/src/page.rs"]
+mod page;
 #[path = "../../../../engine/state/mailbox/src/rows.rs"]
 mod rows;
 
@@ -23,16 +25,15 @@ macro_rules! round_trip {
 
 pub(super) fn run(data: &[u8]) {
     crate::bounded(64 * 1024 + 100 * data.len(), || {
-        round_trip!(
-            data,
-            rows::AccountRow,
-            rows::NameRow,
-            rows::MailboxRow,
-            rows::MessageRow,
-            rows::Delivered
-        );
+        round_trip!(data, rows::AccountRow, rows::NameRow, rows::MailboxRow, rows::Delivered);
         round_trip!(data, flags::KeywordTable, objects::Object);
-        round_trip!(data, email::EmailRow, email::ThreadRow, email::LinkRow);
+        round_trip!(data, email::EmailContent, email::LinkRow);
+        round_trip!(data, page::Page<rows::MessageState>, page::Page<email::Copies>);
+        round_trip!(data, page::Page<email::ThreadRow>, page::Page<email::Deleted>);
+        let one = page::Page::<rows::MessageState>::decode_one(data, 3);
+        if let Some(page) = page::Page::decode(data) {
+            assert_eq!(one, Some(page.get(3).copied()));
+        }
         for base in [0, 2048, u32::MAX] {
             let runs = |bytes: &[u8]| codec::Reader::new(bytes, 1).and_then(|reader| reader.runs(base));
             if let Some(uids) = runs(data) {

@@ -57,6 +57,9 @@ fn check_texts(message: &[u8], structure: &Structure, rng: &mut Rng) {
 fn check_header(message: &[u8], structure: &Structure) {
     let HeaderBlock::Kept(block) = structure.header() else { return };
     assert!(message.starts_with(block));
+    assert_eq!(block.len() as u64, structure.parts()[0].body_start);
+    let outline = Structure::decode(structure.encode_outline()).expect("an outline");
+    assert_eq!(outline.with_header(block.clone()), *structure);
     let mut end = 0;
     for field in fields(block) {
         assert_eq!(field.raw.start, end);

@@ -10,8 +10,8 @@ use estafette_mailbox::{
 };
 use estafette_mime::Folded;
 use estafette_search_index::{
-    Content, EmailFilter, EmailSearch, Filter, Limits, Reader, Review, SortFields, Source, TextField, Writer,
-    seal,
+    Content, EmailFilter, EmailSearch, Filter, Limits, Outlines, Reader, Review, SortFields, Source,
+    TextField, Writer, seal,
 };
 use estafette_storage::{Batch, Direction, Family, NewBlob, Read, Row, Settings, Store};
 use estafette_types::{AccountId, EmailId, ShardId};
@@ -19,7 +19,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const NOW_MS: u64 = 1_790_000_000_000;
-const LIMITS: Limits = Limits { batch_emails: 1, step_emails: 1, segment_emails: 8 };
+const LIMITS: Limits = Limits { batch_emails: 1, step_emails: 1, segment_emails: 8, merge_ratio: 3 };
 const ALL_KEYS: SortFields = SortFields { date: true, subject: true, addresses: true, references: true };
 const STEPS_MAX: usize = 10_000;
 
@@ -72,6 +72,9 @@ impl Account<'_> {
         let keys =
             index.sort_keys(self.source, &[email.blob], |blob| (email.id, *blob), ALL_KEYS, drop, |_, _| ());
         assert_eq!(keys.expect("a message that can be read").len(), 1);
+        if let Some(outline) = Outlines::new(store(), self.at).get(email.id, &email.blob) {
+            self.source.structures.decode_outline(&email.blob, outline, false);
+        }
         let filter = EmailFilter::<()>::Text(TextField::Text, text.to_owned());
         if let Ok(search) = EmailSearch::new(self.source, &mut index, &filter) {
             let snippet = search.snippet(&email).expect("a message that can be read");

@@ -30,6 +30,5 @@ pub(crate) async fn compact(
         bytes_before: done.bytes_before,
         bytes_after: done.bytes_after,
         deleted_messages: done.deleted,
-        recompressed_messages: done.recompressed,
     }))
 }

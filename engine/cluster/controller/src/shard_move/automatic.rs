@@ -8,7 +8,7 @@
 //!
 //! The scheduler limits the concurrency and the rate.
 
-use estafette_directory::{Change, Directory, FORMAT_RECOMPRESSION, NodeState};
+use estafette_directory::{Change, Directory, FORMAT_REBALANCING, NodeState};
 use estafette_node::Peers;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::GroupId;
@@ -81,7 +81,7 @@ impl Rebalancer {
         let is_healthy =
             directory.nodes().all(|node| node.state != NodeState::Active || peers.reaches(node.id));
 
-        if !is_healthy || directory.format() < FORMAT_RECOMPRESSION {
+        if !is_healthy || directory.format() < FORMAT_REBALANCING {
             return None;
         }
         let (settings, free) =

@@ -122,7 +122,11 @@ impl AccountSession {
         let quota = self.mail.quota(from.account).map(|quota| quota.saturating_mul(factor));
         if let Some(quota) = quota.filter(|_| !options.remove && uids.len() > BATCH_MESSAGES) {
             let (used, _) = read::usage(&snapshot.view, from.owner())?;
-            if used.saturating_add(snapshot.size_of(from, &uids, quota)?) > quota {
+            // The size of the mailbox decides, unless only a part of it is copied and may fit.
+            if used.saturating_add(row.bytes) > quota
+                && (uids.len() == row.exists
+                    || used.saturating_add(snapshot.size_of(from, &uids, quota)?) > quota)
+            {
                 return Err(Refusal::OverQuota.into());
             }
         }

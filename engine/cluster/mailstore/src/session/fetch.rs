@@ -2,13 +2,14 @@
 //!
 //! No snapshot is needed: the rows come from one read, and blobs and structures never change.
 
-use super::snapshot::{keywords_after, require_present};
+use super::snapshot::{keywords_after, missing_blob, require_present};
 use super::{AccountSession, INLINE_BYTES_MAX, blocking};
 use crate::{Error, MailStore};
 use bytes::Bytes;
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{KeywordTable, MailboxRef};
 use estafette_mime::{HeaderBlock, Structure};
+use estafette_search_index::Outlines;
 use estafette_storage::{Blob, BlobHash};
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 use std::ops::Range;
@@ -18,6 +19,8 @@ use std::sync::Arc;
 const MESSAGES_MAX: u32 = 2048;
 /// The most messages that are read on the calling thread.
 const INLINE_MESSAGES_MAX: u32 = 128;
+/// A larger batch is part of a pass over a mailbox, whose outlines would only displace others from memory.
+const CACHED_OUTLINES_MAX: u32 = 256;
 /// The estimated size of one part in a structure, without its header.
 const PART_BYTES: u64 = 64;
 
@@ -26,6 +29,8 @@ const PART_BYTES: u64 = 64;
 pub struct FetchOptions {
     /// The MIME structure, with the envelope and the header.
     pub structure: bool,
+    /// Whether the structure may lack the header, so that the message need not be read.
+    pub outline: bool,
     /// The whole message, if it fits the budget.
     pub body: bool,
     /// Skips messages that have not changed since this (RFC 7162 §3.1.4).
@@ -90,7 +95,7 @@ impl AccountSession {
         if request.uids.len() <= INLINE_MESSAGES_MAX {
             let rows = request.rows(&self.mail)?;
             if !request.is_heavy(&rows) {
-                let keywords = self.keywords_for(at, &rows.messages)?;
+                let keywords = self.keywords_for(at, rows.messages.iter().map(|one| one.row.keywords))?;
                 return request.load(&self.mail, rows, keywords);
             }
         }
@@ -135,8 +140,11 @@ impl Request {
         if messages.len() < first.len() {
             require_present(&mail.store, self.at.owner())?;
         }
-        let cached =
-            |of: &Message| self.options.structure.then(|| mail.structures.cached(&of.row.blob)).flatten();
+        let cached = |of: &Message| match self.options {
+            FetchOptions { structure: false, .. } => None,
+            FetchOptions { outline: true, .. } => mail.structures.cached_outline(&of.row.blob),
+            _ => mail.structures.cached(&of.row.blob),
+        };
         let structures = messages.iter().map(cached).collect();
         Ok(Rows { messages, structures, through })
     }
@@ -154,12 +162,13 @@ impl Request {
         let mut through = rows.through;
         let mut messages = Vec::with_capacity(rows.messages.len());
         let mut left = self.options.budget_bytes;
+        let mut outlines = Outlines::new(&mail.store, self.at.owner());
         for (message, cached) in rows.messages.into_iter().zip(rows.structures) {
             if self.options.changed_since.is_some_and(|since| message.row.modseq <= since) {
                 continue;
             }
             let limit = if messages.is_empty() { u64::MAX } else { left };
-            match self.load_one(mail, message, cached, limit) {
+            match self.load_one(mail, &mut outlines, message, cached, limit) {
                 Ok(Some((fetched, bytes))) => {
                     left = left.saturating_sub(bytes);
                     messages.push(fetched);
@@ -175,17 +184,34 @@ impl Request {
         Ok(Fetched { messages, keywords, through, modseq: self.modseq })
     }
 
+    fn structure(
+        &self,
+        mail: &MailStore,
+        blob: &BlobHash,
+        outline: Option<&[u8]>,
+    ) -> Result<Arc<Structure>, Error> {
+        let keeps = self.uids.len() <= CACHED_OUTLINES_MAX;
+        let sufficient = outline.filter(|_| self.options.outline);
+        match sufficient.and_then(|outline| mail.structures.decode_outline(blob, outline, keeps)) {
+            Some(structure) => Ok(structure),
+            None => mail.structures.read_with(&mail.store, blob, outline)?.ok_or_else(|| missing_blob(blob)),
+        }
+    }
+
     /// Loads the content of a message and returns its size; `None` if that exceeds `limit`.
     fn load_one(
         &self,
         mail: &MailStore,
+        outlines: &mut Outlines<'_>,
         message: Message,
         cached: Option<Arc<Structure>>,
         limit: u64,
     ) -> Result<Option<(FetchedMessage, u64)>, Error> {
         let row = &message.row;
         let structure = match cached {
-            None if self.options.structure => Some(mail.structure(&row.blob)?),
+            None if self.options.structure => {
+                Some(self.structure(mail, &row.blob, outlines.get(row.email, &row.blob))?)
+            }
             cached => cached,
         };
         let with_body = self.options.body && row.size <= self.options.budget_bytes;

@@ -1,8 +1,8 @@
 //! [`AccountSession`]: what a logged-in client does with its mailboxes, whatever its protocol.
 //!
-//! `mailboxes` manages folders, `selected` watches one of them, `append` adds messages, `fetch` reads
-//! them, `write` changes them, `copy` copies and moves them, `search` finds them, `sort` reads
-//! their sort keys, `recent` assigns `\Recent`, and `log` follows the changes of all mailboxes.
+//! `mailboxes` manages folders, `selected` watches one of them, `append` adds messages, `fetch` and
+//! `flags` read them, `write` changes them, `copy` copies and moves them, `search` finds them, `sort`
+//! reads their sort keys, `recent` assigns `\Recent`, and `log` follows the changes of all mailboxes.
 //!
 //! Invariants:
 //! - Each read is served from one snapshot, or from rows that never change.
@@ -14,6 +14,7 @@ mod candidate;
 mod catenate;
 mod copy;
 mod fetch;
+mod flags;
 mod log;
 mod mailboxes;
 mod progress;
@@ -29,6 +30,7 @@ pub use candidate::Candidate;
 pub use catenate::Fragment;
 pub use copy::{Copied, CopyOptions};
 pub use fetch::{FetchOptions, Fetched, FetchedMessage};
+pub use flags::FlagList;
 pub use log::{LogSummary, NameHistory};
 pub use mailboxes::{Counts, Detail, Folder, Quota};
 pub use progress::Progress;
@@ -41,9 +43,7 @@ pub(crate) use sort::{LISTINGS_BYTES, Listings};
 pub use write::{Expunged, Stored};
 
 use crate::{AccountWatch, Error, FeedbackObserver, MailStore};
-use estafette_mailbox::{
-    AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Refusal, Response,
-};
+use estafette_mailbox::{AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Response, read};
 use estafette_raft::NewBlob;
 use estafette_types::MailboxId;
 use selected::{Position, Selected};
@@ -51,7 +51,8 @@ use std::sync::Arc;
 
 /// The most message bytes that are read or hashed on the calling thread.
 const INLINE_BYTES_MAX: u64 = 256 * 1024;
-/// Messages per command. Larger sets are split.
+/// Messages per command. A larger set is split, and each command is proposed once the previous one is
+/// applied, so that other accounts of the shard wait for only one of them.
 pub const BATCH_MESSAGES: u32 = 2048;
 const _: () = assert!(BATCH_MESSAGES as usize <= COMMAND_MESSAGES_MAX);
 
@@ -170,12 +171,8 @@ impl AccountSession {
 
     /// Looks up the target of an append or copy. Another node may have created it a moment ago.
     async fn target(&mut self, name: &MailboxName) -> Result<MailboxRef, Error> {
-        let found = match Snapshot::now(&self.mail).named(self.at, name) {
-            Err(Error::Refused(Refusal::NoMailbox) | Error::Relocated) => None,
-            found => Some(found?.0),
-        };
-        if let Some(found) = found {
-            return Ok(found);
+        if let Some(id) = read::name(&self.mail.store, self.at, name)?.and_then(|row| row.mailbox) {
+            return Ok(self.mailbox(id));
         }
         let at = self.read_barrier().await?;
         Ok(Snapshot::now(&self.mail).named(at, name)?.0)

@@ -1,16 +1,16 @@
 //! Searches a mailbox.
 //!
-//! UID sets and the search index narrow the candidates, and the [`Query`] is then evaluated on each
-//! remaining message. The scan runs in slices on a blocking thread, all on one snapshot. Between
+//! UID sets, flags and the search index decide what they can, and the [`Query`] is then evaluated on
+//! each remaining message. The scan runs in slices on a blocking thread, all on one snapshot. Between
 //! slices other searches get their turn, and a search whose session has ended stops. A search of a
 //! few rows or cached headers runs on the calling thread, without the index.
 
 use super::{AccountSession, Candidate, Snapshot};
 use crate::{Error, MailStore};
-use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::read::{self, Message, MessageFlags};
 use estafette_mailbox::{AccountView, KeywordTable, MailboxRef};
 use estafette_node::admission::{Shares, Workers, yield_turn};
-use estafette_search_index::{Candidates, Filter};
+use estafette_search_index::{Filter, Verdict};
 use estafette_storage::View;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 use std::sync::{Arc, LazyLock};
@@ -34,8 +34,10 @@ const INLINE_LOOKUPS_MAX: usize = 4;
 const SCAN_WASTE: u32 = 4;
 /// The index is used unless the account has more than this many messages for each one searched.
 const INDEX_WASTE: u64 = 128;
-/// Reading the row of one email costs as much as scanning this many message rows.
-const EMAIL_LOOKUP_COST: u32 = 8;
+/// Reading the row of one email costs as much as scanning the flags of this many messages.
+const EMAIL_LOOKUP_COST: u32 = 128;
+/// Flags are scanned if that skips at most this many other messages for each.
+const FLAGS_SCAN_WASTE: u32 = 64;
 
 pub(super) static SEARCHES: LazyLock<Workers> = LazyLock::new(|| Workers::new("search", SEARCH_PLACES));
 
@@ -57,7 +59,8 @@ pub trait Query: Clone + Send + 'static {
     /// How much of each message [`Query::matches`] reads.
     fn depth(&self) -> Depth;
 
-    /// Removes the candidates that UID sets rule out, and returns the others with the rest of the query.
+    /// Removes the candidates that UID sets and flags rule out, and returns the others with the rest
+    /// of the query.
     ///
     /// # Errors
     /// Those of the snapshot.
@@ -68,8 +71,9 @@ pub trait Query: Clone + Send + 'static {
         candidates: UidSet,
     ) -> Result<(UidSet, Self), Error>;
 
-    /// The words that every match has, for the search index.
-    fn filter(&self) -> Filter;
+    /// Splits the query into a filter for the search index and a query on rows. A message matches
+    /// exactly if both hold.
+    fn split(&self) -> (Filter, Self);
 
     /// Whether one message matches.
     ///
@@ -109,11 +113,11 @@ impl AccountSession {
         let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
         let is_light = among.len() <= INLINE_MESSAGES_MAX
             && matches!(query.depth(), Depth::Nothing | Depth::Row | Depth::Header(..=INLINE_LOOKUPS_MAX));
-        let begin = move || Search::begin(mail, at, &among, query, with_modseqs);
+        let begin = move || Search::begin(mail, at, &among, query);
         if is_light {
             let search = begin.clone()()?.slice(Thread::Calling)?;
             if search.rest.is_empty() {
-                return Ok(search.matches);
+                return search.finish(with_modseqs);
             }
             // Start again, so that no snapshot is held while waiting for a worker.
         }
@@ -125,7 +129,10 @@ impl AccountSession {
             search =
                 worker.run(move || search.slice(Thread::Blocking)).await.map_err(|_| Error::Unexpected)??;
         }
-        Ok(search.matches)
+        if !with_modseqs {
+            return search.finish(false);
+        }
+        worker.run(move || search.finish(true)).await.map_err(|_| Error::Unexpected)?
     }
 }
 
@@ -146,63 +153,64 @@ struct Search<Q> {
     query: Q,
     /// The candidates that have not been evaluated.
     rest: UidSet,
-    /// The emails that the index proposes, if they were too many to look up their UIDs.
-    proposed: Option<Candidates>,
-    matches: Matches,
+    /// The candidates whose texts the index has proven, and the query that is left for them.
+    proven: Option<(UidSet, Q)>,
+    /// The matches that need no evaluation.
+    decided: UidSet,
+    /// The matches among the evaluated candidates.
+    found: UidSet,
+    mailbox_modseq: ModSeq,
 }
 
 impl<Q: Query> Search<Q> {
-    fn begin(
-        mail: Arc<MailStore>,
-        at: MailboxRef,
-        among: &UidSet,
-        query: Q,
-        with_modseqs: bool,
-    ) -> Result<Search<Q>, Error> {
+    fn begin(mail: Arc<MailStore>, at: MailboxRef, among: &UidSet, query: Q) -> Result<Search<Q>, Error> {
         let snapshot = Snapshot::now(&mail);
         let row = snapshot.mailbox(at)?;
         let keywords = snapshot.keywords(at)?;
         let existing = among.intersection(&*snapshot.uids(at, &row)?);
         let (candidates, query) = query.narrow(&snapshot, at, existing)?;
-        let is_decided = query.depth() == Depth::Nothing && !with_modseqs;
-        let (uids, rest) = if is_decided { (candidates, UidSet::new()) } else { (UidSet::new(), candidates) };
-        let mailbox_modseq = row.highest_modseq;
-        let matches =
-            Matches { uids, first_modseq: None, last_modseq: None, highest_modseq: None, mailbox_modseq };
-        let view = snapshot.view;
-        Ok(Search { mail, view, at, keywords, query, rest, proposed: None, matches })
+        let is_decided = query.depth() == Depth::Nothing;
+        let (decided, rest) =
+            if is_decided { (candidates, UidSet::new()) } else { (UidSet::new(), candidates) };
+        let (view, found, mailbox_modseq) = (snapshot.view, UidSet::new(), row.highest_modseq);
+        Ok(Search { mail, view, at, keywords, query, rest, proven: None, decided, found, mailbox_modseq })
     }
 
-    /// Removes the candidates that the search index rules out.
+    /// Removes the candidates that the search index rules out, and notes those that it proves.
     fn consult_index(mut self) -> Result<Search<Q>, Error> {
-        let (filter, owner) = (self.query.filter(), self.at.owner());
+        let ((filter, on_rows), owner) = (self.query.split(), self.at.owner());
         let account = if filter.is_selective() { AccountView::new(self.view.clone(), owner)? } else { None };
         let messages_max = u64::from(self.rest.len()) * INDEX_WASTE;
         let Some(account) = account.filter(|account| account.row().messages <= messages_max) else {
             return Ok(self);
         };
         let proposed = self.mail.read_index(&account, |index| index.candidates(&filter));
-        let Some(emails) = proposed.list((self.rest.len() / EMAIL_LOOKUP_COST) as usize) else {
-            return Ok(Search { proposed: Some(proposed), ..self });
-        };
-        let mut uids = Vec::new();
-        for email in emails {
-            let copies = read::email(&self.view, owner, email)?.into_iter().flat_map(|row| row.copies);
-            uids.extend(copies.filter(|copy| copy.mailbox == self.at.mailbox).map(|copy| copy.uid));
+        if let Some(emails) = proposed.list((self.rest.len() / EMAIL_LOOKUP_COST) as usize) {
+            let mut uids = Vec::new();
+            for email in emails {
+                let copies = read::email(&self.view, owner, email)?.into_iter().flat_map(|row| row.copies);
+                uids.extend(copies.filter(|copy| copy.mailbox == self.at.mailbox).map(|copy| copy.uid));
+            }
+            self.rest = self.rest.intersection(&uids.into_iter().collect());
         }
-        self.rest = self.rest.intersection(&uids.into_iter().collect());
-        Ok(self)
-    }
-
-    fn is_proposed(&self, message: &Message) -> bool {
-        self.proposed.as_ref().is_none_or(|proposed| proposed.contains(message.row.email))
+        let (mut possible, mut proven) = (UidSet::new(), UidSet::new());
+        visit_flags(&self.view, self.at, &self.rest, |message| match proposed.verdict(message.email) {
+            Verdict::Excluded => {}
+            Verdict::Possible => possible.insert(message.uid),
+            Verdict::Proven => proven.insert(message.uid),
+        })?;
+        Ok(if on_rows.depth() == Depth::Nothing {
+            Search { rest: possible, decided: proven, ..self }
+        } else {
+            Search { rest: possible.union(&proven), proven: Some((proven, on_rows)), ..self }
+        })
     }
 
     /// Fetches the missing blob of a message. Those of the `next` ones are probably missing too.
     fn fetch_ahead(&self, message: Message, mut next: UidSet) -> Result<(), Error> {
         let uids: Vec<Uid> = next.split_off_first(FETCH_AHEAD_MESSAGES).iter().collect();
         let all = std::iter::once(message).chain(read::messages_of(&self.view, self.at, &uids)?);
-        self.mail.prefetch(all.filter(|one| self.is_proposed(one)).map(|one| one.row.blob))
+        self.mail.prefetch(all.map(|one| one.row.blob))
     }
 
     /// Evaluates the next candidates.
@@ -215,9 +223,6 @@ impl<Q: Query> Search<Q> {
         let (mut bytes, mut read) = (0, 0);
         for message in rows(&snapshot, self.at, &slice)? {
             let message = message?;
-            if !self.is_proposed(&message) {
-                continue;
-            }
             yield_turn();
             let mut candidate = Candidate::new(&snapshot, &self.keywords, message);
             if needs_cache && !candidate.content.is_header_cached() {
@@ -225,7 +230,10 @@ impl<Q: Query> Search<Q> {
                 self.rest = slice.clone();
                 break;
             }
-            let mut result = self.query.matches(&mut candidate);
+            let mut result = match &mut self.proven {
+                Some((proven, on_rows)) if proven.contains(message.uid) => on_rows.matches(&mut candidate),
+                _ => self.query.matches(&mut candidate),
+            };
             let must_fetch = thread == Thread::Blocking
                 && result.as_ref().is_err_and(|error| error.missing_blob().is_some());
             if must_fetch {
@@ -234,7 +242,7 @@ impl<Q: Query> Search<Q> {
                 result = self.query.matches(&mut candidate).or_else(|error| fetched.and(Err(error)));
             }
             if result? {
-                self.matches.add(message);
+                self.found.insert(message.uid);
             }
             bytes += candidate.content.bytes_read();
             read += u64::from(candidate.content.bytes_read() > 0);
@@ -246,16 +254,63 @@ impl<Q: Query> Search<Q> {
         metrics::counter!("estafette_search_scanned_messages_total").increment(read);
         Ok(self)
     }
+
+    fn finish(self, with_modseqs: bool) -> Result<Matches, Error> {
+        let (uids, mailbox_modseq) = (self.decided.union(&self.found), self.mailbox_modseq);
+        let (mut first_modseq, mut last_modseq, mut highest_modseq) = (None, None, None);
+        if with_modseqs {
+            visit_flags(&self.view, self.at, &uids, |message| {
+                last_modseq = Some(message.modseq);
+                (first_modseq, highest_modseq) =
+                    (first_modseq.or(last_modseq), highest_modseq.max(last_modseq));
+            })?;
+        }
+        Ok(Matches { uids, first_modseq, last_modseq, highest_modseq, mailbox_modseq })
+    }
 }
 
-impl Matches {
-    fn add(&mut self, message: Message) {
-        self.uids.insert(message.uid);
-        let modseq = Some(message.row.modseq);
-        self.first_modseq = self.first_modseq.or(modseq);
-        self.last_modseq = modseq;
-        self.highest_modseq = self.highest_modseq.max(modseq);
+impl Snapshot<'_> {
+    /// The messages `among` whose flags pass a test. Nothing else is read.
+    ///
+    /// # Errors
+    /// [`Error::Mailbox`].
+    pub fn select_by_flags(
+        &self,
+        at: MailboxRef,
+        among: &UidSet,
+        passes: &dyn Fn(&MessageFlags) -> bool,
+    ) -> Result<UidSet, Error> {
+        let mut found = UidSet::new();
+        visit_flags(&self.view, at, among, |message| {
+            if passes(message) {
+                found.insert(message.uid);
+            }
+        })?;
+        Ok(found)
     }
+}
+
+/// Visits the flags of a set of messages, in the order of their UIDs.
+fn visit_flags(
+    view: &View,
+    at: MailboxRef,
+    uids: &UidSet,
+    mut visit: impl FnMut(&MessageFlags),
+) -> Result<(), Error> {
+    let (Some(first), Some(last)) = (uids.first(), uids.last()) else { return Ok(()) };
+    if uids.len() <= SLICE_MESSAGES && (last.value() - first.value()) / FLAGS_SCAN_WASTE > uids.len() {
+        read::flags_of(view, at, &uids.iter().collect::<Vec<Uid>>())?.iter().for_each(visit);
+        return Ok(());
+    }
+    let mut runs = uids.runs().peekable();
+    for message in read::flags(view, at, first..=last)? {
+        let message = message?;
+        while runs.next_if(|(_, end)| *end < message.uid).is_some() {}
+        if runs.peek().is_some_and(|(start, _)| *start <= message.uid) {
+            visit(&message);
+        }
+    }
+    Ok(())
 }
 
 /// The rows of a set of messages: scanned if they are dense, otherwise fetched one by one.

@@ -5,10 +5,10 @@
 use super::snapshot::keywords_after;
 use super::{AccountSession, Snapshot};
 use crate::Error;
-use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::read::{self, MessageFlags};
 use estafette_mailbox::{
-    KeywordTable, Listener, MailboxName, MailboxRef, MailboxRow, Notification, Refusal, SpecialUse, Topic,
-    Watch,
+    KeywordSet, KeywordTable, Listener, MailboxName, MailboxRef, MailboxRow, Notification, Refusal,
+    SpecialUse, Topic, Watch,
 };
 use estafette_types::{MailboxId, ModSeq, ShardId, Uid, UidSet};
 use parking_lot::Mutex;
@@ -38,7 +38,7 @@ pub struct Selection {
 #[derive(Clone, Debug)]
 pub struct Changes {
     /// Known messages whose flags changed, by ascending mod-sequence.
-    pub changed: Vec<Message>,
+    pub changed: Vec<MessageFlags>,
     /// The names of their keywords.
     pub keywords: KeywordTable,
     /// Known messages that were expunged.
@@ -261,17 +261,15 @@ impl AccountSession {
         }
     }
 
-    /// A keyword table that covers `messages`, which have just been read.
+    /// A keyword table that covers the keywords of messages that have just been read.
     pub(super) fn keywords_for(
         &mut self,
         at: MailboxRef,
-        messages: &[Message],
+        sets: impl Iterator<Item = KeywordSet>,
     ) -> Result<Arc<KeywordTable>, Error> {
         let selected = self.selected.as_mut().ok_or(Error::Unexpected)?;
-        let covers = |table: &KeywordTable| {
-            let mut ids = messages.iter().flat_map(|message| message.row.keywords.ids());
-            ids.all(|id| usize::from(id) < table.all().len())
-        };
+        let used = sets.fold(KeywordSet::default(), KeywordSet::with);
+        let covers = |table: &KeywordTable| used.ids().all(|id| usize::from(id) < table.all().len());
         match &selected.keywords {
             Some(table) if covers(table) => Ok(Arc::clone(table)),
             _ => Ok(Arc::clone(selected.keywords.insert(keywords_after(&self.mail.store, at)?))),
@@ -321,17 +319,19 @@ impl Snapshot<'_> {
     }
 
     /// The messages for which these are the latest changes. The others are reported with their later change.
-    fn still_current(&self, at: MailboxRef, mut changes: Vec<(ModSeq, Uid)>) -> Result<Vec<Message>, Error> {
+    fn still_current(
+        &self,
+        at: MailboxRef,
+        mut changes: Vec<(ModSeq, Uid)>,
+    ) -> Result<Vec<MessageFlags>, Error> {
         changes.sort_unstable_by_key(|(_, uid)| *uid);
         let uids: Vec<Uid> = changes.iter().map(|(_, uid)| *uid).collect();
-        let mut messages = read::messages_of(&self.view, at, &uids)?;
+        let mut messages = read::flags_of(&self.view, at, &uids)?;
         messages.retain(|message| {
             let index = changes.binary_search_by_key(&message.uid, |(_, uid)| *uid).ok();
-            index
-                .and_then(|index| changes.get(index))
-                .is_some_and(|(modseq, _)| *modseq == message.row.modseq)
+            index.and_then(|index| changes.get(index)).is_some_and(|(modseq, _)| *modseq == message.modseq)
         });
-        messages.sort_by_key(|message| message.row.modseq);
+        messages.sort_by_key(|message| message.modseq);
         Ok(messages)
     }
 }

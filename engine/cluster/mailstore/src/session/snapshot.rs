@@ -4,8 +4,11 @@
 
 use super::BATCH_MESSAGES;
 use crate::{Error, MailStore};
-use estafette_mailbox::{AccountRef, KeywordTable, MailboxName, MailboxRef, MailboxRow, Refusal, read};
+use estafette_mailbox::{
+    AccountRef, Email, KeywordTable, MailboxName, MailboxRef, MailboxRow, Refusal, read,
+};
 use estafette_mime::Structure;
+use estafette_search_index::Outlines;
 use estafette_storage::{Blob, BlobHash, Read, View};
 use estafette_types::{ModSeq, Uid, UidSet};
 use std::sync::Arc;
@@ -61,7 +64,11 @@ impl<'a> Snapshot<'a> {
         Ok(self.mail.uid_maps.read(&self.view, at, row)?)
     }
 
-    pub(super) fn keywords(&self, at: MailboxRef) -> Result<KeywordTable, Error> {
+    /// The names of the keywords of a mailbox.
+    ///
+    /// # Errors
+    /// [`Error::Mailbox`].
+    pub fn keywords(&self, at: MailboxRef) -> Result<KeywordTable, Error> {
         Ok(read::keywords(&self.view, at)?)
     }
 
@@ -90,6 +97,19 @@ impl MailStore {
         self.structures.read(&self.store, hash)?.ok_or_else(|| missing_blob(hash))
     }
 
+    /// Like [`MailStore::structure`], but it does not read the body of an indexed email.
+    ///
+    /// # Errors
+    /// As [`MailStore::structure`].
+    pub fn email_structure(&self, at: AccountRef, email: &Email) -> Result<Arc<Structure>, Error> {
+        if let Some(structure) = self.structures.cached(&email.blob) {
+            return Ok(structure);
+        }
+        let mut outlines = Outlines::new(&self.store, at);
+        let outline = outlines.get(email.id, &email.blob);
+        self.structures.read_with(&self.store, &email.blob, outline)?.ok_or_else(|| missing_blob(&email.blob))
+    }
+
     /// Opens the stored content of a message.
     ///
     /// # Errors
@@ -99,7 +119,7 @@ impl MailStore {
     }
 }
 
-fn missing_blob(hash: &BlobHash) -> Error {
+pub(super) fn missing_blob(hash: &BlobHash) -> Error {
     estafette_storage::Error::Missing { hash: *hash }.into()
 }
 

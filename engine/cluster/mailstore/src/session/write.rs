@@ -1,25 +1,19 @@
 //! Flags and expunges messages. Large sets are split into several commands.
 
-use super::snapshot::require_present;
 use super::{AccountSession, BATCH_MESSAGES, Snapshot};
 use crate::Error;
-use estafette_mailbox::read::{self, Message};
-use estafette_mailbox::{Action, FlagChange, Flags, KeywordTable, Refusal, Response, SystemFlags};
-use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
+use estafette_mailbox::{Action, FlagChange, Flags, Refusal, Response, SystemFlags};
+use estafette_types::{MailboxId, ModSeq, UidSet};
 use std::sync::Arc;
 
 /// The result of [`AccountSession::store_flags`].
 #[derive(Debug)]
 pub struct Stored {
-    /// The addressed messages that exist and were not skipped, with their new flags.
-    pub messages: Vec<Message>,
-    /// The names of their keywords.
-    pub keywords: Arc<KeywordTable>,
     /// The messages that were skipped because they changed later (RFC 7162 §3.1.3).
     pub modified: UidSet,
     /// The mod-sequence of the change, if it was one command and changed something.
     pub own_modseq: Option<ModSeq>,
-    /// The rows are at least as new as this.
+    /// The highest mod-sequence of the mailbox afterwards.
     pub modseq: ModSeq,
 }
 
@@ -33,7 +27,7 @@ pub struct Expunged {
 }
 
 impl AccountSession {
-    /// Changes the flags of messages in the selected mailbox (RFC 9051 §6.4.6).
+    /// Changes the flags of messages in the selected mailbox (RFC 9051 §6.4.6), and reads none.
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Refusal::TooManyKeywords`], [`Error::Relocated`].
@@ -68,13 +62,7 @@ impl AccountSession {
             }
             observer.keywords_changed(at, &stored, change, &flags.keywords);
         }
-        let stored: Vec<Uid> = stored.iter().collect();
-        let messages = read::messages_of(&self.mail.store, at, &stored)?;
-        if messages.len() < stored.len() {
-            require_present(&self.mail.store, at.owner())?;
-        }
-        let keywords = self.keywords_for(at, &messages)?;
-        Ok(Stored { messages, keywords, modified, own_modseq, modseq })
+        Ok(Stored { modified, own_modseq, modseq })
     }
 
     /// Removes those of `uids` that have `\Deleted` (RFC 9051 §6.4.3).

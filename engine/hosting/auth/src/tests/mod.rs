@@ -2,6 +2,7 @@
 
 mod abandoned;
 mod limits;
+mod polling;
 mod scram;
 mod sessions;
 

@@ -20,6 +20,8 @@ use time::format_description::well_known::Rfc2822;
 const FIELD_LINE_MAX: usize = 900;
 /// The maximum number of characters of a client-supplied word in a header.
 const WORD_MAX: usize = 255;
+/// The initial buffer size for a Received header.
+const RECEIVED_USUAL_BYTES: usize = 320;
 
 /// The contents of a Received header (RFC 5321 §4.4).
 #[derive(Clone, Copy, Debug)]
@@ -64,8 +66,9 @@ pub fn header_address(address: &Address) -> String {
 
 /// Builds the folded Received header, including its final CRLF.
 pub fn received(trace: &Trace<'_>) -> Bytes {
-    let mut field = format!("Received: from {} ({})\r\n", hello(trace.hello), literal(trace.remote));
+    let mut field = String::with_capacity(RECEIVED_USUAL_BYTES);
     // Writing to a String cannot fail.
+    let _ = write!(field, "Received: from {} ({})\r\n", hello(trace.hello), literal(trace.remote));
     let _ = write!(field, "\tby {} (Estafette) with {}", word(trace.hostname), word(trace.protocol));
     if let Some(tls) = trace.tls {
         let _ = write!(field, "\r\n\t({} {})", comment(&tls.version), comment(&tls.cipher));

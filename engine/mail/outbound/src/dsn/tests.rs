@@ -222,7 +222,7 @@ fn returned_content_follows_ret_and_size() {
         let hash = estafette_storage::BlobHash::of(&text);
         let mut batch = estafette_storage::Batch::default();
         batch.put_blob(hash, &text);
-        batch.hold_blob(hash, b"test");
+        batch.hold_blobs(&[hash], b"test");
         let (done, wait) = std::sync::mpsc::channel();
         store.commit(batch, vec![], move |result| done.send(result.is_ok()).unwrap());
         assert!(wait.recv().unwrap());

@@ -77,26 +77,36 @@ impl Line {
 
 #[derive(Clone, Debug)]
 pub(super) struct Words {
+    /// Empty until the first word is stored, so that an untrained model takes no memory.
     lines: Vec<Line>,
+    /// The number of lines from then on, a power of two.
+    size: usize,
 }
 
 impl Default for Words {
     fn default() -> Words {
-        Words { lines: vec![Line::default(); LINES] }
+        Words { lines: Vec::new(), size: LINES }
     }
 }
 
 impl Words {
     /// Creates the table of one account.
     pub(super) fn small() -> Words {
-        Words { lines: vec![Line::default(); LINES_OF_ACCOUNT] }
+        Words { lines: Vec::new(), size: LINES_OF_ACCOUNT }
+    }
+
+    fn line_mut(&mut self, line: usize) -> Option<&mut Line> {
+        if self.lines.is_empty() {
+            self.lines = vec![Line::default(); self.size];
+        }
+        self.lines.get_mut(line)
     }
 
     /// Returns the line index and the tag of a word.
     fn place(&self, word: u64) -> (usize, u16) {
         let line = usize::try_from(word >> 40).unwrap_or_default();
         let tag = u16::try_from(word >> 16 & 0xffff).unwrap_or_default();
-        (line & (self.lines.len() - 1), tag.max(1))
+        (line & (self.size - 1), tag.max(1))
     }
 
     /// Yields the occupied entries with their indexes.
@@ -107,7 +117,7 @@ impl Words {
 
     /// Sets the entry at an index. Returns `None` if the index is out of range.
     pub(super) fn restore(&mut self, at: usize, entry: Entry) -> Option<()> {
-        self.lines.get_mut(at / LINE)?.set(at % LINE, entry)
+        self.line_mut(at / LINE)?.set(at % LINE, entry)
     }
 
     pub(super) fn learn(&mut self, words: &[u64], is_spam: bool) {
@@ -120,7 +130,7 @@ impl Words {
     /// Increments a word's count. A new word evicts the least frequent one of its line.
     fn count(&mut self, word: u64, is_spam: bool) {
         let (line, tag) = self.place(word);
-        let Some(line) = self.lines.get_mut(line) else { return };
+        let Some(line) = self.line_mut(line) else { return };
         let at = line.place_of(tag).unwrap_or_else(|| line.least());
         let known = line.entry(at).filter(|entry| entry.tag == tag);
         let mut entry = known.unwrap_or(Entry { tag, spam: 0, ham: 0 });

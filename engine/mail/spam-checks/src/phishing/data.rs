@@ -36,9 +36,6 @@ pub enum PhishingError {
         /// What is wrong with it, and what to do.
         problem: &'static str,
     },
-    /// The phrases do not fit into an automaton.
-    #[error("the phishing file has too many phrases; remove some ({0})")]
-    Automaton(#[from] aho_corasick::BuildError),
 }
 
 impl PhishingError {

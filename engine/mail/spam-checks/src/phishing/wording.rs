@@ -9,6 +9,7 @@ use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use estafette_message::Message;
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::OnceLock;
 
 /// The phrases after their alternatives are expanded. Each takes about 4 KiB in the automaton.
 const PHRASES_MAX: usize = 20_000;
@@ -74,7 +75,9 @@ impl Topic {
 /// All phrases, compiled.
 #[derive(Debug, Default)]
 pub(super) struct Phrases {
-    automaton: Option<AhoCorasick>,
+    patterns: Vec<String>,
+    /// Built by the first scan, because it takes megabytes and not every node filters mail.
+    automaton: OnceLock<Option<AhoCorasick>>,
     /// The topic of each pattern, and whether the pattern may end inside a word.
     topics: Vec<(Topic, bool)>,
 }
@@ -119,8 +122,14 @@ impl Phrases {
                 }
             }
         }
-        let automaton = AhoCorasick::builder().kind(Some(AhoCorasickKind::DFA)).build(&patterns)?;
-        Ok(Phrases { automaton: Some(automaton), topics })
+        Ok(Phrases { patterns, automaton: OnceLock::new(), topics })
+    }
+
+    /// Building fails only if the states cannot be numbered. Within the limits, those of an NFA can.
+    fn automaton(&self) -> Option<&AhoCorasick> {
+        let build = |kind| AhoCorasick::builder().kind(Some(kind)).build(&self.patterns).ok();
+        let kinds = [AhoCorasickKind::DFA, AhoCorasickKind::NoncontiguousNFA];
+        self.automaton.get_or_init(|| kinds.into_iter().find_map(build)).as_ref()
     }
 
     /// Yields the phrases that occur in folded text as whole words.
@@ -129,7 +138,8 @@ impl Phrases {
             let pair = at.checked_sub(1).and_then(|before| text.get(before..=at));
             pair.is_some_and(|pair| pair.iter().all(u8::is_ascii_alphanumeric))
         };
-        let found = self.automaton.iter().flat_map(move |automaton| automaton.find_overlapping_iter(text));
+        let found =
+            self.automaton().into_iter().flat_map(move |automaton| automaton.find_overlapping_iter(text));
         found.filter_map(move |found| {
             let (topic, is_open) = *self.topics.get(found.pattern().as_usize())?;
             let is_whole = !is_inside_word(found.start()) && (is_open || !is_inside_word(found.end()));

@@ -4,11 +4,11 @@ use super::convert::{self, existing_name, new_name};
 use super::search::ImapQuery;
 use super::{append, notify, order, preview};
 use estafette_imap::codec::command::StoreAction;
-use estafette_imap::session::request::{Changes, FetchItems, ModSeqScope, Quota};
+use estafette_imap::session::request::{Changed, Changes, FetchItems, ModSeqScope, Quota};
 use estafette_imap::session::{Criterion, Request, Response};
 use estafette_mailbox::Refusal;
 use estafette_mailstore::{
-    AccountSession, Copied, CopyOptions, Detail, Error, FetchOptions, Fetched, Matches, Stored,
+    AccountSession, Copied, CopyOptions, Detail, Error, FetchOptions, Fetched, FlagList, Matches, Stored,
 };
 use estafette_storage::BlobHash;
 use estafette_types::{MailboxId, ModSeq, UidSet};
@@ -112,20 +112,23 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
             let ranges = ranges.into_iter().map(|(key, range)| (BlobHash(key.0), range)).collect();
             Response::Read(session.read_ranges(ranges).await?)
         }
-        Request::Store { mailbox, uids, how, flags, unchanged_since } => {
+        Request::Flags { mailbox, uids } => {
+            let (messages, modseq) = read_flags(session, mailbox, uids).await?;
+            Response::Flags { messages, modseq }
+        }
+        Request::Store { mailbox, uids, how, flags, unchanged_since, silent } => {
             let (flags, is_complete) = convert::flags(&flags);
             if !is_complete && how != StoreAction::Remove {
                 return Err(Refusal::TooManyKeywords.into());
             }
-            let Stored { messages, keywords, modified, own_modseq, modseq } = session
+            let Stored { modified, own_modseq, modseq } = session
                 .store_flags(mailbox, &uids, convert::flag_change(how), &flags, unchanged_since)
                 .await?;
-            Response::Stored {
-                messages: convert::changed(&keywords, &messages),
-                modified,
-                own_modseq,
-                modseq,
-            }
+            let (messages, modseq) = match silent {
+                true => (Vec::new(), modseq),
+                false => read_flags(session, mailbox, uids.difference(&modified)).await?,
+            };
+            Response::Stored { messages, modified, own_modseq, modseq }
         }
         Request::Copy { mailbox, uids, to, remove, require_all } => {
             let Copied { uid_validity, source, target, modseq, interrupted } = session
@@ -161,14 +164,24 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
     })
 }
 
+async fn read_flags(
+    session: &mut AccountSession,
+    mailbox: MailboxId,
+    uids: UidSet,
+) -> Result<(Vec<Changed>, ModSeq), Error> {
+    let FlagList { messages, keywords, modseq } = session.flags(mailbox, uids).await?;
+    Ok((convert::changed(&keywords, &messages), modseq))
+}
+
 async fn fetch(
     session: &mut AccountSession,
     mailbox: MailboxId,
     uids: UidSet,
-    FetchItems { structure, body, preview, changed_since }: FetchItems,
+    FetchItems { structure, body, preview, changed_since, outline }: FetchItems,
     budget_bytes: u64,
 ) -> Result<Response, Error> {
-    let options = FetchOptions { structure: structure || preview, body, changed_since, budget_bytes };
+    let options =
+        FetchOptions { structure: structure || preview, outline, body, changed_since, budget_bytes };
     let Fetched { messages, keywords, through, modseq } = session.fetch(mailbox, uids, options).await?;
     let mut messages: Vec<_> = messages.into_iter().map(|one| convert::message(&keywords, one)).collect();
     if preview {

@@ -5,10 +5,16 @@ use estafette_imap::codec::date::DateTime;
 use estafette_imap::codec::flag::{Keyword, SpecialUse};
 use estafette_imap::session::request::{BlobKey, Changed, Counts, Failure, MailboxInfo, Message, Selected};
 use estafette_imap::session::{Flags, SystemFlags};
-use estafette_mailbox::read::Message as Row;
-use estafette_mailbox::{ANNOTATION_MAX_BYTES, FlagChange, KEYWORDS_MAX, KeywordTable, MailboxName, Refusal};
+use estafette_mailbox::read::{Message as Row, MessageFlags};
+use estafette_mailbox::{
+    ANNOTATION_MAX_BYTES, FlagChange, KEYWORDS_MAX, KeywordSet, KeywordTable, MailboxName, Refusal,
+};
 use estafette_mailstore::{FetchedMessage, Folder, Selection};
 use estafette_types::{MailboxId, UidSet};
+use std::sync::Arc;
+
+/// The most combinations of flags that the messages of one response share.
+const SHARED_FLAGS_MAX: usize = 32;
 
 /// Pairs each system flag of the mail store with that of the session.
 const FLAGS: [(estafette_mailbox::SystemFlags, SystemFlags); 5] = [
@@ -35,16 +41,28 @@ fn keyword(keyword: &estafette_mailbox::Keyword) -> Option<Keyword> {
     Keyword::new(keyword.as_str())
 }
 
-pub(super) fn message_flags(table: &KeywordTable, row: &Row) -> Flags {
-    Flags {
-        system: system(row.row.flags),
-        keywords: table.names(row.row.keywords).filter_map(keyword).collect(),
-    }
+fn named_flags(table: &KeywordTable, flags: estafette_mailbox::SystemFlags, keywords: KeywordSet) -> Flags {
+    Flags { system: system(flags), keywords: table.names(keywords).filter_map(keyword).collect() }
 }
 
-pub(super) fn changed(table: &KeywordTable, rows: &[Row]) -> Vec<Changed> {
-    let changed =
-        |row: &Row| Changed { uid: row.uid, flags: message_flags(table, row), modseq: row.row.modseq };
+pub(super) fn message_flags(table: &KeywordTable, row: &Row) -> Flags {
+    named_flags(table, row.row.flags, row.row.keywords)
+}
+
+/// A mailbox has few combinations of flags, so each is converted once.
+pub(super) fn changed(table: &KeywordTable, rows: &[MessageFlags]) -> Vec<Changed> {
+    let mut known: Vec<(_, Arc<Flags>)> = Vec::new();
+    let changed = |row: &MessageFlags| {
+        let key = (row.flags, row.keywords);
+        let shared = known.iter().find(|(of, _)| *of == key).map(|(_, flags)| Arc::clone(flags));
+        let flags = shared.unwrap_or_else(|| {
+            let flags = Arc::new(named_flags(table, row.flags, row.keywords));
+            known.truncate(SHARED_FLAGS_MAX - 1);
+            known.push((key, Arc::clone(&flags)));
+            flags
+        });
+        Changed { uid: row.uid, flags, modseq: row.modseq }
+    };
     rows.iter().map(changed).collect()
 }
 

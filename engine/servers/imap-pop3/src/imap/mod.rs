@@ -144,7 +144,7 @@ impl Service<Session> for ImapService {
             Request::Status { .. } => 6,
             Request::Select { .. } | Request::Peek { .. } => 7,
             Request::Append { .. } | Request::AppendAll { .. } => 8,
-            Request::Fetch { .. } => 9,
+            Request::Fetch { .. } | Request::Flags { .. } => 9,
             Request::Read { .. } => 10,
             Request::Store { .. } => 11,
             Request::Copy { .. } => 12,
@@ -253,6 +253,7 @@ fn repeatable(request: &Request) -> Option<Request> {
             items: *items,
             budget_bytes: *budget_bytes,
         }),
+        Request::Flags { mailbox, uids } => Some(Request::Flags { mailbox: *mailbox, uids: uids.clone() }),
         Request::Recent { mailbox, uids, claim } => {
             Some(Request::Recent { mailbox: *mailbox, uids: uids.clone(), claim: *claim })
         }
@@ -295,6 +296,7 @@ fn reported_modseq(response: &Response) -> Option<ModSeq> {
     match response {
         Response::Changed(changes) => Some(changes.through),
         Response::Fetched { modseq, .. }
+        | Response::Flags { modseq, .. }
         | Response::Stored { modseq, .. }
         | Response::Copied { modseq, .. }
         | Response::Expunged { modseq, .. }

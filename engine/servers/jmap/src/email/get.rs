@@ -25,19 +25,21 @@ pub(super) fn find(view: &AccountView, id: &str) -> Result<Option<Email>, Error>
 /// Returns the requested properties of an email, and its `id`.
 pub(super) fn render(context: &Context, email: &Email, shape: &Shape) -> Result<Object, Error> {
     let blob = BlobId::of(BlobRoot::Email(email.id.0));
-    let mut properties = object(json!({
-        "id": Id::Email.of(email.id.0),
-        "blobId": blob.to_string(),
-        "threadId": Id::Thread.of(email.thread.0),
-        "mailboxIds": as_set(email.mailboxes().into_iter().map(|id| Id::Mailbox.of(id.0))),
-        "keywords": as_set(keywords_of(&email.flags)),
-        "size": email.size,
-        "receivedAt": estafette_jmap::date::utc(email.received_ms),
-    }));
-    properties.retain(|name, _| name == "id" || shape.has(name));
+    let metadata: [(&str, &dyn Fn() -> Value); 7] = [
+        ("id", &|| Id::Email.of(email.id.0).into()),
+        ("blobId", &|| blob.to_string().into()),
+        ("threadId", &|| Id::Thread.of(email.thread.0).into()),
+        ("mailboxIds", &|| as_set(email.mailboxes().into_iter().map(|id| Id::Mailbox.of(id.0)))),
+        ("keywords", &|| as_set(keywords_of(&email.flags))),
+        ("size", &|| email.size.into()),
+        ("receivedAt", &|| estafette_jmap::date::utc(email.received_ms).into()),
+    ];
+    let wanted = metadata.into_iter().filter(|(name, _)| *name == "id" || shape.has(name));
+    let properties: Object = wanted.map(|(name, value)| (name.to_owned(), value())).collect();
     let mut properties = object(context.budget.charge(properties.into())?);
     if shape.needs_message() {
-        let (content, structure) = context.message(Content::stored(context.blob(&email.blob)?))?;
+        let content = Content::stored(context.blob(&email.blob)?);
+        let structure = context.mail().email_structure(context.at, email).or_fail()?;
         properties.extend(Reader::new((&structure, &content, &blob), shape, &context.budget).properties()?);
     }
     Ok(properties)

@@ -130,7 +130,9 @@ impl<'a> Matcher<'a> {
                 Condition::AllInThread(keyword) => threads.have(email.thread, keyword)?.1,
                 Condition::SomeInThread(keyword) => threads.have(email.thread, keyword)?.0,
                 Condition::NoneInThread(keyword) => !threads.have(email.thread, keyword)?.0,
-                Condition::HasAttachment(wanted) => has_attachment(&*mail.structure(&email.blob)?) == *wanted,
+                Condition::HasAttachment(wanted) => {
+                    has_attachment(&*mail.email_structure(self.context.at, email)?) == *wanted
+                }
                 // The search evaluates these itself.
                 Condition::Text(..) | Condition::Header(..) => true,
             })

@@ -155,9 +155,12 @@ fn create_all(
 }
 
 fn update(context: &Context, view: &AccountView, id: &str, patch: Object) -> Result<Edit, Error> {
-    let email = find(view, id)?.ok_or_else(Error::not_found)?;
-    let Update { keywords, mailboxes, immutable } = Update::parse(patch, &context.created)?;
+    // The state machine reports an unknown email, so a valid change of flags or mailboxes reads nothing.
+    let existing = || find(view, id)?.ok_or_else(Error::not_found);
+    let Update { keywords, mailboxes, immutable } =
+        Update::parse(patch, &context.created).or_else(|error| existing().and(Err(error)))?;
     if let Some(first) = immutable.keys().next().cloned() {
+        let email = existing()?;
         let names = immutable.keys().filter_map(|path| path.split('/').next()).map(str::to_owned);
         let names = names.take(estafette_jmap::limits::PROPERTIES_MAX).collect();
         let shape = Shape::parse(&mut Fields::arguments(Object::new()), Some(names), true);
@@ -169,7 +172,7 @@ fn update(context: &Context, view: &AccountView, id: &str, patch: Object) -> Res
         }
     }
     Ok(Edit::UpdateEmail {
-        id: email.id,
+        id: Id::Email.parse(id).map(EmailId).ok_or_else(Error::not_found)?,
         flags: Patch {
             clear: keywords.clear,
             add: flags_of(keywords.add),

@@ -29,6 +29,8 @@ const RANDOM_ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 /// The number of pooled Argon2 buffers. Without a pool, the allocator would retain a buffer for
 /// every thread that ever verified a password.
 const POOLED_BUFFERS: usize = 2;
+/// The factor by which [`Hasher::reduced`] does less work than a stored hash.
+const REDUCTION: u32 = 64;
 /// Rows of the keyboard and of the alphabet, which make no passphrase.
 const SEQUENCES: [&str; 5] = [
     "012345678901234567890123456789012345678901234567890",
@@ -346,6 +348,27 @@ impl Hasher {
                 false
             }
         }
+    }
+
+    /// Hashes a secret that is already salted, with 1/64 of the work of a stored hash. The result is
+    /// for a cache in memory, and must never be stored. `None` if Argon2 fails. Blocks while hashing.
+    pub fn reduced(&self, secret: &[u8; 32]) -> Option<[u8; 32]> {
+        let Parameters { memory_kib, passes, .. } = self.parameters;
+        let memory_kib = (memory_kib.saturating_mul(passes) / REDUCTION).min(memory_kib);
+        let params = Params::new(memory_kib.max(Params::MIN_M_COST), 1, 1, None).ok()?;
+        let (mut memory, mut hash) = (vec![Block::new(); params.block_count()], [0; 32]);
+        let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
+        let result =
+            argon2.hash_password_into_with_memory(secret, b"credential cache", &mut hash, &mut memory);
+        // After a single pass, the first block would confirm a guess without the work of the others.
+        memory.fill(Block::new());
+        std::hint::black_box(&memory);
+        result.ok().map(|()| hash)
+    }
+
+    /// Frees the pooled buffers. The next verification allocates a new one.
+    pub fn free_buffers(&self) {
+        (0..POOLED_BUFFERS).for_each(|_| drop(self.buffers.pop()));
     }
 
     /// Recomputes the hash in a pooled buffer; `None` if the hash cannot be parsed.

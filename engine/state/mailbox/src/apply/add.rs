@@ -4,23 +4,15 @@
 //! All messages that one step adds get consecutive UIDs and the same mod-sequence.
 
 use super::delivery::PERMANENT;
-use super::{Abort, Applier, BlobRefs, Open};
-use crate::block::{self, blocks, span};
+use super::{Abort, Applier, Arrival, Open};
 use crate::command::{COMMAND_MESSAGES_MAX, DeliveryId, Imported, NewMessage, Refusal, Response, Target};
-use crate::email::{EMAIL_COPIES_MAX, EmailRow};
-use crate::flags::{KeywordSet, SystemFlags};
-use crate::key::Kind;
-use crate::read::Message;
-use crate::rows::{Delivered, MessageRow, NameRow, SpecialUse};
+use crate::email::{EMAIL_COPIES_MAX, EmailContent};
+use crate::flags::SystemFlags;
+use crate::messages::Placed;
+use crate::read::MessageFlags;
+use crate::rows::{Delivered, MessageState, NameRow, SpecialUse};
 use estafette_types::MailboxName;
-use estafette_types::{EmailId, MailboxId, ThreadId, Uid, UidSet};
-
-/// A copy that has no UID yet.
-pub(super) struct Arriving {
-    pub(super) email: EmailId,
-    pub(super) flags: SystemFlags,
-    pub(super) keywords: KeywordSet,
-}
+use estafette_types::{MailboxId, Uid, UidSet};
 
 impl Applier<'_> {
     pub(super) fn deliver(
@@ -49,8 +41,8 @@ impl Applier<'_> {
         let touched = [SystemFlags::SEEN, SystemFlags::ANSWERED, SystemFlags::FLAGGED, SystemFlags::DELETED];
         let Some(delivered) = self.delivered(id)? else { return Ok(Response::Done) };
         let from = delivered.mailbox;
-        let messages = crate::read::messages_of(&*self.tx, self.at.mailbox(from), &[delivered.uid])?;
-        let untouched = |message: &Message| !touched.into_iter().any(|flag| message.row.flags.has(flag));
+        let messages = crate::read::flags_of(&*self.tx, self.at.mailbox(from), &[delivered.uid])?;
+        let untouched = |message: &MessageFlags| !touched.into_iter().any(|flag| message.flags.has(flag));
         if !messages.first().is_some_and(untouched) {
             return Ok(Response::Done);
         }
@@ -77,13 +69,13 @@ impl Applier<'_> {
         check_count(messages.len())?;
         let mut open = self.open(mailbox)?;
         self.check_quota(total(messages), quota)?;
-        let arriving: Vec<Arriving> =
+        let arriving: Vec<MessageState> =
             messages.iter().map(|message| self.arriving(&mut open, message)).collect::<Result<_, _>>()?;
         let uid_validity = open.row.uid_validity;
         if arriving.is_empty() {
             return Ok(Response::Appended { uid_validity, uids: UidSet::new() });
         }
-        let uids = self.add(&mut open, &arriving, BlobRefs::Update)?;
+        let uids = self.add(&mut open, &arriving, Arrival::Added)?;
         self.close(open);
         Ok(Response::Appended { uid_validity, uids })
     }
@@ -96,9 +88,9 @@ impl Applier<'_> {
         message: &NewMessage,
         quota: Option<u64>,
     ) -> Result<Response, Abort> {
-        let source = self.open(from)?;
-        let old = self.pick(&source, &UidSet::one(uid))?;
-        let freed = old.first().ok_or(Refusal::Expunged)?.row.size;
+        let mut source = self.open(from)?;
+        let old = self.pick(&mut source, &UidSet::one(uid))?;
+        let freed = old.first().ok_or(Refusal::Expunged)?.1.size;
         let mut open = self.open(to)?;
         if message.size > freed {
             self.check_quota(message.size - freed, quota)?;
@@ -108,7 +100,7 @@ impl Applier<'_> {
         self.close(open);
         // The source may be the mailbox that has just changed.
         let mut source = self.open(from)?;
-        self.remove_messages(&mut source, &old, BlobRefs::Update)?;
+        self.remove_messages(&mut source, &old)?;
         let source_modseq = source.row.highest_modseq;
         self.close(source);
         Ok(Response::Replaced { uid_validity, uid, source_modseq })
@@ -150,40 +142,40 @@ impl Applier<'_> {
     ) -> Result<Response, Abort> {
         self.transfer(from, to, uids, |applier, messages| {
             applier
-                .check_quota(messages.iter().fold(0, |sum, one| sum.saturating_add(one.row.size)), quota)?;
-            Ok(BlobRefs::Update)
+                .check_quota(messages.iter().fold(0, |sum, (_, one)| sum.saturating_add(one.size)), quota)?;
+            Ok(Arrival::Added)
         })
     }
 
     pub(super) fn move_(&mut self, from: MailboxId, to: MailboxId, uids: &UidSet) -> Result<Response, Abort> {
-        self.transfer(from, to, uids, |_, _| Ok(BlobRefs::Keep))
+        self.transfer(from, to, uids, |_, _| Ok(Arrival::Moved))
     }
 
-    /// Copies messages. If `check` returns [`BlobRefs::Keep`], the originals are expunged.
+    /// Copies messages. If `check` returns [`Arrival::Moved`], the originals are expunged.
     fn transfer(
         &mut self,
         from: MailboxId,
         to: MailboxId,
         uids: &UidSet,
-        check: impl FnOnce(&Self, &[Message]) -> Result<BlobRefs, Abort>,
+        check: impl FnOnce(&Self, &[Placed]) -> Result<Arrival, Abort>,
     ) -> Result<Response, Abort> {
         let mut source = self.open(from)?;
         let mut other = if from == to { None } else { Some(self.open(to)?) };
         let uid_validity = other.as_ref().unwrap_or(&source).row.uid_validity;
-        let messages = self.pick(&source, uids)?;
-        let blob_refs = check(self, &messages)?;
-        let from: UidSet = messages.iter().map(|message| message.uid).collect();
+        let messages = self.pick(&mut source, uids)?;
+        let arrival = check(self, &messages)?;
+        let from: UidSet = messages.iter().map(|(uid, _)| *uid).collect();
         let mut to = UidSet::new();
         if !messages.is_empty() {
             let arriving = self.copies(&mut source, other.as_mut(), &messages)?;
-            to = self.add(other.as_mut().unwrap_or(&mut source), &arriving, blob_refs)?;
-            if blob_refs == BlobRefs::Keep {
-                self.remove_messages(&mut source, &messages, BlobRefs::Keep)?;
+            to = self.add(other.as_mut().unwrap_or(&mut source), &arriving, arrival)?;
+            if arrival == Arrival::Moved {
+                self.remove_messages(&mut source, &messages)?;
             }
         }
         let source_modseq = source.row.highest_modseq;
         if !from.is_empty() {
-            if blob_refs == BlobRefs::Keep || other.is_none() {
+            if arrival == Arrival::Moved || other.is_none() {
                 self.close(source);
             }
             if let Some(other) = other {
@@ -199,10 +191,10 @@ impl Applier<'_> {
         &self,
         source: &mut Open,
         mut other: Option<&mut Open>,
-        messages: &[Message],
-    ) -> Result<Vec<Arriving>, Abort> {
+        messages: &[Placed],
+    ) -> Result<Vec<MessageState>, Abort> {
         let mut copies = Vec::with_capacity(messages.len());
-        for Message { row, .. } in messages {
+        for (_, row) in messages {
             let keywords = match &mut other {
                 Some(other) if !row.keywords.is_empty() => {
                     let names: Vec<_> = self.keyword_table(source)?.names(row.keywords).cloned().collect();
@@ -210,7 +202,7 @@ impl Applier<'_> {
                 }
                 _ => row.keywords,
             };
-            copies.push(Arriving { email: row.email, flags: row.flags, keywords });
+            copies.push(MessageState { keywords, ..*row });
         }
         Ok(copies)
     }
@@ -239,37 +231,35 @@ impl Applier<'_> {
 
     /// Assigns the EMAILID and keyword numbers. Keywords beyond the limit are dropped, so that they
     /// never fail a delivery.
-    pub(super) fn arriving(&mut self, open: &mut Open, message: &NewMessage) -> Result<Arriving, Abort> {
-        let (email, _) = self.register(message)?;
+    pub(super) fn arriving(&mut self, open: &mut Open, message: &NewMessage) -> Result<MessageState, Abort> {
+        let state = self.register(message)?;
         let keywords = self.number_keywords(open, &message.flags.keywords)?.0;
-        Ok(Arriving { email, flags: message.flags.system, keywords })
+        Ok(MessageState { flags: message.flags.system, keywords, ..state })
     }
 
     /// Makes a message an email. The command must give it a copy.
-    pub(super) fn register(&mut self, message: &NewMessage) -> Result<(EmailId, ThreadId), Abort> {
+    pub(super) fn register(&mut self, message: &NewMessage) -> Result<MessageState, Abort> {
         let now = i64::try_from(self.context.time_ms).unwrap_or(i64::MAX);
-        self.new_email(EmailRow {
-            thread: ThreadId(0),
+        self.new_email(EmailContent {
             blob: message.blob,
             size: message.size,
             received_ms: message.internal_date_ms.unwrap_or(now),
             links: message.links.clone(),
-            copies: Vec::new(),
         })
     }
 
-    /// Returns the email that a new copy belongs to. That is a new one if `id` has too many.
-    fn email_with_room(&mut self, id: EmailId, blob_refs: BlobRefs) -> Result<EmailId, Abort> {
-        let row = self.email_row(id)?;
-        if blob_refs == BlobRefs::Keep || row.copies.len() < EMAIL_COPIES_MAX {
-            return Ok(id);
+    /// Gives a copy a new email if its own has too many.
+    fn with_room(&mut self, copy: MessageState, arrival: Arrival) -> Result<MessageState, Abort> {
+        if arrival == Arrival::Moved || self.copy_count(copy.email)? < EMAIL_COPIES_MAX {
+            return Ok(copy);
         }
-        let row = row.clone();
-        Ok(self.new_email(row)?.0)
+        let content = crate::read::content(&*self.tx, self.at, copy.email)?;
+        let MessageState { email, thread, .. } = self.new_email(content)?;
+        Ok(MessageState { email, thread, ..copy })
     }
 
-    fn add_one(&mut self, open: &mut Open, arriving: &Arriving) -> Result<Delivered, Abort> {
-        let uids = self.add(open, std::slice::from_ref(arriving), BlobRefs::Update)?;
+    fn add_one(&mut self, open: &mut Open, arriving: &MessageState) -> Result<Delivered, Abort> {
+        let uids = self.add(open, std::slice::from_ref(arriving), Arrival::Added)?;
         let uid = uids.first().ok_or(Refusal::MailboxFull)?;
         let (mailbox, uid_validity) = (open.at.mailbox, open.row.uid_validity);
         Ok(Delivered { mailbox, uid_validity, uid, email: arriving.email })
@@ -279,8 +269,8 @@ impl Applier<'_> {
     pub(super) fn add(
         &mut self,
         open: &mut Open,
-        messages: &[Arriving],
-        blob_refs: BlobRefs,
+        messages: &[MessageState],
+        arrival: Arrival,
     ) -> Result<UidSet, Abort> {
         let count = u32::try_from(messages.len()).map_err(|_| Refusal::TooMuch)?;
         let first = open.row.uid_next;
@@ -288,47 +278,23 @@ impl Applier<'_> {
         let first = planted_uid(first);
         let next = first.value().checked_add(count).and_then(Uid::new).ok_or(Refusal::MailboxFull)?;
         let modseq = open.next_modseq();
+        let (mut added, save_date_ms) = (Vec::with_capacity(messages.len()), self.context.time_ms);
         for (uid, message) in (first.value()..next.value()).filter_map(Uid::new).zip(messages) {
-            let email = self.email_with_room(message.email, blob_refs)?;
-            let EmailRow { thread, blob, size, received_ms, .. } = *self.email_row(email)?;
-            let row = MessageRow {
-                arrival: modseq,
-                modseq,
-                flags: message.flags,
-                keywords: message.keywords,
-                internal_date_ms: received_ms,
-                save_date_ms: self.context.time_ms,
-                size,
-                blob,
-                email,
-                thread,
-            };
-            self.put(open.at.message(uid), row.encode());
-            self.copy_added(open, uid, &row)?;
-            if message.flags.has(SystemFlags::DELETED) {
-                self.put(open.at.key(Kind::Deleted, &uid.value().to_be_bytes()), vec![1]);
-            }
-            if blob_refs == BlobRefs::Update {
-                self.tx.add_blob_ref(blob, self.at.shard.0, 1);
-            }
-            self.count_in(open, &row);
+            let state =
+                MessageState { arrival: modseq, modseq, save_date_ms, ..self.with_room(*message, arrival)? };
+            self.copy_added(open, &(uid, state))?;
+            self.count_in(open, &state);
+            added.push((uid, state));
         }
-        let last = Uid::new(next.value() - 1).unwrap_or(first);
-        let uids = if count == 0 { UidSet::new() } else { UidSet::range(first, last) };
-        for block in blocks(&uids) {
-            let before = block::read(&*self.tx, open.at, block)?;
-            let after = before.union(&uids.intersection(&span(block)));
-            self.put(open.at.block(block), block::encode(block, &after));
-        }
+        self.insert_messages(open, &added)?;
         open.row.uid_next = next;
-        Ok(uids)
+        Ok(UidSet::from_runs(added.last().map(|(last, _)| (first, *last))))
     }
 
-    fn count_in(&mut self, open: &mut Open, row: &MessageRow) {
+    fn count_in(&mut self, open: &mut Open, row: &MessageState) {
         open.row.exists = open.row.exists.saturating_add(1);
         open.row.bytes = open.row.bytes.saturating_add(row.size);
-        open.row.unseen = open.row.unseen.saturating_add(u32::from(!row.flags.has(SystemFlags::SEEN)));
-        open.row.deleted = open.row.deleted.saturating_add(u32::from(row.flags.has(SystemFlags::DELETED)));
+        open.count_flags(row.flags, 1);
         self.account.messages = self.account.messages.saturating_add(1);
         self.account.bytes = self.account.bytes.saturating_add(row.size);
     }

@@ -1,13 +1,13 @@
 //! Commands that change or remove messages: Store, ClaimRecent, Expunge, and the removal half
 //! of Move.
 
-use super::{Abort, Applier, BlobRefs, Open};
-use crate::block::{self, blocks};
+use super::{Abort, Applier, Open};
 use crate::command::{FlagChange, Refusal, Response};
 use crate::flags::{Flags, KeywordSet, SystemFlags};
 use crate::key::{Kind, parse};
-use crate::read::{self, Message, damaged};
-use crate::rows::{MailboxRow, MessageRow};
+use crate::messages::Placed;
+use crate::read::{self, damaged};
+use crate::rows::{MailboxRow, MessageState};
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 
 /// The maximum number of expunge records per mailbox. The oldest ones are dropped beyond it.
@@ -25,7 +25,7 @@ impl Applier<'_> {
         unchanged_since: Option<ModSeq>,
     ) -> Result<Response, Abort> {
         let mut open = self.open(mailbox)?;
-        let messages = self.pick(&open, uids)?;
+        let mut messages = self.pick(&mut open, uids)?;
         let keywords = match change {
             FlagChange::Remove if flags.keywords.is_empty() => KeywordSet::default(),
             FlagChange::Remove => self.keyword_table(&mut open)?.known(&flags.keywords),
@@ -37,7 +37,6 @@ impl Applier<'_> {
                 set
             }
         };
-        let (mut changed, mut modified) = (Vec::new(), Vec::new());
         let modseq = open.next_modseq();
         #[cfg(feature = "planted")]
         let modseq = if estafette_storage::planted::is("modseq-stands") {
@@ -46,26 +45,25 @@ impl Applier<'_> {
         } else {
             modseq
         };
-        for Message { uid, row } in messages {
-            if unchanged_since.is_some_and(|since| row.modseq > since) {
-                modified.push(uid);
-                continue;
-            }
-            let (system, keywords) = changed_flags(&row, change, flags.system, keywords);
-            if (system, keywords) != (row.flags, row.keywords) {
-                let new = MessageRow { modseq, flags: system, keywords, ..row };
-                self.rewrite(&mut open, uid, &row, new);
-                self.copy_flagged(mailbox, uid, &row, &new)?;
-                changed.push(uid);
-            }
-        }
-        let modified = modified.into_iter().collect();
-        if changed.is_empty() {
+        let is_modified = |state: &MessageState| unchanged_since.is_some_and(|since| state.modseq > since);
+        let modified = messages.iter().filter(|(_, state)| is_modified(state)).map(|(uid, _)| *uid).collect();
+        let new = |state: &MessageState| changed_flags(state, change, flags.system, keywords);
+        messages.retain(|(_, state)| !is_modified(state) && new(state) != (state.flags, state.keywords));
+        if messages.is_empty() {
             let modseq = ModSeq(modseq.0.saturating_sub(1));
             return Ok(Response::Stored { modseq, changed: UidSet::new(), modified });
         }
+        for message @ (_, old) in &messages {
+            open.count_flags(old.flags, -1);
+            open.count_flags(new(old).0, 1);
+            self.copy_flagged(&open, message, new(old).0)?;
+        }
+        self.overwrite_messages(&mut open.pages, open.row.hidden, &messages, |old| {
+            let (flags, keywords) = new(old);
+            Some(MessageState { modseq, flags, keywords, ..*old })
+        })?;
         self.close(open);
-        Ok(Response::Stored { modseq, changed: changed.into_iter().collect(), modified })
+        Ok(Response::Stored { modseq, changed: messages.iter().map(|(uid, _)| *uid).collect(), modified })
     }
 
     pub(super) fn claim_recent(&mut self, mailbox: MailboxId, through: Uid) -> Result<Response, Abort> {
@@ -77,33 +75,6 @@ impl Applier<'_> {
         Ok(Response::Claimed { first_recent: row.first_recent })
     }
 
-    fn rewrite(&mut self, open: &mut Open, uid: Uid, old: &MessageRow, new: MessageRow) {
-        self.tx.rewrites_row();
-        self.put(open.at.message(uid), new.encode());
-        if old.is_changed() {
-            self.remove_row(open.at.change(old.modseq, uid));
-        }
-        self.put(open.at.change(new.modseq, uid), vec![1]);
-        let was = |flag| old.flags.has(flag);
-        let is = |flag| new.flags.has(flag);
-        match (was(SystemFlags::SEEN), is(SystemFlags::SEEN)) {
-            (false, true) => open.row.unseen = open.row.unseen.saturating_sub(1),
-            (true, false) => open.row.unseen = open.row.unseen.saturating_add(1),
-            _ => {}
-        }
-        match (was(SystemFlags::DELETED), is(SystemFlags::DELETED)) {
-            (false, true) => {
-                open.row.deleted = open.row.deleted.saturating_add(1);
-                self.put(open.at.deleted(uid), vec![1]);
-            }
-            (true, false) => {
-                open.row.deleted = open.row.deleted.saturating_sub(1);
-                self.remove_row(open.at.deleted(uid));
-            }
-            _ => {}
-        }
-    }
-
     pub(super) fn expunge(
         &mut self,
         mailbox: MailboxId,
@@ -111,63 +82,38 @@ impl Applier<'_> {
         only_deleted: bool,
     ) -> Result<Response, Abort> {
         let mut open = self.open(mailbox)?;
-        let mut messages = self.pick(&open, uids)?;
-        messages.retain(|message| !only_deleted || message.row.flags.has(SystemFlags::DELETED));
-        let gone = messages.iter().map(|message| message.uid).collect();
+        let mut messages = self.pick(&mut open, uids)?;
+        messages.retain(|(_, state)| !only_deleted || state.flags.has(SystemFlags::DELETED));
+        let gone = messages.iter().map(|(uid, _)| *uid).collect();
         if messages.is_empty() {
             return Ok(Response::Expunged { modseq: open.row.highest_modseq, uids: gone });
         }
-        self.remove_messages(&mut open, &messages, BlobRefs::Update)?;
+        self.remove_messages(&mut open, &messages)?;
         let modseq = open.row.highest_modseq;
         self.close(open);
         Ok(Response::Expunged { modseq, uids: gone })
     }
 
     /// Removes messages and records the expunge under a new mod-sequence.
-    pub(super) fn remove_messages(
-        &mut self,
-        open: &mut Open,
-        messages: &[Message],
-        blob_refs: BlobRefs,
-    ) -> Result<(), Abort> {
+    pub(super) fn remove_messages(&mut self, open: &mut Open, messages: &[Placed]) -> Result<(), Abort> {
         let modseq = open.next_modseq();
-        for Message { uid, row } in messages {
-            self.remove_row(open.at.message(*uid));
-            if row.is_changed() {
-                self.remove_row(open.at.change(row.modseq, *uid));
-            }
-            if row.flags.has(SystemFlags::DELETED) {
-                self.remove_row(open.at.deleted(*uid));
-            }
-            #[cfg(feature = "planted")]
-            let blob_refs =
-                if estafette_storage::planted::is("reference-stays") { BlobRefs::Keep } else { blob_refs };
-            if blob_refs == BlobRefs::Update {
-                self.tx.add_blob_ref(row.blob, self.at.shard.0, -1);
-            }
-            self.count_out(open, row);
-            self.copy_removed(open.at.mailbox, *uid, row)?;
+        for message in messages {
+            self.count_out(open, &message.1);
+            self.copy_removed(open.at.mailbox, message)?;
         }
-        let gone: UidSet = messages.iter().map(|message| message.uid).collect();
-        for block in blocks(&gone) {
-            let left = block::read(&*self.tx, open.at, block)?.difference(&gone);
-            if left.is_empty() {
-                self.remove_row(open.at.block(block));
-            } else {
-                self.put(open.at.block(block), block::encode(block, &left));
-            }
-        }
+        self.overwrite_messages(&mut open.pages, open.row.hidden, messages, |_| None)?;
+        let gone: UidSet = messages.iter().map(|(uid, _)| *uid).collect();
+        self.write_blocks(open, &gone)?;
         self.put(open.at.expunged(modseq), read::encode_expunged(&gone));
         open.row.expunged_modseq = modseq;
         open.row.expunge_rows = open.row.expunge_rows.saturating_add(1);
         self.trim_expunged(open)
     }
 
-    fn count_out(&mut self, open: &mut Open, row: &MessageRow) {
+    fn count_out(&mut self, open: &mut Open, row: &MessageState) {
         open.row.exists = open.row.exists.saturating_sub(1);
         open.row.bytes = open.row.bytes.saturating_sub(row.size);
-        open.row.unseen = open.row.unseen.saturating_sub(u32::from(!row.flags.has(SystemFlags::SEEN)));
-        open.row.deleted = open.row.deleted.saturating_sub(u32::from(row.flags.has(SystemFlags::DELETED)));
+        open.count_flags(row.flags, -1);
         self.account.messages = self.account.messages.saturating_sub(1);
         self.account.bytes = self.account.bytes.saturating_sub(row.size);
     }
@@ -188,8 +134,17 @@ impl Applier<'_> {
     }
 }
 
+impl Open {
+    /// Adds a message to the counts of flags if `sign` is 1, or removes it if `sign` is -1.
+    pub(super) fn count_flags(&mut self, flags: SystemFlags, sign: i32) {
+        let MailboxRow { unseen, deleted, .. } = &mut self.row;
+        *unseen = unseen.saturating_add_signed(sign * i32::from(!flags.has(SystemFlags::SEEN)));
+        *deleted = deleted.saturating_add_signed(sign * i32::from(flags.has(SystemFlags::DELETED)));
+    }
+}
+
 fn changed_flags(
-    row: &MessageRow,
+    row: &MessageState,
     change: FlagChange,
     system: SystemFlags,
     keywords: KeywordSet,

@@ -1,20 +1,31 @@
 //! Applies [`Edit`]s. Each is settled on its own, so that a rejected one can be rolled back and the
-//! next one reads its effect from the rows.
+//! next one reads its effect from the rows. A run of edits of distinct emails is first tried as one.
 
-use super::add::Arriving;
 use super::index::Pending;
-use super::{Abort, Applier, BlobRefs};
-use crate::command::{FlagChange, NewMessage, Refusal, Response};
+use super::{Abort, Applier, Arrival};
+use crate::command::{COMMAND_MESSAGES_MAX, FlagChange, NewMessage, Refusal, Response};
 use crate::edit::{EDITS_MAX, Edit, Edited, Outcome, Patch};
 use crate::email::EMAIL_COPIES_MAX;
 use crate::flags::{Flags, SystemFlags};
 use crate::key::Kind;
 use crate::log::{Change, DataType, Event, States};
 use crate::read;
-use crate::rows::{MailboxRow, SpecialUse};
-use crate::view::{Email, split_path, visible_email};
-use estafette_types::{EmailId, MailboxId, MailboxName, SEPARATOR, Uid, UidSet};
+use crate::rows::{MailboxRow, MessageState, SpecialUse};
+use crate::view::{EmailReader, Visible, split_path};
+use estafette_types::{MailboxId, MailboxName, SEPARATOR, Uid};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// From this length on, a run of edits of emails is tried as one.
+const RUN_MIN: usize = 4;
+
+/// The steps that some edits of emails take in one mailbox.
+#[derive(Default)]
+struct Steps {
+    /// The copies that stay, grouped by the bits and keywords of their new flags.
+    stored: BTreeMap<(u8, Vec<String>), (Flags, Vec<Uid>)>,
+    expunged: Vec<Uid>,
+    added: Vec<(MessageState, Flags)>,
+}
 
 /// The full names of the mailboxes that JMAP shows.
 struct Paths(BTreeMap<MailboxName, MailboxId>);
@@ -50,20 +61,32 @@ impl Applier<'_> {
         if if_state.is_some_and(|(of, state)| before.of(of) != state) {
             return Err(Refusal::StateMismatch.into());
         }
-        let outcomes = edits.iter().map(|edit| self.attempt(edit, quota)).collect::<Result<_, _>>()?;
+        let mut outcomes = Vec::with_capacity(edits.len());
+        let is_of_email = |edit: &Edit| matches!(edit, Edit::UpdateEmail { .. } | Edit::DestroyEmail { .. });
+        for run in edits.chunk_by(|one, next| is_of_email(one) && is_of_email(next)) {
+            if run.len() >= RUN_MIN && self.attempt(|this| this.edit_emails(run, quota))? == Outcome::Done {
+                outcomes.extend(run.iter().map(|_| Outcome::Done));
+                continue;
+            }
+            for edit in run {
+                outcomes.push(self.attempt(|this| this.edit_one(edit, quota))?);
+            }
+        }
         self.write_log()?;
         let (after, must_purge) = (States::from(&self.account.log), self.purge_budget == 0);
         Ok(Response::Edited(Box::new(Edited { before, after, outcomes, must_purge })))
     }
 
-    fn attempt(&mut self, edit: &Edit, quota: Option<u64>) -> Result<Outcome, Abort> {
+    fn attempt(&mut self, edit: impl FnOnce(&mut Self) -> Result<Outcome, Abort>) -> Result<Outcome, Abort> {
         let (savepoint, account) = (self.tx.savepoint(), self.account);
         let (changes, notifications) = (self.changes.len(), self.notifications.len());
-        match self.edit_one(edit, quota) {
+        let versions = self.versions.len();
+        match edit(self) {
             Ok(outcome) => self.settle().map(|()| outcome),
             Err(Abort::Refused(refusal)) => {
                 self.tx.rollback_to(savepoint);
-                (self.account, self.pending) = (account, Pending::default());
+                (self.account, self.pending) = (account, Pending::new(self.at));
+                self.versions.truncate(versions);
                 self.changes.truncate(changes);
                 self.notifications.truncate(notifications);
                 Ok(Outcome::Refused(refusal))
@@ -75,11 +98,8 @@ impl Applier<'_> {
     fn edit_one(&mut self, edit: &Edit, quota: Option<u64>) -> Result<Outcome, Abort> {
         match edit {
             Edit::CreateEmail { message, mailboxes } => return self.create_email(message, mailboxes, quota),
-            Edit::UpdateEmail { id, flags, mailboxes } => self.update_email(*id, flags, mailboxes, quota)?,
-            Edit::DestroyEmail { id } => {
-                for (mailbox, uids) in by_mailbox(&self.visible(*id)?.copies) {
-                    self.expunge(mailbox, &uids, false)?;
-                }
+            Edit::UpdateEmail { .. } | Edit::DestroyEmail { .. } => {
+                return self.edit_emails(std::slice::from_ref(edit), quota);
             }
             Edit::CreateMailbox { parent, name, special_use, subscribed, sort_order } => {
                 let path = self.paths()?.join(*parent, one_level(name)?)?;
@@ -101,10 +121,6 @@ impl Applier<'_> {
         Ok(Outcome::Done)
     }
 
-    fn visible(&self, id: EmailId) -> Result<Email, Abort> {
-        Ok(visible_email(&*self.tx, self.at, id)?.ok_or(Refusal::NotFound)?)
-    }
-
     fn create_email(
         &mut self,
         message: &NewMessage,
@@ -116,56 +132,92 @@ impl Applier<'_> {
             return Err(Refusal::NoMailboxes.into());
         }
         self.check_quota(message.size.saturating_mul(mailboxes.len() as u64), quota)?;
-        let (id, thread) = self.register(message)?;
+        let state = self.register(message)?;
         let flags =
             Flags { system: message.flags.system.without(SystemFlags::DELETED), ..message.flags.clone() };
-        mailboxes.into_iter().try_for_each(|mailbox| self.add_copy(id, mailbox, &flags))?;
-        Ok(Outcome::Email { id, thread })
+        let copy = [(state, flags)];
+        mailboxes.into_iter().try_for_each(|mailbox| self.add_copies(mailbox, &copy))?;
+        Ok(Outcome::Email { id: state.email, thread: state.thread })
     }
 
-    fn update_email(
-        &mut self,
-        id: EmailId,
-        flags: &Patch<Flags>,
-        mailboxes: &Patch<Vec<MailboxId>>,
-        quota: Option<u64>,
-    ) -> Result<(), Abort> {
-        let email = self.visible(id)?;
-        let (flags, copies) = (patched(email.flags, flags), by_mailbox(&email.copies));
-        let stays = |mailbox: &MailboxId| !mailboxes.clear && !mailboxes.remove.contains(mailbox);
-        let wanted: BTreeSet<MailboxId> =
-            copies.keys().copied().filter(stays).chain(mailboxes.add.iter().copied()).collect();
-        if wanted.is_empty() {
-            return Err(Refusal::NoMailboxes.into());
-        }
-        let bytes_before = self.account.bytes;
-        for (mailbox, uids) in &copies {
-            if wanted.contains(mailbox) {
-                self.store(*mailbox, uids, FlagChange::Replace, &flags, None)?;
-            } else {
-                self.expunge(*mailbox, uids, false)?;
+    /// Updates and destroys emails, all or none.
+    fn edit_emails(&mut self, edits: &[Edit], quota: Option<u64>) -> Result<Outcome, Abort> {
+        let (plan, bytes_before) = (self.plan(edits)?, self.account.bytes);
+        for (mailbox, steps) in &plan {
+            for (flags, uids) in steps.stored.values() {
+                self.store(*mailbox, &uids.iter().copied().collect(), FlagChange::Replace, flags, None)?;
+            }
+            if !steps.expunged.is_empty() {
+                self.expunge(*mailbox, &steps.expunged.iter().copied().collect(), false)?;
             }
         }
-        for mailbox in wanted.into_iter().filter(|mailbox| !copies.contains_key(mailbox)) {
-            self.add_copy(id, mailbox, &flags)?;
+        for (mailbox, steps) in plan.iter().filter(|(_, steps)| !steps.added.is_empty()) {
+            self.add_copies(*mailbox, &steps.added)?;
         }
         // An account that is over quota may still move its mail.
-        if self.account.bytes > bytes_before { self.check_quota(0, quota) } else { Ok(()) }
+        if self.account.bytes > bytes_before {
+            self.check_quota(0, quota)?;
+        }
+        Ok(Outcome::Done)
     }
 
-    fn add_copy(&mut self, email: EmailId, mailbox: MailboxId, flags: &Flags) -> Result<(), Abort> {
-        let mut open = self.open(mailbox)?;
+    fn plan(&self, edits: &[Edit]) -> Result<BTreeMap<MailboxId, Steps>, Abort> {
+        let (mut reader, mut seen) = (EmailReader::new(self.at), BTreeSet::new());
+        let (mut plan, mut touched) = (BTreeMap::<MailboxId, Steps>::new(), 0);
+        for edit in edits {
+            let (Edit::UpdateEmail { id, .. } | Edit::DestroyEmail { id }) = edit else { continue };
+            // A second edit of an email depends on the first.
+            if !seen.insert(*id) || touched > 2 * COMMAND_MESSAGES_MAX {
+                return Err(Refusal::TooMuch.into());
+            }
+            let Visible { state, mut flags, copies } =
+                reader.visible(&*self.tx, *id)?.ok_or(Refusal::NotFound)?;
+            let (present, mut wanted) = (|| copies.iter().map(|(mailbox, _)| *mailbox), BTreeSet::new());
+            if let Edit::UpdateEmail { flags: patch, mailboxes, .. } = edit {
+                flags = patched(flags, patch);
+                wanted.extend(present().filter(|one| !mailboxes.clear && !mailboxes.remove.contains(one)));
+                wanted.extend(mailboxes.add.iter().copied());
+                if wanted.is_empty() {
+                    return Err(Refusal::NoMailboxes.into());
+                }
+            }
+            touched += copies.len() + wanted.len();
+            for (mailbox, uid) in &copies {
+                let steps = plan.entry(*mailbox).or_default();
+                if wanted.contains(mailbox) {
+                    let words = flags.keywords.iter().map(|word| word.as_str().to_owned()).collect();
+                    let group = steps.stored.entry((flags.system.bits(), words));
+                    group.or_insert_with(|| (flags.clone(), Vec::new())).1.push(*uid);
+                } else {
+                    steps.expunged.push(*uid);
+                }
+            }
+            // One copy beyond the limit is enough for the edit to be refused.
+            let new = wanted.into_iter().filter(|mailbox| present().all(|other| other != *mailbox));
+            for mailbox in new.take(EMAIL_COPIES_MAX + 1) {
+                plan.entry(mailbox).or_default().added.push((state, flags.clone()));
+            }
+        }
+        Ok(plan)
+    }
+
+    /// Adds one copy each of distinct emails.
+    fn add_copies(&mut self, mailbox: MailboxId, copies: &[(MessageState, Flags)]) -> Result<(), Abort> {
+        let (mut open, mut arriving) = (self.open(mailbox)?, Vec::with_capacity(copies.len()));
         if open.row.hidden {
             return Err(Refusal::NoMailbox.into());
         }
-        if self.email_row(email)?.copies.len() >= EMAIL_COPIES_MAX {
-            return Err(Refusal::TooManyCopies.into());
+        for (state, flags) in copies {
+            if self.copy_count(state.email)? >= EMAIL_COPIES_MAX {
+                return Err(Refusal::TooManyCopies.into());
+            }
+            let (keywords, room) = self.number_keywords(&mut open, &flags.keywords)?;
+            if !room {
+                return Err(Refusal::TooManyKeywords.into());
+            }
+            arriving.push(MessageState { flags: flags.system, keywords, ..*state });
         }
-        let (keywords, room) = self.number_keywords(&mut open, &flags.keywords)?;
-        if !room {
-            return Err(Refusal::TooManyKeywords.into());
-        }
-        self.add(&mut open, &[Arriving { email, flags: flags.system, keywords }], BlobRefs::Update)?;
+        self.add(&mut open, &arriving, Arrival::Added)?;
         self.close(open);
         Ok(())
     }
@@ -243,14 +295,6 @@ impl Applier<'_> {
 
 fn one_level(name: &str) -> Result<&str, Refusal> {
     if name.is_empty() || name.contains(SEPARATOR) { Err(Refusal::BadName) } else { Ok(name) }
-}
-
-fn by_mailbox(copies: &[(MailboxId, Uid)]) -> BTreeMap<MailboxId, UidSet> {
-    let mut sets: BTreeMap<MailboxId, UidSet> = BTreeMap::new();
-    for (mailbox, uid) in copies {
-        sets.entry(*mailbox).or_default().insert(*uid);
-    }
-    sets
 }
 
 fn patched(present: Flags, patch: &Patch<Flags>) -> Flags {

@@ -1,112 +1,128 @@
 //! Records, drops and restores the history of an account; see [`crate::history`].
 //!
-//! The records are derived from the entries of the change log, so every way of deleting mail is
-//! covered, and a rejected edit leaves none.
+//! The records are collected where pages are overwritten and emails are dropped, so every way of
+//! deleting mail is covered. They are written with the change log, so a rejected edit leaves none.
 
-use super::add::Arriving;
-use super::{Abort, Applier, BlobRefs};
-use crate::command::{COMMAND_MESSAGES_MAX, FlagChange, NewMessage, Refusal, Response};
-use crate::email::ThreadLinks;
+use super::{Abort, Applier, Arrival};
+use crate::command::{COMMAND_MESSAGES_MAX, FlagChange, Refusal, Response};
+use crate::email::{Deleted, Kept, LastCopy};
 use crate::flags::{Flags, SystemFlags};
 use crate::history::{
-    Deleted, Entry, HISTORY_ITEMS_MAX, Head, HistoryAction, HistoryOutcome, Kept, Queue, Record, Resolved,
-    Retention, Version, encode, resolve,
+    ENTRY_EMAILS_MAX, Entry, HISTORY_ITEMS_MAX, Head, HistoryAction, HistoryOutcome, Queue, Record, Resolved,
+    Retention, Version, VersionRow, decode, encode, resolve,
 };
 use crate::key::Kind;
 use crate::log::Change;
+use crate::messages::Placed;
+use crate::page::Page;
+use crate::pages::Pages;
 use crate::read;
-use crate::rows::{MessageRow, NameRow};
+use crate::rows::{MessageState, NameRow};
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidSet};
-use std::collections::{BTreeMap, BTreeSet, btree_map};
+use std::collections::BTreeSet;
 
-/// The maximum number of versions that one entry names.
-const ENTRY_VERSIONS_MAX: usize = 256;
+/// The maximum number of version rows that one entry names.
+const ENTRY_VERSIONS_MAX: usize = 32;
 /// The number of records that a command may drop from a queue beyond those that it adds.
 const DROPPED_MAX: u64 = COMMAND_MESSAGES_MAX as u64;
 /// A command drops a bounded number of small emails to make room for a large one, so the deleted
 /// emails can exceed their limit for a while. No email is kept beyond this multiple of the limit.
 const OVERDRAFT_FACTOR: u64 = 2;
 
-/// Whether a change overwrites something. Deliveries make only other changes.
-fn overwrites(change: &Change) -> bool {
-    matches!(change, Change::Flagged { .. } | Change::Removed { .. } | Change::Name { old: Some(_), .. })
-}
+/// A version and the value of its row.
+pub(super) type Overwritten = (Version, Vec<u8>);
 
 impl Applier<'_> {
-    /// Records what the changes have overwritten, and drops the records that then exceed the limits.
-    pub(super) fn record_history(&mut self, changes: &[Change]) -> Result<(), Abort> {
-        let Some(retention) = self.retention.filter(|retention| retention.keep_ms > 0) else { return Ok(()) };
-        if !changes.iter().any(overwrites) {
+    /// The limits of the history, if the command records one.
+    pub(super) fn limits(&self) -> Option<Retention> {
+        self.retention.filter(|retention| retention.keep_ms > 0)
+    }
+
+    /// Collects the former state of some messages of a page.
+    pub(super) fn keep_version(&mut self, mailbox: MailboxId, page: u64, old: &[Placed]) {
+        if self.limits().is_none() {
+            return;
+        }
+        let mut row = VersionRow { until_ms: self.context.time_ms, messages: Page::default() };
+        // The last one comes first, so that the page grows once.
+        for (uid, state) in old.iter().rev() {
+            row.messages.set(uid.value().into(), Some(*state));
+        }
+        let messages = u8::try_from(old.len()).unwrap_or(u8::MAX);
+        self.versions.push((Version { mailbox, page, messages }, row.encode()));
+    }
+
+    /// Records what the command has overwritten, and drops the records that then exceed the limits.
+    /// Dropped emails that find no room are erased.
+    pub(super) fn record_history(&mut self) -> Result<(), Abort> {
+        let (versions, dropped) = (std::mem::take(&mut self.versions), std::mem::take(&mut self.dropped));
+        let names = self.former_names();
+        // Every dropped email has left a version.
+        let Some(limits) = self.limits().filter(|_| !versions.is_empty() || !names.is_empty()) else {
             return Ok(());
-        }
+        };
         let before = Head::read(&*self.tx, self.at)?;
-        let (mut head, until_ms) = (before, self.context.time_ms);
-        let (mut versions, mut last_copies) = (Vec::new(), BTreeMap::new());
-        let (mut hidden, mut named) = (BTreeMap::new(), BTreeSet::new());
-        for change in changes {
-            match *change {
-                Change::Flagged { mailbox, uid, old_flags: flags, old_keywords: keywords, .. }
-                    if !self.is_hidden(mailbox, &mut hidden)? =>
-                {
-                    versions.push((mailbox, uid, Version::Flagged { until_ms, flags, keywords }));
-                }
-                Change::Removed { mailbox, uid, old: row } if !self.is_hidden(mailbox, &mut hidden)? => {
-                    versions.push((mailbox, uid, Version::Removed { until_ms, row }));
-                    last_copies.insert(row.email, (mailbox, row));
-                }
-                Change::Dropped { email, ref links, .. } => {
-                    if let Some((mailbox, row)) = last_copies.remove(&email) {
-                        self.keep(&mut head, &retention, mailbox, row, links.clone());
-                    }
-                }
-                // Only the name before the command matters.
-                Change::Name { ref name, old: Some(NameRow { mailbox: Some(mailbox), .. }), .. }
-                    if !name.is_hidden() && named.insert(mailbox) =>
-                {
-                    self.keep_name(&mut head, mailbox, name)?;
-                }
-                _ => {}
-            }
+        let mut head = before;
+        for (mailbox, name) in names {
+            self.keep_name(&mut head, mailbox, &name)?;
         }
+        self.keep(&mut head, &limits, &dropped)?;
         for part in versions.chunks(ENTRY_VERSIONS_MAX) {
-            for (sequence, (mailbox, uid, version)) in (head.next..=u64::MAX).zip(part) {
-                self.put(Version::key(self.at, *mailbox, *uid, sequence), encode(version));
+            for (sequence, (version, value)) in (head.next..=u64::MAX).zip(part) {
+                self.put(version.key(self.at, sequence), value.clone());
             }
-            let messages = part.iter().map(|(mailbox, uid, _)| (*mailbox, *uid)).collect();
-            self.enqueue(&mut head, Record::Versions(messages));
+            self.enqueue(&mut head, Record::Versions(part.iter().map(|(version, _)| *version).collect()));
         }
         let added = head.next - before.next;
-        self.drop_records(&mut head, None, Some(&retention), DROPPED_MAX + added)?;
+        self.drop_records(&mut head, None, Some(&limits), DROPPED_MAX + added)?;
         self.write_head(before, head);
         Ok(())
     }
 
-    fn is_hidden(&self, mailbox: MailboxId, known: &mut BTreeMap<MailboxId, bool>) -> Result<bool, Abort> {
-        Ok(*match known.entry(mailbox) {
-            btree_map::Entry::Occupied(entry) => entry.into_mut(),
-            btree_map::Entry::Vacant(entry) => entry
-                .insert(read::mailbox(&*self.tx, self.at.mailbox(mailbox))?.is_some_and(|row| row.hidden)),
-        })
+    /// The mailboxes whose names were written, with the names that they had before the command.
+    fn former_names(&self) -> Vec<(MailboxId, MailboxName)> {
+        let (mut names, mut named) = (Vec::new(), BTreeSet::new());
+        for change in &self.changes {
+            if let Change::Name { name, old: Some(NameRow { mailbox: Some(mailbox), .. }), .. } = change
+                && !name.is_hidden()
+                && named.insert(*mailbox)
+            {
+                names.push((*mailbox, name.clone()));
+            }
+        }
+        names
     }
 
     fn keep(
         &mut self,
         head: &mut Head,
         limits: &Retention,
-        mailbox: MailboxId,
-        row: MessageRow,
-        links: ThreadLinks,
-    ) {
-        let (bytes, deleted_ms) = (head.bytes.saturating_add(row.size), self.context.time_ms);
-        if row.size > limits.max_bytes || bytes > limits.max_bytes.saturating_mul(OVERDRAFT_FACTOR) {
-            head.evicted_ms = deleted_ms;
-            return;
+        dropped: &[(EmailId, LastCopy)],
+    ) -> Result<(), Abort> {
+        let (mut deleted, deleted_ms) = (Pages::new(self.at.history()), self.context.time_ms);
+        for part in dropped.chunks(ENTRY_EMAILS_MAX) {
+            let mut emails = Vec::with_capacity(part.len());
+            for &(email, last) in part {
+                let bytes = head.bytes.saturating_add(last.size);
+                if last.size > limits.max_bytes || bytes > limits.max_bytes.saturating_mul(OVERDRAFT_FACTOR) {
+                    head.evicted_ms = deleted_ms;
+                    self.erase_email(email)?;
+                    continue;
+                }
+                (head.messages, head.bytes) = (head.messages.saturating_add(1), bytes);
+                deleted.set(
+                    self.tx,
+                    email.0,
+                    Some(Deleted::Kept(Kept { entry: head.next, deleted_ms, last })),
+                )?;
+                emails.push(Some(email));
+            }
+            if !emails.is_empty() {
+                self.enqueue(head, Record::Deleted(emails));
+            }
         }
-        (head.messages, head.bytes) = (head.messages.saturating_add(1), bytes);
-        self.tx.add_blob_ref(row.blob, self.at.shard.0, 1);
-        let kept = Kept { sequence: head.next, deleted_ms, mailbox, row, links };
-        self.put(Deleted::key(self.at, row.email), encode(&Deleted::Kept(Box::new(kept))));
-        self.enqueue(head, Record::Deleted(row.email));
+        deleted.write(self.tx);
+        Ok(())
     }
 
     /// Records the former name of a mailbox, unless it still has that name.
@@ -131,12 +147,6 @@ impl Applier<'_> {
         head.next = head.next.saturating_add(count);
         let extent = head.extent_mut(queue);
         extent.records = extent.records.saturating_add(count);
-    }
-
-    fn dequeue(&mut self, head: &mut Head, queue: Queue, sequence: u64, count: u64) {
-        self.remove_row(queue.key(self.at, sequence));
-        let extent = head.extent_mut(queue);
-        extent.records = extent.records.saturating_sub(count);
     }
 
     fn write_head(&mut self, before: Head, head: Head) {
@@ -169,50 +179,64 @@ impl Applier<'_> {
                     more |= is_old || is_over;
                     break;
                 }
-                let (_, count) = entry.record.place();
-                self.drop_record(head, sequence, entry, is_old)?;
-                self.dequeue(head, queue, sequence, count);
-                head.extent_mut(queue).first = sequence.saturating_add(1);
-                dropped += count;
+                let records = head.extent_mut(queue).records;
+                head.extent_mut(queue).first = sequence;
+                let mut left = budget - dropped;
+                self.drop_entry(head, sequence, entry, !is_old, |head, _| {
+                    let is_due =
+                        left > 0 && (is_old || limits.is_some_and(|limits| head.is_over(queue, limits)));
+                    left -= u64::from(is_due);
+                    is_due
+                })?;
+                dropped += records.saturating_sub(head.extent_mut(queue).records).max(1);
             }
         }
         Ok(more)
     }
 
-    /// Removes the rows that an entry names.
-    fn drop_record(
+    /// Removes an entry and the rows that it names. The deleted emails that are not due remain in it.
+    fn drop_entry(
         &mut self,
         head: &mut Head,
         sequence: u64,
-        entry: Entry,
-        is_old: bool,
+        mut entry: Entry,
+        is_eviction: bool,
+        mut is_due: impl FnMut(&Head, EmailId) -> bool,
     ) -> Result<(), Abort> {
-        match entry.record {
-            Record::Deleted(email) => {
-                if let Some(Deleted::Kept(kept)) = Deleted::read(&*self.tx, self.at, email)? {
-                    self.release(head, &kept);
-                    if !is_old {
-                        head.evicted_ms = head.evicted_ms.max(entry.time_ms);
-                    }
-                }
-                self.remove_row(Deleted::key(self.at, email));
-                return Ok(());
+        let (queue, count) = entry.record.place();
+        self.remove_row(queue.key(self.at, sequence));
+        if let Record::Versions(versions) = &entry.record {
+            for (sequence, version) in (sequence..=u64::MAX).zip(versions) {
+                self.remove_row(version.key(self.at, sequence));
             }
-            Record::Versions(messages) => {
-                for (sequence, (mailbox, uid)) in (sequence..=u64::MAX).zip(messages) {
-                    self.remove_row(Version::key(self.at, mailbox, uid, sequence));
-                }
-            }
-            Record::Name { .. } => {}
         }
-        head.floor_ms = head.floor_ms.max(entry.time_ms);
+        let Record::Deleted(emails) = &mut entry.record else {
+            head.floor_ms = head.floor_ms.max(entry.time_ms);
+            head.count_out(queue, count);
+            return Ok(());
+        };
+        let mut deleted = Pages::new(self.at.history());
+        for named in emails.iter_mut() {
+            let Some(email) = named.take_if(|email| is_due(head, *email)) else { continue };
+            head.count_out(queue, 1);
+            if let Some(Deleted::Kept(kept)) = deleted.set(self.tx, email.0, None)? {
+                self.release(head, email, &kept)?;
+                if is_eviction {
+                    head.evicted_ms = head.evicted_ms.max(entry.time_ms);
+                }
+            }
+        }
+        deleted.write(self.tx);
+        if emails.iter().any(Option::is_some) {
+            self.put(queue.key(self.at, sequence), encode(&entry));
+        }
         Ok(())
     }
 
-    fn release(&mut self, head: &mut Head, kept: &Kept) {
-        self.tx.add_blob_ref(kept.row.blob, self.at.shard.0, -1);
+    fn release(&mut self, head: &mut Head, email: EmailId, kept: &Kept) -> Result<(), Abort> {
         head.messages = head.messages.saturating_sub(1);
-        head.bytes = head.bytes.saturating_sub(kept.row.size);
+        head.bytes = head.bytes.saturating_sub(kept.last.size);
+        self.erase_email(email)
     }
 
     pub(super) fn history(&mut self, action: &HistoryAction) -> Result<Response, Abort> {
@@ -248,10 +272,11 @@ impl Applier<'_> {
     fn erase(&mut self, head: &mut Head, emails: &[EmailId]) -> Result<(), Abort> {
         check_items(emails.len())?;
         for email in emails {
-            if let Some(Resolved::Kept(kept)) = resolve(&*self.tx, self.at, *email)? {
-                self.release(head, &kept);
-                self.remove_row(Deleted::key(self.at, kept.row.email));
-                self.dequeue(head, Queue::Deleted, kept.sequence, 1);
+            if let Some(Resolved::Kept(email, kept)) = resolve(&*self.tx, self.at, *email)?
+                && let Some(entry) =
+                    read::row(&*self.tx, Kind::HistoryQueue, Queue::Deleted.key(self.at, kept.entry), decode)?
+            {
+                self.drop_entry(head, kept.entry, entry, false, |_, other| other == email)?;
             }
         }
         Ok(())
@@ -275,25 +300,25 @@ impl Applier<'_> {
             (Vec::new(), Vec::new(), BTreeSet::new(), 0_u64);
         for (email, flags) in emails {
             let flags = Flags { system: flags.system.without(SystemFlags::DELETED), ..flags.clone() };
-            let (email, size) = match resolve(&*self.tx, self.at, *email)? {
+            let state = match resolve(&*self.tx, self.at, *email)? {
                 Some(Resolved::Live(email, row)) if seen.insert(email) => {
                     let here = row.copies.iter().filter(|copy| copy.mailbox == mailbox);
                     if let Some(copy) = here.max_by_key(|copy| copy.is_visible()) {
                         present.push((copy.uid, flags));
                         continue;
                     }
-                    (email, row.size)
+                    MessageState::new(email, row.thread, row.size, row.received_ms)
                 }
-                Some(Resolved::Kept(kept)) => (self.revive(head, &kept)?, kept.row.size),
+                Some(Resolved::Kept(email, kept)) => self.revive(head, email, &kept)?,
                 _ => continue,
             };
             let keywords = self.number_keywords(&mut open, &flags.keywords)?.0;
-            arriving.push(Arriving { email, flags: flags.system, keywords });
-            bytes = bytes.saturating_add(size);
+            arriving.push(MessageState { flags: flags.system, keywords, ..state });
+            bytes = bytes.saturating_add(state.size);
         }
         if !arriving.is_empty() {
             self.check_quota(bytes, quota)?;
-            self.add(&mut open, &arriving, BlobRefs::Update)?;
+            self.add(&mut open, &arriving, Arrival::Added)?;
             self.close(open);
         }
         let mut count = arriving.len() as u64;
@@ -322,13 +347,13 @@ impl Applier<'_> {
 
     /// Makes a deleted email a new one, because JMAP clients and the search index have forgotten its
     /// ID. The command must give it a copy.
-    fn revive(&mut self, head: &mut Head, kept: &Kept) -> Result<EmailId, Abort> {
-        let MessageRow { email: old, internal_date_ms, size, blob, .. } = kept.row;
-        let (flags, internal_date_ms, links) = (Flags::default(), Some(internal_date_ms), kept.links.clone());
-        let (email, _) = self.register(&NewMessage { flags, internal_date_ms, size, blob, links })?;
-        self.release(head, kept);
-        self.put(Deleted::key(self.at, old), encode(&Deleted::Restored(email)));
-        Ok(email)
+    fn revive(&mut self, head: &mut Head, old: EmailId, kept: &Kept) -> Result<MessageState, Abort> {
+        let state = self.new_email(read::content(&*self.tx, self.at, old)?)?;
+        self.release(head, old, kept)?;
+        let mut deleted = Pages::new(self.at.history());
+        deleted.set(self.tx, old.0, Some(Deleted::Restored(state.email)))?;
+        deleted.write(self.tx);
+        Ok(state)
     }
 }
 

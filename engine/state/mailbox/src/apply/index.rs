@@ -1,148 +1,200 @@
-//! Keeps emails, threads, date indexes and the JMAP counts in step with the message rows.
+//! Keeps emails, threads and the JMAP counts in step with the messages.
 //!
 //! A command reports each copy that it adds, flags or removes. The emails and threads concerned are
-//! held in memory until [`Applier::settle`], which writes each once and logs the net effect. An email
-//! therefore survives a moment without copies, as in a move.
+//! held in memory until [`Applier::settle`], which writes each page once and logs the net effect. An
+//! email therefore survives a moment without copies, as in a move.
 
 use super::{Abort, Applier, Open};
 use crate::command::Refusal;
-use crate::email::{EmailCopy, EmailRow, LinkRow, Presence, Received, THREAD_EMAILS_MAX, ThreadRow};
-use crate::key::Kind;
+use crate::email::{
+    Copies, EmailContent, EmailCopy, LastCopy, LinkRow, Presence, THREAD_EMAILS_MAX, ThreadRow,
+};
+use crate::flags::SystemFlags;
+use crate::key::{AccountRef, Kind};
 use crate::log::{Change, Event};
+use crate::messages::Placed;
+use crate::pages::Pages;
 use crate::read;
-use crate::rows::{MailboxRow, MessageRow, NameRow, Totals};
-use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
+use crate::rows::{MailboxRow, MessageState, NameRow, Totals};
+use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A row as it is stored, and as it will be.
+/// An entry as it will be. Its page still has it as it was.
 struct Touched<T> {
-    before: T,
     row: T,
     /// Whether JMAP clients that know the object must read it again.
     is_updated: bool,
 }
 
-impl<T: Clone> Touched<T> {
-    fn new(row: T) -> Touched<T> {
-        Touched { before: row.clone(), row, is_updated: false }
-    }
-}
+/// The contribution of the touched threads to each mailbox, before and after.
+type Contributions = BTreeMap<MailboxId, (Totals, Totals)>;
 
 /// The work that [`Applier::settle`] finishes.
-#[derive(Default)]
 pub(super) struct Pending {
-    emails: BTreeMap<EmailId, Touched<EmailRow>>,
+    /// The emails, each with the latest copy that it lost outside the hidden mailboxes.
+    emails: BTreeMap<EmailId, (Touched<Copies>, Option<LastCopy>)>,
     threads: BTreeMap<ThreadId, Touched<ThreadRow>>,
+    /// The events of the emails whose flags have changed without an effect on their pages.
+    updated: Vec<(EmailId, ThreadId, Event)>,
+    email_pages: Pages<Copies>,
+    thread_pages: Pages<ThreadRow>,
     /// The previous row and subscription of each name that was written.
     pub(super) names: BTreeMap<MailboxName, (Option<NameRow>, bool)>,
+}
+
+impl Pending {
+    pub(super) fn new(at: AccountRef) -> Pending {
+        let (email_pages, thread_pages) = (Pages::new(at.index()), Pages::new(at.index()));
+        let (emails, threads, updated, names) = Default::default();
+        Pending { emails, threads, updated, email_pages, thread_pages, names }
+    }
 }
 
 impl Applier<'_> {
     /// Assigns an ID and a thread to an email that has no copies yet. It joins the oldest thread that
     /// has one of its links and has room. Threads are never merged, because a THREADID never changes.
-    pub(super) fn new_email(&mut self, row: EmailRow) -> Result<(EmailId, ThreadId), Abort> {
+    pub(super) fn new_email(&mut self, content: EmailContent) -> Result<MessageState, Abort> {
         let email = self.account.next_email;
         self.account.next_email = EmailId(email.0.checked_add(1).ok_or(Refusal::MailboxFull)?);
         let (mut links, mut joinable) = (Vec::new(), BTreeSet::new());
-        for link in row.links.iter() {
+        for link in content.links.iter() {
             let found = self.link(link)?;
             if let Some(LinkRow { thread, .. }) = found
-                && (1..THREAD_EMAILS_MAX).contains(&self.thread(thread)?.row.emails.len())
+                && self.has_room(thread)?
             {
                 joinable.insert(thread);
             }
             links.push((link, found));
         }
-        let thread = joinable.first().copied().unwrap_or(ThreadId(email.0));
+        let row = Copies { shared_thread: joinable.first().copied(), all: Vec::new() };
+        let thread = row.thread(email);
         for (link, found) in links {
             let thread = found.map(|row| row.thread).filter(|old| joinable.contains(old)).unwrap_or(thread);
             let emails = found.map_or(0, |row| row.emails).saturating_add(1);
             self.put(self.at.indexed(Kind::Link, link), LinkRow { thread, emails }.encode());
         }
-        // Every thread that can be joined has been loaded.
-        let joined = self.pending.threads.entry(thread).or_insert_with(|| Touched::new(ThreadRow::default()));
-        joined.row.emails.push(email);
-        self.changes.push(Change::Stored { email, thread, links: row.links.clone() });
-        self.pending.emails.insert(email, Touched::new(EmailRow { thread, copies: Vec::new(), ..row }));
-        Ok((email, thread))
+        if row.shared_thread.is_some() {
+            self.join(thread, email)?;
+        }
+        self.pending.emails.insert(email, (Touched { row, is_updated: false }, None));
+        self.put(self.at.indexed(Kind::Email, email.0), content.encode());
+        self.tx.add_blob_ref(content.blob, self.at.shard.0, 1);
+        self.changes.push(Change::Stored { email, thread, links: content.links });
+        Ok(MessageState::new(email, thread, content.size, content.received_ms))
     }
 
-    /// The current row of an email that exists.
-    pub(super) fn email_row(&mut self, id: EmailId) -> Result<&EmailRow, Abort> {
-        Ok(&self.email(id)?.row)
+    /// Whether a thread exists and can take another email.
+    fn has_room(&mut self, thread: ThreadId) -> Result<bool, Abort> {
+        Ok(match self.thread(thread)?.row.emails.len() {
+            // A thread without an entry exists as long as its only email does.
+            0 => {
+                self.pending.emails.contains_key(&EmailId(thread.0))
+                    || self.pending.email_pages.get(&*self.tx, thread.0)?.is_some()
+            }
+            emails => emails < THREAD_EMAILS_MAX,
+        })
     }
 
-    /// Reports a new message row.
-    pub(super) fn copy_added(&mut self, open: &Open, uid: Uid, row: &MessageRow) -> Result<(), Abort> {
-        let copy = EmailCopy { mailbox: open.at.mailbox, uid, flags: row.flags, hidden: open.row.hidden };
-        let email = self.email(row.email)?;
-        email.is_updated |= copy.is_visible();
-        email.row.copies.push(copy);
-        self.changes.push(Change::Added { mailbox: copy.mailbox, uid, email: row.email, thread: row.thread });
+    fn join(&mut self, thread: ThreadId, email: EmailId) -> Result<(), Abort> {
+        if self.thread(thread)?.row.emails.is_empty() {
+            // The thread gets the entry that it would have had before this command.
+            let first = EmailId(thread.0);
+            let mut row = ThreadRow { emails: vec![first], ..ThreadRow::default() };
+            row.count(&Presence::of(self.pending.email_pages.get(&*self.tx, first.0)?), 1);
+            self.pending.thread_pages.set(self.tx, thread.0, Some(row.clone()))?;
+            self.thread(thread)?.row = row;
+            self.email(first)?.0.row.shared_thread = Some(thread);
+        }
+        self.thread(thread)?.row.emails.push(email);
         Ok(())
     }
 
-    /// Reports that the flags or keywords of a message row have changed.
+    /// Removes the row of an email that has no copies, and releases its blob and its links.
+    pub(super) fn erase_email(&mut self, email: EmailId) -> Result<(), Abort> {
+        let EmailContent { blob, links, .. } = read::content(&*self.tx, self.at, email)?;
+        self.remove_row(self.at.indexed(Kind::Email, email.0));
+        self.tx.add_blob_ref(blob, self.at.shard.0, -1);
+        links.iter().try_for_each(|link| self.release_link(link))?;
+        self.changes.push(Change::Erased { email, links });
+        Ok(())
+    }
+
+    /// The current number of copies of an email that exists.
+    pub(super) fn copy_count(&mut self, id: EmailId) -> Result<usize, Abort> {
+        Ok(self.email(id)?.0.row.all.len())
+    }
+
+    /// Reports a new message.
+    pub(super) fn copy_added(&mut self, open: &Open, &(uid, state): &Placed) -> Result<(), Abort> {
+        let (mailbox, flags) = (open.at.mailbox, EmailCopy::counted(state.flags));
+        let copy = EmailCopy { mailbox, uid, flags, hidden: open.row.hidden };
+        let (email, _) = self.email(state.email)?;
+        email.is_updated |= copy.is_visible();
+        email.row.all.push(copy);
+        self.changes.push(Change::Added { mailbox, uid, email: state.email, thread: state.thread });
+        Ok(())
+    }
+
+    /// Reports that the flags or keywords of a message have changed.
     pub(super) fn copy_flagged(
         &mut self,
-        mailbox: MailboxId,
-        uid: Uid,
-        old: &MessageRow,
-        new: &MessageRow,
+        open: &Open,
+        &(uid, old): &Placed,
+        flags: SystemFlags,
     ) -> Result<(), Abort> {
-        let email = self.email(old.email)?;
-        if let Some(copy) =
-            email.row.copies.iter_mut().find(|copy| (copy.mailbox, copy.uid) == (mailbox, uid))
+        let mailbox = open.at.mailbox;
+        let MessageState { email, thread, flags: old_flags, keywords: old_keywords, .. } = old;
+        self.changes.push(Change::Flagged { mailbox, uid, email, thread, old_flags, old_keywords });
+        if EmailCopy::counted(flags) == EmailCopy::counted(old_flags)
+            && !self.pending.emails.contains_key(&email)
         {
+            if !open.row.hidden && !flags.has(SystemFlags::DELETED) {
+                self.pending.updated.push((email, thread, Event::Updated));
+            }
+            return Ok(());
+        }
+        let (email, _) = self.email(email)?;
+        if let Some(copy) = email.row.all.iter_mut().find(|copy| (copy.mailbox, copy.uid) == (mailbox, uid)) {
             let was_visible = copy.is_visible();
-            copy.flags = new.flags;
+            copy.flags = EmailCopy::counted(flags);
             email.is_updated |= was_visible || copy.is_visible();
         }
-        let MessageRow { email, thread, flags: old_flags, keywords: old_keywords, .. } = *old;
-        self.changes.push(Change::Flagged { mailbox, uid, email, thread, old_flags, old_keywords });
         Ok(())
     }
 
-    /// Reports that a message row was removed.
-    pub(super) fn copy_removed(
-        &mut self,
-        mailbox: MailboxId,
-        uid: Uid,
-        old: &MessageRow,
-    ) -> Result<(), Abort> {
-        let email = self.email(old.email)?;
-        if let Some(place) =
-            email.row.copies.iter().position(|copy| (copy.mailbox, copy.uid) == (mailbox, uid))
-        {
-            email.is_updated |= email.row.copies.remove(place).is_visible();
+    /// Reports that a message was removed. Returns whether it was in a hidden mailbox.
+    pub(super) fn copy_removed(&mut self, mailbox: MailboxId, &(uid, old): &Placed) -> Result<bool, Abort> {
+        let MessageState { email, thread, flags, keywords, size, .. } = old;
+        self.changes.push(Change::Removed {
+            mailbox,
+            uid,
+            email,
+            thread,
+            old_flags: flags,
+            old_keywords: keywords,
+        });
+        #[cfg(feature = "planted")]
+        if estafette_storage::planted::is("reference-stays") {
+            let blob = read::content(&*self.tx, self.at, email)?.blob;
+            self.tx.add_blob_ref(blob, self.at.shard.0, 1);
         }
-        self.changes.push(Change::Removed { mailbox, uid, old: *old });
-        Ok(())
+        let (email, last) = self.email(email)?;
+        let place = email.row.all.iter().position(|copy| (copy.mailbox, copy.uid) == (mailbox, uid));
+        let Some(copy) = place.map(|place| email.row.all.remove(place)) else { return Ok(false) };
+        email.is_updated |= copy.is_visible();
+        if !copy.hidden {
+            *last = Some(LastCopy { mailbox, flags, keywords, size });
+        }
+        Ok(copy.hidden)
     }
 
     /// Writes what is pending. No mailbox may be open, because this updates mailbox rows.
     pub(super) fn settle(&mut self) -> Result<(), Abort> {
         self.settle_names()?;
-        for (id, email) in std::mem::take(&mut self.pending.emails) {
-            self.settle_email(id, email)?;
-        }
-        // The contribution of the touched threads to each mailbox, before and after.
-        let mut totals: BTreeMap<MailboxId, (Totals, Totals)> = BTreeMap::new();
-        for (id, Touched { before, row, is_updated }) in std::mem::take(&mut self.pending.threads) {
-            for (mailbox, share) in &before.shares {
-                totals.entry(*mailbox).or_default().0.add_thread(share.emails, share.unread);
-            }
-            for (mailbox, share) in &row.shares {
-                totals.entry(*mailbox).or_default().1.add_thread(share.emails, share.unread);
-            }
-            let key = self.at.indexed(Kind::Thread, id.0);
-            if row != before {
-                if row.emails.is_empty() { self.remove_row(key) } else { self.put(key, row.encode()) }
-            }
-            let event = Event::between(!before.shares.is_empty(), !row.shares.is_empty(), is_updated);
-            self.changes.extend(event.map(|event| Change::Thread { id, event }));
-        }
+        let mut totals = Contributions::new();
+        self.settle_emails(&mut totals)?;
+        self.settle_threads(&mut totals)?;
         for (id, (before, after)) in totals.into_iter().filter(|(_, (before, after))| before != after) {
             let at = self.at.mailbox(id);
             let Some(row) = read::mailbox(&*self.tx, at)? else { continue };
@@ -153,38 +205,79 @@ impl Applier<'_> {
         Ok(())
     }
 
-    fn settle_email(&mut self, id: EmailId, email: Touched<EmailRow>) -> Result<(), Abort> {
-        let Touched { before, row, is_updated } = email;
-        let (was, is) = (before.presence(), row.presence());
-        let (was_visible, is_visible) = (!was.mailboxes.is_empty(), !is.mailboxes.is_empty());
-        if was != is {
-            let thread = self.thread(row.thread)?;
-            thread.row.count(&was, -1);
-            thread.row.count(&is, 1);
-            thread.is_updated |= was_visible != is_visible;
-            self.index_by_date(id, &row, &was, &is);
+    fn settle_emails(&mut self, totals: &mut Contributions) -> Result<(), Abort> {
+        // Changes of one kind stay together, so that the log can store them as ranges.
+        let (mut email_events, mut thread_events) = (std::mem::take(&mut self.pending.updated), Vec::new());
+        let mut erased = Vec::new();
+        for (id, (Touched { row, is_updated }, last)) in std::mem::take(&mut self.pending.emails) {
+            let before = self.pending.email_pages.get(&*self.tx, id.0)?;
+            let (was, is, is_changed) =
+                (Presence::of(before), Presence::of(Some(&row)), before != Some(&row));
+            let (was_visible, is_visible) = (!was.mailboxes.is_empty(), !is.mailboxes.is_empty());
+            let (thread, is_dropped) = (row.thread(id), row.all.is_empty());
+            if row.shared_thread.is_none() {
+                for mailbox in was.mailboxes {
+                    totals.entry(mailbox).or_default().0.add_thread(1, was.is_unread.into());
+                }
+                for mailbox in is.mailboxes {
+                    totals.entry(mailbox).or_default().1.add_thread(1, is.is_unread.into());
+                }
+                thread_events
+                    .extend(Event::between(was_visible, is_visible, false).map(|event| (thread, event)));
+            } else if was != is || is_dropped {
+                let thread = self.thread(thread)?;
+                thread.row.count(&is, 1);
+                thread.row.count(&was, -1);
+                thread.is_updated |= was_visible != is_visible;
+                if is_dropped {
+                    thread.row.emails.retain(|email| *email != id);
+                }
+            }
+            if is_changed {
+                self.pending.email_pages.set(self.tx, id.0, (!is_dropped).then_some(row))?;
+            }
+            if is_dropped {
+                match last.filter(|_| self.limits().is_some()) {
+                    Some(last) => self.dropped.push((id, last)),
+                    None => erased.push(id),
+                }
+                self.changes.push(Change::Dropped { email: id, thread });
+            }
+            email_events
+                .extend(Event::between(was_visible, is_visible, is_updated).map(|event| (id, thread, event)));
         }
-        let (key, thread) = (self.at.indexed(Kind::Email, id.0), row.thread);
-        if row.copies.is_empty() {
-            self.remove_row(key);
-            self.thread(thread)?.row.emails.retain(|email| *email != id);
-            row.links.iter().try_for_each(|link| self.release_link(link))?;
-            self.changes.push(Change::Dropped { email: id, thread, links: row.links });
-        } else if row != before {
-            self.put(key, row.encode());
-        }
-        let event = Event::between(was_visible, is_visible, is_updated);
-        self.changes.extend(event.map(|event| Change::Email { id, thread, event }));
-        Ok(())
+        self.changes.extend(email_events.into_iter().map(|(id, thread, event)| Change::Email {
+            id,
+            thread,
+            event,
+        }));
+        self.changes.extend(thread_events.into_iter().map(|(id, event)| Change::Thread { id, event }));
+        self.pending.email_pages.write(self.tx);
+        erased.into_iter().try_for_each(|id| self.erase_email(id))
     }
 
-    fn index_by_date(&mut self, id: EmailId, row: &EmailRow, was: &Presence, is: &Presence) {
-        for mailbox in was.mailboxes.iter().filter(|mailbox| !is.mailboxes.contains(mailbox)) {
-            self.remove_row(self.at.mailbox(*mailbox).received(row.received_ms, id));
+    fn settle_threads(&mut self, totals: &mut Contributions) -> Result<(), Abort> {
+        let absent = ThreadRow::default();
+        for (id, Touched { row, is_updated }) in std::mem::take(&mut self.pending.threads) {
+            let before = self.pending.thread_pages.get(&*self.tx, id.0)?.unwrap_or(&absent);
+            for (mailbox, share) in &before.shares {
+                totals.entry(*mailbox).or_default().0.add_thread(share.emails, share.unread);
+            }
+            for (mailbox, share) in &row.shares {
+                totals.entry(*mailbox).or_default().1.add_thread(share.emails, share.unread);
+            }
+            let event = Event::between(!before.shares.is_empty(), !row.shares.is_empty(), is_updated);
+            self.changes.extend(event.map(|event| Change::Thread { id, event }));
+            if row != *before {
+                self.pending.thread_pages.set(
+                    self.tx,
+                    id.0,
+                    Some(row).filter(|row| !row.emails.is_empty()),
+                )?;
+            }
         }
-        for mailbox in is.mailboxes.iter().filter(|mailbox| !was.mailboxes.contains(mailbox)) {
-            self.put(self.at.mailbox(*mailbox).received(row.received_ms, id), Received::encode(row.thread));
-        }
+        self.pending.thread_pages.write(self.tx);
+        Ok(())
     }
 
     fn link(&self, link: u64) -> Result<Option<LinkRow>, Abort> {
@@ -200,17 +293,23 @@ impl Applier<'_> {
         Ok(())
     }
 
-    fn email(&mut self, id: EmailId) -> Result<&mut Touched<EmailRow>, Abort> {
+    fn email(&mut self, id: EmailId) -> Result<&mut (Touched<Copies>, Option<LastCopy>), Abort> {
         Ok(match self.pending.emails.entry(id) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(Touched::new(read::existing_email(&*self.tx, self.at, id)?)),
+            Entry::Vacant(entry) => {
+                let row = self.pending.email_pages.existing(&*self.tx, id.0)?.clone();
+                entry.insert((Touched { row, is_updated: false }, None))
+            }
         })
     }
 
     fn thread(&mut self, id: ThreadId) -> Result<&mut Touched<ThreadRow>, Abort> {
         Ok(match self.pending.threads.entry(id) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(Touched::new(read::thread(&*self.tx, self.at, id)?)),
+            Entry::Vacant(entry) => {
+                let row = self.pending.thread_pages.get(&*self.tx, id.0)?.cloned().unwrap_or_default();
+                entry.insert(Touched { row, is_updated: false })
+            }
         })
     }
 }

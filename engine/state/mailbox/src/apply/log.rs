@@ -17,23 +17,31 @@ const SLACK_MS: u64 = 24 * 3600 * 1000;
 const SLACK_CHANGES: u64 = 1024;
 /// The number of rows that a command may remove beyond those that it adds.
 const TRIMMED_ROWS_MAX: usize = 64;
+/// The maximum number of changes with a name in a row, which must fit into a batch of a shard move.
+const ROW_NAMES_MAX: usize = 256;
 
 impl Applier<'_> {
     /// Numbers and writes the changes so far.
     pub(super) fn write_log(&mut self) -> Result<(), Abort> {
-        let changes = std::mem::take(&mut self.changes);
-        if changes.is_empty() {
+        if self.changes.is_empty() {
             return Ok(());
         }
-        self.record_history(&changes)?;
+        self.record_history()?;
+        let changes = std::mem::take(&mut self.changes);
         let (mut head, now_ms) = (self.account.log, self.context.time_ms);
         if head.last == 0 {
             head.oldest_ms = now_ms;
         }
-        for part in changes.chunks(ROW_CHANGES_MAX) {
+        let named =
+            changes.iter().filter(|one| matches!(one, Change::Name { .. } | Change::Annotation { .. }));
+        let per_row = if named.count() > ROW_NAMES_MAX { ROW_NAMES_MAX } else { ROW_CHANGES_MAX };
+        for part in changes.chunks(per_row) {
             for change in part {
                 head.last = head.last.saturating_add(1);
                 change.mark(head.last, &mut head.states);
+                if matches!(change, Change::Dropped { .. }) {
+                    head.last_dropped = head.last;
+                }
             }
             self.put(self.at.indexed(Kind::Log, head.last), LogRow::encode(now_ms, part));
         }
@@ -41,7 +49,7 @@ impl Applier<'_> {
         self.notify(Notification::of_account(self.at, head.last));
         let is_old = now_ms.saturating_sub(head.oldest_ms) > CHANGE_RETENTION_MS + SLACK_MS;
         if is_old || head.last.saturating_sub(head.floor) > CHANGES_MAX + SLACK_CHANGES {
-            self.trim_log(TRIMMED_ROWS_MAX + changes.len() / ROW_CHANGES_MAX)?;
+            self.trim_log(TRIMMED_ROWS_MAX + changes.len() / per_row)?;
         }
         Ok(())
     }

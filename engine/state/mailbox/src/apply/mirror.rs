@@ -1,16 +1,17 @@
 //! The steps that copy a folder of another server; [`crate::mirror`] states their rules.
 
-use super::add::Arriving;
-use super::{Abort, Applier, BlobRefs, Open};
+use super::{Abort, Applier, Arrival, Open};
 use crate::command::{COMMAND_MESSAGES_MAX, FlagChange, MAILBOXES_MAX, Refusal, Response};
+use crate::email::Copies;
 use crate::flags::Flags;
 use crate::key::{Kind, after};
 use crate::mirror::{
     ADOPTED_UID_NEXT_MAX, FolderRow, Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored,
     OriginRow, UNIQUE_ID_MAX_BYTES, decode, encode, folder_key, origin_key, unique_id_key,
 };
+use crate::pages::Paged;
 use crate::read;
-use crate::rows::{NameRow, SpecialUse};
+use crate::rows::{MessageState, NameRow, SpecialUse};
 use crate::watch::Notification;
 use estafette_storage::Family;
 use estafette_types::{EmailId, MailboxId, MailboxName, ModSeq, Uid, UidSet, UidValidity};
@@ -216,7 +217,8 @@ impl Applier<'_> {
 
     /// The UID of an email in a mailbox, unless the user has moved or deleted it.
     fn mirrored_uid(&self, mailbox: MailboxId, email: EmailId) -> Result<Option<Uid>, Abort> {
-        let copies = read::email(&*self.tx, self.at, email)?.map(|row| row.copies).unwrap_or_default();
+        let copies =
+            Copies::find(&*self.tx, self.at.index(), email.0)?.map(|row| row.all).unwrap_or_default();
         Ok(copies.iter().find(|copy| copy.mailbox == mailbox).map(|copy| copy.uid))
     }
 
@@ -259,7 +261,7 @@ impl Applier<'_> {
         let mut open = self.open(pass.row.mailbox)?;
         let (keeps_uids, mut done) = (pass.row.keeps_uids(&open), Mirrored::default());
         // The messages that get consecutive UIDs from UIDNEXT on, and their size.
-        let (mut run, mut run_bytes): (Vec<Arriving>, u64) = (Vec::new(), 0);
+        let (mut run, mut run_bytes): (Vec<MessageState>, u64) = (Vec::new(), 0);
         for (position, MirrorMessage { key, uid, unique_id, message }) in (0..).zip(messages) {
             let key = origin_key(self.at, &pass.key, key);
             if self.origin(&key)?.is_some() {
@@ -297,9 +299,9 @@ impl Applier<'_> {
         Ok(done)
     }
 
-    fn add_run(&mut self, open: &mut Open, run: &mut Vec<Arriving>) -> Result<(), Abort> {
+    fn add_run(&mut self, open: &mut Open, run: &mut Vec<MessageState>) -> Result<(), Abort> {
         if !run.is_empty() {
-            self.add(open, &std::mem::take(run), BlobRefs::Update)?;
+            self.add(open, &std::mem::take(run), Arrival::Added)?;
         }
         Ok(())
     }

@@ -8,7 +8,7 @@
 //! auto-replies, and `shard_move` transfers accounts between shards. `edit` addresses emails and
 //! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`,
 //! which updates emails and threads, and in `log`, which records its changes. `history` keeps what
-//! they overwrite.
+//! they overwrite, and `messages` writes the pages of a mailbox.
 
 mod add;
 pub(crate) mod auto_reply;
@@ -22,6 +22,7 @@ mod folders;
 mod history;
 mod index;
 mod log;
+mod messages;
 mod mirror;
 mod objects;
 mod purge;
@@ -32,13 +33,15 @@ mod uid_range_tests;
 
 use crate::block;
 use crate::command::{Action, COMMAND_MESSAGES_MAX, Command, Context, Refusal, Response};
-use crate::error::{Error, HexKey};
+use crate::email::LastCopy;
+use crate::error::Error;
 use crate::flags::{KeywordSet, KeywordTable};
 use crate::history::Retention;
 use crate::key::{AccountRef, Kind, MailboxRef};
 use crate::log::Change;
-use crate::read::{self, Message};
-use crate::rows::{AccountRow, AccountState, MailboxRow};
+use crate::pages::Pages;
+use crate::read;
+use crate::rows::{AccountRow, AccountState, MailboxRow, MessageState};
 use crate::watch::Notification;
 use delivery::period_of;
 use estafette_types::Keyword;
@@ -47,7 +50,7 @@ use std::collections::BTreeMap;
 pub use change::EXPUNGE_ROWS_MAX;
 pub(crate) use delivery::PERMANENT;
 use estafette_storage::{Family, Transaction};
-use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
+use estafette_types::{EmailId, MailboxId, ModSeq, UidSet};
 
 /// Applies a command within a transaction, and appends its change notifications to `notifications`.
 /// Pass them to [`crate::Watchers::wake`] after the transaction is written.
@@ -138,9 +141,6 @@ impl From<estafette_storage::Error> for Abort {
     }
 }
 
-/// Sets up to this size are looked up directly, without reading the UID blocks.
-const FEW: u32 = 4;
-
 /// The state of one command in one account. The account row is written at the end if it changed.
 pub(crate) struct Applier<'a> {
     context: Context,
@@ -152,6 +152,10 @@ pub(crate) struct Applier<'a> {
     pending: index::Pending,
     /// The changes that are not in the log yet.
     changes: Vec<Change>,
+    /// The former states of messages that are not in the history yet.
+    versions: Vec<history::Overwritten>,
+    /// The emails that have lost their last copy, and are not in the history yet.
+    dropped: Vec<(EmailId, LastCopy)>,
     /// The number of messages that the command may still purge.
     purge_budget: usize,
     retention: Option<Retention>,
@@ -163,15 +167,16 @@ pub(crate) struct Applier<'a> {
 pub(crate) struct Open {
     at: MailboxRef,
     row: MailboxRow,
+    pages: Pages<MessageState>,
     keywords: Option<KeywordTable>,
     new_keywords: bool,
 }
 
-/// Whether adding or removing messages changes blob reference counts. A move does not.
+/// Whether a new message takes the place of another copy of its email.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BlobRefs {
-    Update,
-    Keep,
+pub(crate) enum Arrival {
+    Added,
+    Moved,
 }
 
 impl<'a> Applier<'a> {
@@ -198,7 +203,9 @@ impl<'a> Applier<'a> {
             before: row,
             tx,
             notifications,
-            pending: index::Pending::default(),
+            pending: index::Pending::new(at),
+            versions: Vec::new(),
+            dropped: Vec::new(),
             changes: Vec::new(),
             purge_budget: COMMAND_MESSAGES_MAX,
             retention: None,
@@ -297,7 +304,7 @@ impl<'a> Applier<'a> {
     fn open(&mut self, mailbox: MailboxId) -> Result<Open, Abort> {
         let at = self.at.mailbox(mailbox);
         let row = read::mailbox(&*self.tx, at)?.ok_or(Refusal::NoMailbox)?;
-        Ok(Open { at, row, keywords: None, new_keywords: false })
+        Ok(Open { at, row, pages: Pages::new(at), keywords: None, new_keywords: false })
     }
 
     fn close(&mut self, open: Open) {
@@ -342,33 +349,6 @@ impl<'a> Applier<'a> {
         let found = block::existing(&*self.tx, open.at, &open.row, uids)?;
         if found.len() < uids.len() { Err(Refusal::Expunged.into()) } else { Ok(()) }
     }
-
-    /// Loads the existing messages of a set. Rejects a set that is too large for one command.
-    fn pick(&self, open: &Open, uids: &UidSet) -> Result<Vec<Message>, Abort> {
-        if uids.len() <= FEW {
-            // Direct lookups cost no more than reading the UID block.
-            let wanted: Vec<Uid> = uids.iter().collect();
-            let messages = read::messages_of(&*self.tx, open.at, &wanted)?;
-            // If one is absent, the UID block decides whether it should exist.
-            if messages.len() == wanted.len() {
-                return Ok(messages);
-            }
-        }
-        let found = block::existing(&*self.tx, open.at, &open.row, uids)?;
-        if found.len() as usize > COMMAND_MESSAGES_MAX {
-            return Err(Refusal::TooMuch.into());
-        }
-        let wanted: Vec<Uid> = found.iter().collect();
-        let messages = read::messages_of(&*self.tx, open.at, &wanted)?;
-        match wanted.iter().zip(&messages).find(|(uid, message)| **uid != message.uid) {
-            None if wanted.len() == messages.len() => Ok(messages),
-            lost => {
-                let uid = lost.map(|(uid, _)| *uid).or(wanted.last().copied()).unwrap_or(Uid::MIN);
-                let key = HexKey(open.at.message(uid));
-                Err(Error::Missing { what: Kind::Message.name(), key }.into())
-            }
-        }
-    }
 }
 
 impl Open {
@@ -383,8 +363,9 @@ mod tests {
     use super::*;
     use crate::command::{FlagChange, NewMessage};
     use crate::flags::{Flags, SystemFlags};
+    use crate::pages::Paged;
     use estafette_storage::{BlobHash, Settings, Store};
-    use estafette_types::{AccountId, ShardId};
+    use estafette_types::{AccountId, ShardId, Uid};
 
     const INBOX: MailboxId = MailboxId(1);
     const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
@@ -433,7 +414,7 @@ mod tests {
         assert!(matches!(left, Response::Expunged { uids: left, .. } if left == uids(&[3, 5])));
         // A lost row is detected in both small and large sets.
         let mut tx = store.transaction();
-        tx.delete(Family::Row, AT.mailbox(INBOX).message(Uid::new(4).unwrap()));
+        tx.delete(Family::Row, MessageState::page_key(AT.mailbox(INBOX), 0));
         for few_or_many in [gone, uids(&[3, 4]), uids(&[1, 2, 3, 4, 5, 6])] {
             for command in commands(&few_or_many) {
                 let answer = run(&mut tx, command);

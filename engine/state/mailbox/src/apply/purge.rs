@@ -1,31 +1,17 @@
-//! Removes deleted mailboxes and accounts in bounded steps. Blob references are released message by
-//! message, and rows are removed by range deletions.
+//! Removes deleted mailboxes and accounts in bounded steps. Blob references are released email by
+//! email, and rows are removed by range deletions.
 
 use super::{Abort, Applier};
 use crate::command::{COMMAND_MESSAGES_MAX, Context, Response};
-use crate::key::{AccountRef, Kind, MailboxRef, after, parse};
-use crate::read::{self, Message};
+use crate::key::{AccountRef, Kind, MailboxRef, parse};
+use crate::messages::states;
+use crate::pages::Pages;
+use crate::read;
 use crate::rows::{AccountRow, AccountState};
 use crate::tables::referenced_blob;
 use crate::watch::Notification;
 use estafette_storage::{Family, Transaction};
 use estafette_types::{MailboxId, Uid};
-
-/// Removes and returns up to `limit` messages. If there were fewer, the rest of the mailbox is
-/// removed too.
-fn remove_messages(tx: &mut Transaction, at: MailboxRef, limit: usize) -> Result<Vec<Message>, Abort> {
-    let messages =
-        read::messages(&*tx, at, Uid::MIN..=Uid::MAX)?.take(limit).collect::<Result<Vec<_>, _>>()?;
-    for message in &messages {
-        tx.add_blob_ref(message.row.blob, at.shard.0, -1);
-    }
-    if messages.len() < limit {
-        tx.delete_range(Family::Row, at.range());
-    } else if let Some(last) = messages.last() {
-        tx.delete_range(Family::Row, at.key(Kind::Message, &[])..after(at.message(last.uid)));
-    }
-    Ok(messages)
-}
 
 /// Releases the blobs of up to `limit` rows under one mailbox ID, and returns the number of these rows.
 /// If it reaches the limit, the rows are removed. Otherwise the caller removes them with the rest.
@@ -50,11 +36,17 @@ fn release_blobs(tx: &mut Transaction, at: MailboxRef, limit: usize) -> Result<u
 impl Applier<'_> {
     /// Purges a deleted mailbox as far as the budget allows, and returns whether it is gone.
     pub(super) fn purge_mailbox(&mut self, mailbox: MailboxId) -> Result<bool, Abort> {
-        let removed = remove_messages(self.tx, self.at.mailbox(mailbox), self.purge_budget)?;
-        for Message { uid, row } in &removed {
-            self.copy_removed(mailbox, *uid, row)?;
+        let (at, mut is_hidden) = (self.at.mailbox(mailbox), false);
+        let removed: Vec<_> =
+            states(&*self.tx, at, Uid::MIN..=Uid::MAX)?.take(self.purge_budget).collect::<Result<_, _>>()?;
+        for message in &removed {
+            is_hidden = self.copy_removed(mailbox, message)?;
         }
+        self.overwrite_messages(&mut Pages::new(at), is_hidden, &removed, |_| None)?;
         self.purge_budget -= removed.len();
+        if self.purge_budget > 0 {
+            self.tx.delete_range(Family::Row, at.range());
+        }
         Ok(self.purge_budget > 0)
     }
 

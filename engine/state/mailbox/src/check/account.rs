@@ -72,8 +72,8 @@ impl AccountCheck {
         let report = if self.is_partial() { &mut passed_over } else { report };
         if matches!(parsed.at.mailbox, MailboxId(0) | HISTORY | INDEX) {
             let read = match (parsed.at.mailbox, parsed.kind) {
-                (INDEX, _) => self.index.row(parsed, value),
-                (HISTORY, _) => self.history.row(parsed, value, reference),
+                (INDEX, _) => self.index.row(parsed, value, reference),
+                (HISTORY, _) => self.history.row(parsed, value, &mut self.index),
                 (_, Kind::Object) => self.object(parsed, value, reference),
                 _ => self.own_row(key, parsed, value, report),
             };
@@ -87,7 +87,7 @@ impl AccountCheck {
             self.mailbox = Some(MailboxCheck::new(parsed.at));
         }
         match &mut self.mailbox {
-            Some(check) => check.row(rows, (key, value), parsed, &mut self.index, report, reference),
+            Some(check) => check.row(rows, (key, value), parsed, &mut self.index, report),
             None => Ok(()),
         }
     }

@@ -1,41 +1,38 @@
 //! The consistency check of an account's history: its counters, and that each record is in its queue.
 
 use super::Report;
-use super::index::Balance;
-use crate::history::{Deleted, Entry, Head, Record, Version, decode};
+use super::index::{Balance, IndexCheck};
+use crate::email::Deleted;
+use crate::history::{Entry, Head, Record, VersionRow, decode};
 use crate::key::{HEAD, Kind, Parsed};
-use estafette_storage::BlobHash;
+use crate::page::Page;
 
 #[derive(Default)]
 pub(super) struct HistoryCheck {
     stored: Head,
     counted: Head,
-    /// The key suffixes that the entries name, against those of the rows.
+    /// The records that the entries name, against those of the rows.
     records: Balance,
 }
 
 impl HistoryCheck {
     /// Returns `None` if the row is corrupt.
-    pub(super) fn row(
-        &mut self,
-        parsed: Parsed<'_>,
-        value: &[u8],
-        reference: &mut dyn FnMut(BlobHash, u64),
-    ) -> Option<()> {
+    pub(super) fn row(&mut self, parsed: Parsed<'_>, value: &[u8], index: &mut IndexCheck) -> Option<()> {
         match parsed.kind {
             Kind::History => self.stored = decode(value)?,
             Kind::HistoryQueue => self.entry(parsed, decode(value)?)?,
             Kind::Version => {
-                decode::<Version>(value)?;
-                self.records.found(parsed.tail, 1);
+                self.records.found(parsed.tail, VersionRow::decode(value)?.messages.iter().count() as u64);
             }
             Kind::DeletedEmail => {
-                if let Some((blob, size)) = decode::<Deleted>(value)?.blob() {
-                    reference(blob, size);
-                    self.counted.messages += 1;
-                    self.counted.bytes = self.counted.bytes.saturating_add(size);
+                for (email, deleted) in Page::decode(value)?.into_entries(parsed.long()?) {
+                    if let Deleted::Kept(kept) = deleted {
+                        index.contents.expect(email, 1);
+                        self.counted.messages += 1;
+                        self.counted.bytes = self.counted.bytes.saturating_add(kept.last.size);
+                    }
+                    self.records.found(email, 1);
                 }
-                self.records.found(parsed.tail, 1);
             }
             _ => return None,
         }
@@ -48,10 +45,12 @@ impl HistoryCheck {
         self.counted.extent_mut(queue).records += count;
         let end = sequence.checked_add(count)?;
         match entry.record {
-            Record::Deleted(email) => self.records.expect(Deleted::key(at, email).get(HEAD..)?, 1),
-            Record::Versions(messages) => {
-                for (sequence, (mailbox, uid)) in (sequence..end).zip(messages) {
-                    self.records.expect(Version::key(at, mailbox, uid, sequence).get(HEAD..)?, 1);
+            Record::Deleted(emails) => {
+                emails.iter().flatten().for_each(|email| self.records.expect(email.0, 1))
+            }
+            Record::Versions(versions) => {
+                for (sequence, version) in (sequence..end).zip(versions) {
+                    self.records.expect(version.key(at, sequence).get(HEAD..)?, version.messages.into());
                 }
             }
             Record::Name { .. } => {}

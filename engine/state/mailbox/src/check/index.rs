@@ -4,10 +4,14 @@
 //! needs neither lookups nor memory for each email. A mismatch names the account, not the row.
 
 use super::Report;
-use crate::email::{EMAIL_COPIES_MAX, EmailRow, LinkRow, Received, THREAD_EMAILS_MAX, ThreadRow};
+use crate::email::{
+    Copies, EMAIL_COPIES_MAX, EmailContent, EmailCopy, LinkRow, Presence, THREAD_EMAILS_MAX, ThreadRow,
+};
 use crate::key::{Kind, Parsed};
 use crate::log::LogRow;
-use crate::rows::{AccountRow, DATA_TYPES, MailboxRow, MessageRow, Totals};
+use crate::page::Page;
+use crate::rows::{AccountRow, DATA_TYPES, MailboxRow, MessageState, Totals};
+use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ThreadId, Uid};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -37,7 +41,8 @@ pub(super) struct IndexCheck {
     /// The row of each mailbox that is not deleted, and its totals according to the threads.
     mailboxes: BTreeMap<MailboxId, (MailboxRow, Totals)>,
     copies: Balance,
-    dates: Balance,
+    /// The emails that have copies or are kept by the history, against the content rows.
+    pub(super) contents: Balance,
     members: Balance,
     shares: Balance,
     links: Balance,
@@ -52,23 +57,32 @@ impl IndexCheck {
         self.mailboxes.insert(id, (row, Totals::default()));
     }
 
-    pub(super) fn message(&mut self, mailbox: MailboxId, uid: Uid, row: &MessageRow) {
-        let content = (row.thread, row.blob, row.size, row.internal_date_ms);
-        self.copies.expect((row.email, mailbox, uid, row.flags, content), 1);
-    }
-
-    pub(super) fn received(&mut self, mailbox: MailboxId, entry: Received) {
-        if self.mailboxes.contains_key(&mailbox) {
-            self.dates.found((mailbox, entry), 1);
-        }
+    pub(super) fn message(&mut self, mailbox: MailboxId, uid: Uid, row: &MessageState) {
+        self.copies.expect((row.email, mailbox, uid, EmailCopy::counted(row.flags), row.thread), 1);
     }
 
     /// Returns `None` if the row is corrupt.
-    pub(super) fn row(&mut self, parsed: Parsed<'_>, value: &[u8]) -> Option<()> {
+    pub(super) fn row(
+        &mut self,
+        parsed: Parsed<'_>,
+        value: &[u8],
+        reference: &mut dyn FnMut(BlobHash, u64),
+    ) -> Option<()> {
         let number = parsed.long()?;
         match parsed.kind {
-            Kind::Email => self.email(EmailId(number), &EmailRow::decode(value)?),
-            Kind::Thread => self.thread(ThreadId(number), &ThreadRow::decode(value)?),
+            Kind::Copies => Page::decode(value)?
+                .into_entries(number)
+                .try_for_each(|(id, row)| self.email(EmailId(id), &row)),
+            Kind::Email => {
+                let content = EmailContent::decode(value)?;
+                reference(content.blob, content.size);
+                self.contents.found(number, 1);
+                content.links.iter().for_each(|link| self.links.expect(link, 1));
+                Some(())
+            }
+            Kind::Thread => Page::decode(value)?
+                .into_entries(number)
+                .try_for_each(|(id, row)| self.thread(ThreadId(id), &row)),
             Kind::Link => {
                 self.links.found(number, LinkRow::decode(value).filter(|row| row.emails > 0)?.emails);
                 Some(())
@@ -84,24 +98,24 @@ impl IndexCheck {
         }
     }
 
-    fn email(&mut self, email: EmailId, row: &EmailRow) -> Option<()> {
-        let EmailRow { thread, blob, size, received_ms, .. } = *row;
-        let mut is_valid = (1..=EMAIL_COPIES_MAX).contains(&row.copies.len());
-        for copy in &row.copies {
-            self.copies
-                .found((email, copy.mailbox, copy.uid, copy.flags, (thread, blob, size, received_ms)), 1);
+    fn email(&mut self, email: EmailId, row: &Copies) -> Option<()> {
+        let (thread, is_shared) = (row.thread(email), row.shared_thread.is_some());
+        let mut is_valid = row.all.len() <= EMAIL_COPIES_MAX;
+        for copy in &row.all {
+            self.copies.found((email, copy.mailbox, copy.uid, copy.flags, thread), 1);
             is_valid &= self.mailboxes.get(&copy.mailbox).is_none_or(|(row, _)| row.hidden == copy.hidden);
         }
-        let presence = row.presence();
+        let presence = Presence::of(Some(row));
         for mailbox in presence.mailboxes {
-            if self.mailboxes.contains_key(&mailbox) {
-                self.dates.expect((mailbox, Received { received_ms, email, thread }), 1);
+            if is_shared {
+                self.shares.expect((thread, mailbox, false), 1);
+                self.shares.expect((thread, mailbox, true), presence.is_unread.into());
+            } else if let Some((_, totals)) = self.mailboxes.get_mut(&mailbox) {
+                totals.add_thread(1, presence.is_unread.into());
             }
-            self.shares.expect((thread, mailbox, false), 1);
-            self.shares.expect((thread, mailbox, true), presence.is_unread.into());
         }
-        self.members.expect((thread, email), 1);
-        row.links.iter().for_each(|link| self.links.expect(link, 1));
+        self.members.expect((thread, email), is_shared.into());
+        self.contents.expect(email.0, 1);
         is_valid.then_some(())
     }
 
@@ -121,7 +135,7 @@ impl IndexCheck {
     pub(super) fn finish(&self, key: &[u8], account: &AccountRow, report: &mut Report) {
         let balances = [
             (&self.copies, "the emails disagree with the messages"),
-            (&self.dates, "the date indexes disagree with the emails"),
+            (&self.contents, "the content of an email is missing, or belongs to none"),
             (&self.members, "the threads disagree with the emails"),
             (&self.shares, "the counts of the threads disagree with the emails"),
             (&self.links, "the thread links disagree with the emails"),

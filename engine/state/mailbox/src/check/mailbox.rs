@@ -1,15 +1,18 @@
 //! The consistency check of one mailbox. Its rows are scanned in the order of their kinds.
 
-use super::index::IndexCheck;
+use super::index::{Balance, IndexCheck};
 use super::{Report, prefix};
 use crate::block;
-use crate::email::Received;
+use crate::email::EmailContent;
 use crate::error::Error;
 use crate::flags::{KeywordTable, SystemFlags};
 use crate::key::{Kind, MailboxRef, Parsed};
-use crate::read::{self, decode_expunged};
-use crate::rows::{MailboxRow, MessageRow};
-use estafette_storage::{BlobHash, Read};
+use crate::messages::{Placed, contents, within};
+use crate::page::Page;
+use crate::page_index::IndexRow;
+use crate::read::decode_expunged;
+use crate::rows::MailboxRow;
+use estafette_storage::Read;
 use estafette_types::{ModSeq, Uid, UidSet};
 
 /// The totals of a mailbox so far.
@@ -23,12 +26,11 @@ pub(super) struct MailboxCheck {
     blocks: UidSet,
     unseen: u64,
     with_deleted: u64,
-    changed: u64,
+    /// The index rows that the pages call for, against those that exist.
+    indexes: Balance,
     last_arrival: ModSeq,
     last_expunged: ModSeq,
-    changes: u64,
     expunges: u64,
-    deleted: u64,
 }
 
 impl MailboxCheck {
@@ -43,12 +45,10 @@ impl MailboxCheck {
             blocks: UidSet::new(),
             unseen: 0,
             with_deleted: 0,
-            changed: 0,
+            indexes: Balance::default(),
             last_arrival: ModSeq(0),
             last_expunged: ModSeq(0),
-            changes: 0,
             expunges: 0,
-            deleted: 0,
         }
     }
 
@@ -59,21 +59,20 @@ impl MailboxCheck {
         parsed: Parsed<'_>,
         index: &mut IndexCheck,
         report: &mut Report,
-        reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Result<(), Error> {
         let read = match parsed.kind {
-            Kind::Mailbox => {
-                MailboxRow::decode(value).map(|row| index.mailbox(self.at.mailbox, *self.row.insert(row)))
-            }
+            Kind::Mailbox => MailboxRow::decode(value).map(|row| {
+                (self.row, self.blocks) = (Some(row), row.last_uids());
+                index.mailbox(self.at.mailbox, row);
+            }),
             Kind::Keywords => KeywordTable::decode(value).map(|table| self.keywords = table.all().len()),
             Kind::Block => self.block(key, parsed, value, report),
-            Kind::Message => self.message(key, parsed, value, index, report, reference),
-            Kind::Change => self.change(rows, key, parsed, report)?,
+            Kind::Message => self.page(rows, (key, value), parsed, index, report)?,
             Kind::Expunged => self.expunged(key, parsed, value, report),
-            Kind::Deleted => self.deleted(rows, key, parsed, report)?,
             Kind::UniqueId => parsed.uid().and(crate::mirror::decode::<String>(value)).map(drop),
-            Kind::Received => {
-                Received::decode(parsed.tail, value).map(|entry| index.received(self.at.mailbox, entry))
+            Kind::Change | Kind::Deleted | Kind::Received => {
+                self.indexes.found((key, value), 1);
+                Some(())
             }
             _ => None,
         };
@@ -92,25 +91,42 @@ impl MailboxCheck {
         Some(())
     }
 
-    fn message(
+    fn page<R: Read + ?Sized>(
         &mut self,
-        key: &[u8],
+        rows: &R,
+        (key, value): (&[u8], &[u8]),
         parsed: Parsed<'_>,
-        value: &[u8],
         index: &mut IndexCheck,
         report: &mut Report,
-        reference: &mut dyn FnMut(BlobHash, u64),
-    ) -> Option<()> {
-        let (uid, message) = (parsed.uid()?, MessageRow::decode(value)?);
-        reference(message.blob, message.size);
-        index.message(self.at.mailbox, uid, &message);
+    ) -> Result<Option<()>, Error> {
+        let Some((number, page)) = parsed.long().zip(Page::decode(value)) else { return Ok(None) };
+        for row in IndexRow::of(&page, |_| true) {
+            self.indexes.expect((row.key(self.at, number), row.value()), 1);
+        }
+        let messages: Vec<Placed> = within(number, page, Uid::MIN..=Uid::MAX).collect();
+        let ids: Vec<_> = messages.iter().map(|(_, state)| state.email).collect();
+        // The check of the emails reports the rows that are corrupt or missing.
+        let found = contents(rows, self.at.owner(), &ids, |value| Some(EmailContent::decode(value)))?;
+        for ((uid, state), content) in messages.into_iter().zip(found) {
+            if content
+                .flatten()
+                .is_some_and(|one| (one.size, one.received_ms) != (state.size, state.received_ms))
+            {
+                report.problem(key, "the size or date of a message differs from that of its email");
+            }
+            index.message(self.at.mailbox, uid, &state);
+            self.message(key, (uid, state), report);
+        }
+        Ok(Some(()))
+    }
+
+    fn message(&mut self, key: &[u8], (uid, message): Placed, report: &mut Report) {
         self.messages += 1;
         self.bytes = self.bytes.saturating_add(message.size);
         self.unseen += u64::from(!message.flags.has(SystemFlags::SEEN));
         self.with_deleted += u64::from(message.flags.has(SystemFlags::DELETED));
-        self.changed += u64::from(message.is_changed());
         self.last_email = self.last_email.max(message.email.0);
-        if !self.blocks.contains(uid) {
+        if self.row.is_some() && !self.blocks.contains(uid) {
             report.problem(key, "the UID is missing from the UID index");
         }
         if message.arrival < self.last_arrival {
@@ -128,39 +144,6 @@ impl MailboxCheck {
                 report.problem(key, "the UID is not below UIDNEXT");
             }
         }
-        Some(())
-    }
-
-    fn change<R: Read + ?Sized>(
-        &mut self,
-        rows: &R,
-        key: &[u8],
-        parsed: Parsed<'_>,
-        report: &mut Report,
-    ) -> Result<Option<()>, Error> {
-        let Some((modseq, uid)) = parsed.change() else { return Ok(None) };
-        self.changes += 1;
-        match message(rows, self.at, uid)? {
-            Some(message) if message.modseq == modseq && message.is_changed() => {}
-            Some(_) => report.problem(key, "the change index disagrees with the message's ModSeq"),
-            None => report.problem(key, "the changed message does not exist"),
-        }
-        Ok(Some(()))
-    }
-
-    fn deleted<R: Read + ?Sized>(
-        &mut self,
-        rows: &R,
-        key: &[u8],
-        parsed: Parsed<'_>,
-        report: &mut Report,
-    ) -> Result<Option<()>, Error> {
-        let Some(uid) = parsed.uid() else { return Ok(None) };
-        self.deleted += 1;
-        if !message(rows, self.at, uid)?.is_some_and(|row| row.flags.has(SystemFlags::DELETED)) {
-            report.problem(key, "the \\Deleted index refers to a message without that flag");
-        }
-        Ok(Some(()))
     }
 
     fn expunged(&mut self, key: &[u8], parsed: Parsed<'_>, value: &[u8], report: &mut Report) -> Option<()> {
@@ -197,20 +180,13 @@ impl MailboxCheck {
         report.equal(&key, "bytes", row.bytes, self.bytes);
         report.equal(&key, "UNSEEN", u64::from(row.unseen), self.unseen);
         report.equal(&key, "DELETED", u64::from(row.deleted), self.with_deleted);
-        report.equal(&key, "rows of changes", self.changes, self.changed);
-        report.equal(&key, "rows of \\Deleted", self.deleted, self.with_deleted);
+        if self.indexes.0 != 0 {
+            report.problem(&key, "the indexes of changes, \\Deleted and dates disagree with the messages");
+        }
         report.equal(&key, "recorded expunges", u64::from(row.expunge_rows), self.expunges);
         report.equal(&key, "ModSeq of the last expunge", row.expunged_modseq.0, self.last_expunged.0);
         if row.expunged_modseq > row.highest_modseq {
             report.problem(&key, "the last expunge is above HIGHESTMODSEQ");
         }
-    }
-}
-
-/// Reads a message. A corrupt row gives `None`, because it is reported when the scan reaches it.
-fn message<R: Read + ?Sized>(rows: &R, at: MailboxRef, uid: Uid) -> Result<Option<MessageRow>, Error> {
-    match read::message(rows, at, uid) {
-        Err(Error::Damaged { .. }) => Ok(None),
-        other => other,
     }
 }

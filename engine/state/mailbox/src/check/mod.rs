@@ -108,8 +108,10 @@ pub fn recount<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<(u64, u64),
     let mut messages = 0u64;
     for (_, name) in read::names(rows, at)? {
         let Some(mailbox) = name.mailbox.map(|id| at.mailbox(id)) else { continue };
-        for message in read::messages(rows, mailbox, estafette_types::Uid::MIN..=estafette_types::Uid::MAX)? {
-            bytes = bytes.saturating_add(message?.row.size);
+        for message in
+            crate::messages::states(rows, mailbox, estafette_types::Uid::MIN..=estafette_types::Uid::MAX)?
+        {
+            bytes = bytes.saturating_add(message?.1.size);
             messages += 1;
         }
     }

@@ -8,28 +8,33 @@
 //! Invariants:
 //! - Each record has a sequence number, and an entry in one of three queues. Records expire from the
 //!   front of their queue, so flag changes never displace deleted mail.
-//! - Only a deleted email holds a blob reference. Versions name their email by ID, and are shown only
-//!   while that ID leads to a live or a deleted email ([`resolve`]).
+//! - A deleted email keeps its [`crate::EmailContent`], and thus its blob. Versions name their email
+//!   by ID, and are shown only while that ID leads to a live or a deleted email ([`resolve`]).
 //! - Every change of these rows raises [`Head::next`], so equal heads mean equal histories.
 
 mod view;
 
 pub use view::{CurrentLocation, History, HistoryPage, PastMailbox, PastMessage, Source};
 
+use crate::codec::{Reader, Writer};
 pub(crate) use crate::codec::{decode, encode};
-use crate::email::{EmailRow, ThreadLinks};
+use crate::email::{Deleted, EmailRow, Kept};
 use crate::error::Error;
-use crate::flags::{Flags, KeywordSet, SystemFlags};
+use crate::flags::Flags;
 use crate::key::{AccountRef, Kind, Parsed, after};
+use crate::page::Page;
+use crate::pages::Paged;
 use crate::read::{self, damaged};
-use crate::rows::MessageRow;
+use crate::rows::MessageState;
 use estafette_record::{Decode, Encode, as_bytes};
-use estafette_storage::{BlobHash, Read, Row};
-use estafette_types::{EmailId, MailboxId, MailboxName, Uid};
+use estafette_storage::{Read, Row};
+use estafette_types::{EmailId, MailboxId, MailboxName};
 use std::ops::Range;
 
 /// The maximum number of emails and mailboxes in one [`HistoryAction`].
 pub const HISTORY_ITEMS_MAX: usize = 512;
+/// The maximum number of deleted emails that one entry names.
+pub(crate) const ENTRY_EMAILS_MAX: usize = 128;
 /// The maximum number of former mailbox names per account.
 const NAMES_MAX: u64 = 2 * crate::MAILBOXES_MAX as u64;
 /// How often an email can be deleted and restored before its first versions no longer lead to it.
@@ -190,6 +195,11 @@ impl Head {
         }
     }
 
+    pub(crate) fn count_out(&mut self, queue: Queue, records: u64) {
+        let extent = self.extent_mut(queue);
+        extent.records = extent.records.saturating_sub(records);
+    }
+
     fn extent(mut self, queue: Queue) -> Extent {
         *self.extent_mut(queue)
     }
@@ -237,10 +247,11 @@ impl Entry {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub(crate) enum Record {
-    /// Names a [`Deleted`] row.
-    #[n(0)] Deleted(#[n(0)] EmailId),
+    /// Names [`Deleted`] emails, whose sequence numbers count up from that of the entry. `None` is one
+    /// that was dropped before the others.
+    #[n(0)] Deleted(#[n(0)] Vec<Option<EmailId>>),
     /// Names [`Version`] rows, whose sequence numbers count up from that of the entry.
-    #[n(1)] Versions(#[n(0)] Vec<(MailboxId, Uid)>),
+    #[n(1)] Versions(#[n(0)] Vec<Version>),
     /// The name that a mailbox had until it was renamed or deleted.
     #[n(2)] Name {
         #[n(0)] mailbox: MailboxId,
@@ -255,96 +266,65 @@ impl Record {
     /// The queue of the record, and the number of records that it counts as.
     pub(crate) fn place(&self) -> (Queue, u64) {
         match self {
-            Record::Deleted(_) => (Queue::Deleted, 1),
-            Record::Versions(messages) => (Queue::Versions, messages.len() as u64),
+            Record::Deleted(emails) => (Queue::Deleted, emails.iter().flatten().count() as u64),
+            Record::Versions(rows) => (Queue::Versions, rows.iter().map(|row| u64::from(row.messages)).sum()),
             Record::Name { .. } => (Queue::Names, 1),
         }
     }
 }
 
-/// The state of a copy until a time, in ms since 1970.
+/// Names a row with the state that some messages of a page had until they were flagged or removed.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(flat)]
-pub(crate) enum Version {
-    #[n(0)] Flagged { #[n(0)] until_ms: u64, #[n(1)] flags: SystemFlags, #[n(2)] keywords: KeywordSet },
-    #[n(1)] Removed { #[n(0)] until_ms: u64, #[n(1)] row: MessageRow },
+pub(crate) struct Version {
+    #[n(0)] pub(crate) mailbox: MailboxId,
+    #[n(1)] pub(crate) page: u64,
+    #[n(2)] pub(crate) messages: u8,
 }
 
 impl Version {
-    pub(crate) fn key(at: AccountRef, mailbox: MailboxId, uid: Uid, sequence: u64) -> Vec<u8> {
-        [Version::prefix(at, mailbox, uid), sequence.to_be_bytes().to_vec()].concat()
+    pub(crate) fn key(self, at: AccountRef, sequence: u64) -> Vec<u8> {
+        [&Version::prefix(at, self.mailbox, self.page)[..], &sequence.to_be_bytes()].concat()
     }
 
-    fn prefix(at: AccountRef, mailbox: MailboxId, uid: Uid) -> Vec<u8> {
-        at.history().key(Kind::Version, &[mailbox.0.to_be_bytes(), uid.value().to_be_bytes()].concat())
+    fn prefix(at: AccountRef, mailbox: MailboxId, page: u64) -> Vec<u8> {
+        at.history().key(Kind::Version, &[&mailbox.0.to_be_bytes()[..], &page.to_be_bytes()].concat())
     }
 
-    fn range(at: AccountRef, mailbox: MailboxId, first: Uid, last: Uid) -> Range<Vec<u8>> {
+    fn range(at: AccountRef, mailbox: MailboxId, first: u64, last: u64) -> Range<Vec<u8>> {
         Version::prefix(at, mailbox, first)..after(Version::prefix(at, mailbox, last))
     }
-
-    /// Decodes a row into its UID, its sequence number and its value.
-    fn of(row: &Row) -> Result<(Uid, u64, Version), Error> {
-        let parse = || {
-            let (uid, sequence) = Parsed::of(&row.key)?.tail.get(4..)?.split_first_chunk::<4>()?;
-            let sequence = u64::from_be_bytes(sequence.try_into().ok()?);
-            Some((Uid::new(u32::from_be_bytes(*uid))?, sequence, decode(&row.value)?))
-        };
-        parse().ok_or_else(|| damaged(Kind::Version, &row.key))
-    }
 }
 
-/// An email that has lost its last copy.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(flat)]
-pub(crate) enum Deleted {
-    /// It holds a reference to its blob.
-    #[n(0)] Kept(#[n(0)] Box<Kept>),
-    /// It came back under this ID.
-    #[n(1)] Restored(#[n(0)] EmailId),
+/// The value of a [`Version`].
+pub(crate) struct VersionRow {
+    /// The time of the command, in ms since 1970.
+    pub(crate) until_ms: u64,
+    pub(crate) messages: Page<MessageState>,
 }
 
-/// A deleted email that can be restored.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct Kept {
-    /// The sequence number of its entry.
-    #[n(0)] pub(crate) sequence: u64,
-    #[n(1)] pub(crate) deleted_ms: u64,
-    /// The mailbox and the row of its last copy.
-    #[n(2)] pub(crate) mailbox: MailboxId,
-    #[n(3)] pub(crate) row: MessageRow,
-    #[n(4)] pub(crate) links: ThreadLinks,
-}
-
-impl Deleted {
-    pub(crate) fn key(at: AccountRef, email: EmailId) -> Vec<u8> {
-        at.history().key(Kind::DeletedEmail, &email.0.to_be_bytes())
+impl VersionRow {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        Writer::new(1).number(self.until_ms).raw(&self.messages.encode()).done()
     }
 
-    pub(crate) fn read<R: Read + ?Sized>(
-        rows: &R,
-        at: AccountRef,
-        email: EmailId,
-    ) -> Result<Option<Deleted>, Error> {
-        read::row(rows, Kind::DeletedEmail, Deleted::key(at, email), decode)
+    pub(crate) fn decode(bytes: &[u8]) -> Option<VersionRow> {
+        let mut reader = Reader::new(bytes, 1)?;
+        Some(VersionRow { until_ms: reader.number()?, messages: Page::decode(reader.rest())? })
     }
 
-    /// The hash and size of the blob that the row keeps alive.
-    pub(crate) fn blob(&self) -> Option<(BlobHash, u64)> {
-        match self {
-            Deleted::Kept(kept) => Some((kept.row.blob, kept.row.size)),
-            Deleted::Restored(_) => None,
-        }
+    /// Decodes a row into its page number and its value.
+    fn of(row: &Row) -> Result<(u64, VersionRow), Error> {
+        let page = Parsed::of(&row.key).and_then(|key| key.tail.get(4..)?.first_chunk().copied());
+        let found = page.map(u64::from_be_bytes).zip(VersionRow::decode(&row.value));
+        found.ok_or_else(|| damaged(Kind::Version, &row.key))
     }
 }
 
 /// What has become of an email.
 pub(crate) enum Resolved {
     Live(EmailId, EmailRow),
-    Kept(Box<Kept>),
+    Kept(EmailId, Kept),
 }
 
 /// Follows an email through its restores. `None` if it is gone for good, or only in hidden mailboxes.
@@ -357,8 +337,8 @@ pub(crate) fn resolve<R: Read + ?Sized>(
         if let Some(row) = read::email(rows, at, email)? {
             return Ok(row.copies.iter().any(|copy| !copy.hidden).then_some(Resolved::Live(email, row)));
         }
-        match Deleted::read(rows, at, email)? {
-            Some(Deleted::Kept(kept)) => return Ok(Some(Resolved::Kept(kept))),
+        match Deleted::find(rows, at.history(), email.0)? {
+            Some(Deleted::Kept(kept)) => return Ok(Some(Resolved::Kept(email, kept))),
             Some(Deleted::Restored(next)) => email = next,
             None => break,
         }

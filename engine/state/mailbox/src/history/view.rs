@@ -1,15 +1,19 @@
 //! [`History`]: the mailboxes as they were at a past moment, or the deleted emails, page by page.
 //!
-//! The messages of a mailbox and their versions are both ordered by UID, so a page is a merge of two
-//! scans. Its cost does not depend on how long ago the moment was.
+//! The messages of a mailbox and their versions are both ordered by page, so a listing is a merge of
+//! two scans. Its cost does not depend on how long ago the moment was.
 
-use super::{Deleted, Entry, Head, Queue, Record, Resolved, Version, decode, resolve};
+use super::{ENTRY_EMAILS_MAX, Entry, Head, Queue, Record, Resolved, Version, VersionRow, decode, resolve};
+use crate::email::{Deleted, EmailContent, LastCopy};
 use crate::error::Error;
-use crate::flags::{Flags, KeywordSet, KeywordTable, SystemFlags};
-use crate::key::{AccountRef, Kind, Parsed, after};
-use crate::read::{self, damaged};
-use crate::rows::{MessageRow, SpecialUse};
-use estafette_storage::{BlobHash, Direction, Family, Read, Row, Scan, View};
+use crate::flags::{Flags, KeywordTable};
+use crate::key::{AccountRef, Kind};
+use crate::messages::{page_of, within};
+use crate::page::Page;
+use crate::pages::{self, Pages};
+use crate::read;
+use crate::rows::{MessageState, SpecialUse};
+use estafette_storage::{BlobHash, Direction, Family, Read, View};
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -182,11 +186,7 @@ impl History {
         match self.source {
             Source::DeletedSince(since_ms) => self.deleted(since_ms, first, last, direction, &mut pager)?,
             Source::Moment(time_ms) => {
-                let mut mailboxes: Vec<MailboxId> = self.mailboxes.keys().copied().collect();
-                if direction == Direction::Backward {
-                    mailboxes.reverse();
-                }
-                for mailbox in mailboxes {
+                for mailbox in directed(self.mailboxes.keys().copied(), direction) {
                     let (start, end) = History::positions(mailbox).into_inner();
                     let uid = |position: u64| Uid::new(u32::try_from(position.checked_sub(start)?).ok()?);
                     if let (Some(low), Some(high)) = (uid(first.max(start + 1)), uid(last.min(end)))
@@ -209,20 +209,25 @@ impl History {
         direction: Direction,
         pager: &mut Pager,
     ) -> Result<(), Error> {
-        let first = first.max(self.head.extent(Queue::Deleted).first);
-        if first > last {
+        // The entry that holds position `first` can begin before it.
+        let start = first.saturating_sub(ENTRY_EMAILS_MAX as u64).max(self.head.extent(Queue::Deleted).first);
+        if start > last {
             return Ok(());
         }
-        for row in self.rows.scan(Family::Row, Queue::Deleted.range(self.at, first, last), direction)? {
+        let mut deleted = Pages::new(self.at.history());
+        for row in self.rows.scan(Family::Row, Queue::Deleted.range(self.at, start, last), direction)? {
             let (sequence, Entry { time_ms, record }) = Entry::of(&row?)?;
-            if (time_ms < since_ms && direction == Direction::Backward) || pager.ends_at(sequence) {
-                break;
-            }
-            if let Record::Deleted(email) = record
-                && time_ms >= since_ms
-                && let Some(Deleted::Kept(kept)) = Deleted::read(&self.rows, self.at, email)?
-            {
-                self.list(sequence, kept.mailbox, kept.row, CurrentLocation::Deleted(time_ms), pager)?;
+            let Record::Deleted(emails) = record else { continue };
+            let emails = (sequence..=last).zip(emails).filter_map(|(position, id)| Some((position, id?)));
+            for (position, email) in directed(emails.filter(|(position, _)| *position >= first), direction) {
+                if (time_ms < since_ms && direction == Direction::Backward) || pager.ends_at(position) {
+                    return Ok(());
+                }
+                if time_ms >= since_ms
+                    && let Some(Deleted::Kept(kept)) = deleted.get(&self.rows, email.0)?
+                {
+                    self.list(position, email, kept.last, CurrentLocation::Deleted(time_ms), pager)?;
+                }
             }
         }
         Ok(())
@@ -236,37 +241,39 @@ impl History {
         direction: Direction,
         pager: &mut Pager,
     ) -> Result<(), Error> {
-        let at = self.at.mailbox(mailbox);
-        let scan = |range| self.rows.scan(Family::Row, range, direction);
-        let mut live = Lookahead::new(scan(at.message(first)..after(at.message(last)))?, message)?;
-        let mut past = Lookahead::new(scan(Version::range(self.at, mailbox, first, last))?, Version::of)?;
+        let (at, uids) = (self.at.mailbox(mailbox), first.value().into()..=last.value().into());
+        let mut live = Lookahead::new(pages::scan::<MessageState, _>(&self.rows, at, uids, direction)?)?;
+        let versions = Version::range(self.at, mailbox, page_of(first), page_of(last));
+        let versions = self.rows.scan(Family::Row, versions, direction)?;
+        let mut past = Lookahead::new(versions.map(|row| VersionRow::of(&row?)))?;
         loop {
-            let uids = live.next.map(|one| one.0).into_iter().chain(past.next.map(|one| one.0));
-            let next = if direction == Direction::Forward { uids.min() } else { uids.max() };
-            let Some(uid) = next else { return Ok(()) };
-            let position = History::positions(mailbox).start() | u64::from(uid.value());
-            if pager.ends_at(position) {
-                return Ok(());
-            }
-            let mut found = live.take_if(|one| one.0 == uid)?.map(|(_, row)| row);
-            // The first change after the moment has the flags of the moment.
-            let mut oldest: Option<(u64, SystemFlags, KeywordSet)> = None;
-            while let Some((_, sequence, version)) = past.take_if(|one| one.0 == uid)? {
-                match version {
-                    Version::Removed { until_ms, row } => found = (until_ms > time_ms).then_some(row),
-                    Version::Flagged { until_ms, flags, keywords } => {
-                        if until_ms > time_ms && oldest.is_none_or(|(other, ..)| sequence < other) {
-                            oldest = Some((sequence, flags, keywords));
-                        }
+            let numbers = live.number().into_iter().chain(past.number());
+            let next = if direction == Direction::Forward { numbers.min() } else { numbers.max() };
+            let Some(number) = next else { return Ok(()) };
+            // The first change after the moment has the state of the moment.
+            let mut former = Page::default();
+            while let Some(VersionRow { until_ms, messages }) = past.take(number)? {
+                for (offset, state) in messages.iter().filter(|_| until_ms > time_ms) {
+                    if direction == Direction::Backward || former.get(offset).is_none() {
+                        former.set(offset, Some(*state));
                     }
                 }
             }
-            let Some(mut row) = found.filter(|row| row.save_date_ms <= time_ms) else { continue };
-            if let Some((_, flags, keywords)) = oldest {
-                (row.flags, row.keywords) = (flags, keywords);
+            let mut page = live.take(number)?.unwrap_or_default();
+            for (offset, state) in former.iter() {
+                page.set(offset, Some(*state));
             }
-            if let Some((email, current_location)) = self.find(mailbox, row.email)? {
-                self.list(position, mailbox, MessageRow { email, ..row }, current_location, pager)?;
+            for (uid, state) in directed(within(number, page, first..=last), direction) {
+                let position = History::positions(mailbox).start() | u64::from(uid.value());
+                if pager.ends_at(position) {
+                    return Ok(());
+                }
+                let MessageState { flags, keywords, size, .. } = state;
+                if state.save_date_ms <= time_ms
+                    && let Some((email, location)) = self.find(mailbox, state.email)?
+                {
+                    self.list(position, email, LastCopy { mailbox, flags, keywords, size }, location, pager)?;
+                }
             }
         }
     }
@@ -275,7 +282,7 @@ impl History {
     fn find(&self, mailbox: MailboxId, email: EmailId) -> Result<Option<(EmailId, CurrentLocation)>, Error> {
         let home = self.mailboxes.get(&mailbox).and_then(|past| past.current.as_ref()).map(|(id, _)| *id);
         Ok(resolve(&self.rows, self.at, email)?.map(|resolved| match resolved {
-            Resolved::Kept(kept) => (kept.row.email, CurrentLocation::Deleted(kept.deleted_ms)),
+            Resolved::Kept(email, kept) => (email, CurrentLocation::Deleted(kept.deleted_ms)),
             Resolved::Live(email, row) => {
                 let places = || row.copies.iter().filter(|copy| copy.is_visible()).map(|copy| copy.mailbox);
                 let current_location = if places().any(|place| Some(place) == home) {
@@ -293,21 +300,21 @@ impl History {
     fn list(
         &self,
         position: u64,
-        mailbox: MailboxId,
-        row: MessageRow,
+        email: EmailId,
+        LastCopy { mailbox, flags, keywords, size }: LastCopy,
         current_location: CurrentLocation,
         pager: &mut Pager,
     ) -> Result<(), Error> {
-        let mut flags = Flags::from(row.flags);
-        if !row.keywords.is_empty() {
+        let mut flags = Flags::from(flags);
+        if !keywords.is_empty() {
             let table = match pager.table.take() {
                 Some((of, table)) if of == mailbox => table,
                 _ => self.keywords(mailbox)?,
             };
-            flags.extend(table.names(row.keywords));
+            flags.extend(table.names(keywords));
             pager.table = Some((mailbox, table));
         }
-        let MessageRow { email, internal_date_ms: received_ms, size, blob, .. } = row;
+        let EmailContent { received_ms, blob, .. } = read::content(&self.rows, self.at, email)?;
         let message =
             PastMessage { position, email, mailbox, flags, received_ms, size, blob, current_location };
         pager.page.messages.push(message);
@@ -328,29 +335,35 @@ impl History {
     }
 }
 
-fn message(row: &Row) -> Result<(Uid, MessageRow), Error> {
-    let uid = Parsed::of(&row.key).and_then(|key| key.uid());
-    uid.zip(MessageRow::decode(&row.value)).ok_or_else(|| damaged(Kind::Message, &row.key))
+fn directed<T>(ascending: impl Iterator<Item = T>, direction: Direction) -> Vec<T> {
+    let mut items: Vec<T> = ascending.collect();
+    if direction == Direction::Backward {
+        items.reverse();
+    }
+    items
 }
 
-/// A scan whose next row is already decoded.
-struct Lookahead<'a, T> {
-    rows: Scan<'a>,
-    decode: fn(&Row) -> Result<T, Error>,
-    next: Option<T>,
+/// A scan of rows with page numbers, whose next row is already decoded.
+struct Lookahead<I, T> {
+    rows: I,
+    next: Option<(u64, T)>,
 }
 
-impl<'a, T> Lookahead<'a, T> {
-    fn new(mut rows: Scan<'a>, decode: fn(&Row) -> Result<T, Error>) -> Result<Self, Error> {
-        let next = rows.next().transpose()?.as_ref().map(decode).transpose()?;
-        Ok(Lookahead { rows, decode, next })
+impl<I: Iterator<Item = Result<(u64, T), Error>>, T> Lookahead<I, T> {
+    fn new(mut rows: I) -> Result<Self, Error> {
+        Ok(Lookahead { next: rows.next().transpose()?, rows })
     }
 
-    fn take_if(&mut self, is_wanted: impl FnOnce(&T) -> bool) -> Result<Option<T>, Error> {
-        if !self.next.as_ref().is_some_and(is_wanted) {
+    fn number(&self) -> Option<u64> {
+        self.next.as_ref().map(|(number, _)| *number)
+    }
+
+    /// Takes the next row if it has this page number.
+    fn take(&mut self, number: u64) -> Result<Option<T>, Error> {
+        if self.number() != Some(number) {
             return Ok(None);
         }
-        let next = self.rows.next().transpose()?.as_ref().map(self.decode).transpose()?;
-        Ok(std::mem::replace(&mut self.next, next))
+        let next = self.rows.next().transpose()?;
+        Ok(std::mem::replace(&mut self.next, next).map(|(_, row)| row))
     }
 }

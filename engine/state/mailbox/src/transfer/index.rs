@@ -9,11 +9,14 @@
 //! compared first.
 
 use super::{Batch, Limits, Sides, Tail};
+use crate::email::{Copies, ThreadLinks, ThreadRow};
 use crate::error::Error;
 use crate::key::{ACCOUNT_HEAD, AccountRef, Kind};
 use crate::log::{Change, LogRow};
+use crate::page::Packed;
 use crate::read;
 use estafette_storage::{Direction, Family, Read};
+use estafette_types::{EmailId, ThreadId};
 use std::collections::{BTreeSet, VecDeque};
 
 enum Stage {
@@ -42,7 +45,7 @@ impl IndexTransfer {
         let last = |at| edge(rows, at, Direction::Backward).map(Option::unwrap_or_default);
         let (sent, end) = (last(sides.to)?, last(sides.from)?);
         let stage = match sent {
-            0 => Stage::Compare(tail(sides.from, Kind::Email, 0)),
+            0 => Stage::Compare(tail(sides.from, Kind::Copies, 0)),
             _ => Stage::Log { is_compared: false },
         };
         Ok(IndexTransfer { sides, stage, sent, end: end.max(sent), queue: VecDeque::new() })
@@ -99,11 +102,12 @@ impl IndexTransfer {
                 return Ok(Some(Stage::Trim(tail(from, Kind::Log, 0))));
             };
             if !is_compared && row.after != self.sent {
-                return Ok(Some(Stage::Compare(tail(from, Kind::Email, 0))));
+                return Ok(Some(Stage::Compare(tail(from, Kind::Copies, 0))));
             }
             self.sent = row.last;
             if !is_compared {
-                self.queue.extend(row.entries().flat_map(|entry| named(from, &entry.change)));
+                let named: BTreeSet<_> = row.entries().flat_map(|entry| named(&entry.change)).collect();
+                self.queue.extend(named.into_iter().map(|(kind, number)| tail(from, kind, number)));
             }
             self.queue.push_back(tail(from, Kind::Log, self.sent));
         }
@@ -131,15 +135,24 @@ fn edge<R: Read + ?Sized>(rows: &R, at: AccountRef, direction: Direction) -> Res
 }
 
 /// The account-wide rows that a change may have written.
-fn named(at: AccountRef, change: &Change) -> Vec<Tail> {
-    let (email, thread, links) = match change {
-        Change::Stored { email, thread, links } | Change::Dropped { email, thread, links } => {
-            (email, thread, Some(links))
-        }
-        Change::Added { email, thread, .. } | Change::Flagged { email, thread, .. } => (email, thread, None),
-        Change::Removed { old, .. } => (&old.email, &old.thread, None),
-        _ => return Vec::new(),
+fn named(change: &Change) -> Vec<(Kind, u64)> {
+    let copies = |email: u64| (Kind::Copies, email / Copies::WIDTH);
+    let pages = |email: &EmailId, thread: &ThreadId| {
+        vec![copies(email.0), (Kind::Thread, thread.0 / ThreadRow::WIDTH)]
     };
-    let links = links.into_iter().flat_map(|links| links.iter()).map(|link| tail(at, Kind::Link, link));
-    [tail(at, Kind::Email, email.0), tail(at, Kind::Thread, thread.0)].into_iter().chain(links).collect()
+    let content = |email: &EmailId, links: &ThreadLinks| -> Vec<(Kind, u64)> {
+        links.iter().map(|link| (Kind::Link, link)).chain([(Kind::Email, email.0)]).collect()
+    };
+    match change {
+        // The first email of the thread may have been alone until then.
+        Change::Stored { email, thread, links } => {
+            [pages(email, thread), content(email, links), vec![copies(thread.0)]].concat()
+        }
+        Change::Erased { email, links } => content(email, links),
+        Change::Dropped { email, thread }
+        | Change::Added { email, thread, .. }
+        | Change::Flagged { email, thread, .. }
+        | Change::Removed { email, thread, .. } => pages(email, thread),
+        _ => Vec::new(),
+    }
 }

@@ -51,7 +51,7 @@ pub(super) fn action() -> impl Strategy<Value = Action> {
     ]
 }
 
-fn open(at: AccountRef) -> AccountView {
+pub(super) fn open(at: AccountRef) -> AccountView {
     AccountView::new(store().view(), at).unwrap().unwrap()
 }
 
@@ -116,15 +116,17 @@ fn same_dates(view: &AccountView, mailboxes: &[MailboxId], emails: &[&Email]) {
         view.received(mailboxes, range, direction).unwrap().map(Result::unwrap).collect()
     };
     assert_eq!(list(i64::MIN..i64::MAX, Direction::Forward), expected);
-    if let [_, second, .., last] = expected[..] {
+    for skipped in [0, expected.len() / 3] {
+        let [_, second, .., last] = expected[skipped..expected.len() - skipped] else { continue };
         let range = second.received_ms..last.received_ms;
         let within = expected.iter().rev().filter(|one| range.contains(&one.received_ms));
+        assert!(list(range.clone(), Direction::Forward).iter().eq(within.clone().rev()));
         assert_eq!(list(range.clone(), Direction::Backward), within.copied().collect::<Vec<_>>());
     }
 }
 
 /// Compares the view with the reference, and returns its objects.
-fn same_view(view: &AccountView) -> Objects {
+pub(super) fn same_view(view: &AccountView) -> Objects {
     let (emails, mut objects) = (reference(view), Objects::default());
     let mut threads: BTreeMap<ThreadId, BTreeSet<(i64, EmailId)>> = BTreeMap::new();
     for email in emails.values() {
@@ -167,7 +169,7 @@ fn same_view(view: &AccountView) -> Objects {
 }
 
 /// Updates a client's old objects page by page, fetching only those that the changes name.
-fn catch_up(view: &AccountView, (states, old): &(States, Objects), now: &Objects, max: usize) {
+pub(super) fn catch_up(view: &AccountView, (states, old): &(States, Objects), now: &Objects, max: usize) {
     for ((of, old), now) in TYPES.into_iter().zip(old).zip(now) {
         let (mut state, mut known) = (states.of(of), old.clone());
         loop {
@@ -205,7 +207,7 @@ fn rows_in(view: &AccountView) -> Rows {
 }
 
 /// Undoing the log with its old values restores the earlier rows.
-fn same_after_undo(view: &AccountView, earlier: &AccountView) {
+pub(super) fn same_after_undo(view: &AccountView, earlier: &AccountView) {
     let (mut copies, mut emails) = rows_in(view);
     for entry in view.log(earlier.states().last, usize::MAX).unwrap().unwrap().into_iter().rev() {
         let is_possible = match entry.change {
@@ -215,8 +217,8 @@ fn same_after_undo(view: &AccountView, earlier: &AccountView) {
             Change::Flagged { mailbox, uid, old_flags, old_keywords, .. } => {
                 copies.insert((mailbox, uid), (old_flags, old_keywords.ids().collect())).is_some()
             }
-            Change::Removed { mailbox, uid, old } => {
-                copies.insert((mailbox, uid), (old.flags, old.keywords.ids().collect())).is_none()
+            Change::Removed { mailbox, uid, old_flags, old_keywords, .. } => {
+                copies.insert((mailbox, uid), (old_flags, old_keywords.ids().collect())).is_none()
             }
             _ => true,
         };

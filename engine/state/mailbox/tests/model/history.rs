@@ -48,7 +48,7 @@ fn present(at: AccountRef) -> State {
 }
 
 /// Reads all pages, and returns the messages in ascending order.
-fn listed(history: &History, direction: Direction, limit: usize) -> Vec<PastMessage> {
+pub(super) fn listed(history: &History, direction: Direction, limit: usize) -> Vec<PastMessage> {
     let (mut positions, mut all) = (0..=u64::MAX, Vec::new());
     loop {
         let page = history.page(positions, direction, limit).unwrap();
@@ -63,7 +63,7 @@ fn listed(history: &History, direction: Direction, limit: usize) -> Vec<PastMess
     }
 }
 
-fn past(at: AccountRef, time_ms: u64, direction: Direction, limit: usize) -> State {
+pub(super) fn past(at: AccountRef, time_ms: u64, direction: Direction, limit: usize) -> State {
     let history = History::open(store().view(), at, Source::Moment(time_ms)).unwrap();
     let mut state: State =
         history.mailboxes().iter().map(|(id, past)| (*id, (past.name.clone(), Vec::new()))).collect();
@@ -75,17 +75,25 @@ fn past(at: AccountRef, time_ms: u64, direction: Direction, limit: usize) -> Sta
     state
 }
 
-struct Run {
-    at: AccountRef,
+pub(super) struct Run {
+    pub(super) at: AccountRef,
     retention: Retention,
-    time_ms: u64,
+    pub(super) time_ms: u64,
     /// The state after the last command of each time.
-    states: BTreeMap<u64, State>,
+    pub(super) states: BTreeMap<u64, State>,
     expired_ms: u64,
 }
 
 impl Run {
-    fn apply(&mut self, action: Action) -> Response {
+    pub(super) fn new() -> Run {
+        let at = AccountRef { shard: fresh_shard(), account: AccountId(1) };
+        let retention = Retention { keep_ms: KEEP_MS, max_bytes: u64::MAX, max_records: u64::MAX };
+        let mut run = Run { at, retention, time_ms: START_MS, states: BTreeMap::new(), expired_ms: 0 };
+        run.apply(Action::Ensure);
+        run
+    }
+
+    pub(super) fn apply(&mut self, action: Action) -> Response {
         let command = Command { retention: Some(self.retention), ..Command::new(self.at.account, action) };
         let command = Command::decode(&command.encode()).unwrap();
         let (context, mut tx) =
@@ -125,7 +133,7 @@ impl Run {
     }
 
     /// Asserts that the check passes, and that the stored reference counts are those of the rows.
-    fn assert_consistent(&self) {
+    pub(super) fn assert_consistent(&self) {
         let (shard, mut counts) = (self.at.shard, [0_i64; 6]);
         let report =
             check(&store().view(), shard, &mut |hash, _| counts[usize::from(hash.0[0])] += 1).unwrap();
@@ -146,10 +154,8 @@ proptest! {
     fn the_view_of_a_moment_is_the_state_at_that_moment(
         steps in proptest::collection::vec((prop_oneof![Just(0), 1..3000_u64, 1..3000_u64], step(), any::<Index>()), 1..70),
     ) {
-        let at = AccountRef { shard: fresh_shard(), account: AccountId(1) };
-        let retention = Retention { keep_ms: KEEP_MS, max_bytes: u64::MAX, max_records: u64::MAX };
-        let mut run = Run { at, retention, time_ms: START_MS, states: BTreeMap::new(), expired_ms: 0 };
-        run.apply(Action::Ensure);
+        let mut run = Run::new();
+        let Run { at, retention, .. } = run;
         for (number, (pause, step, index)) in steps.into_iter().enumerate() {
             run.time_ms += pause;
             match step {

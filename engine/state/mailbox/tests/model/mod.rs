@@ -4,6 +4,7 @@
 
 mod emails;
 mod history;
+mod pages;
 mod plain;
 
 use estafette_mailbox::{
@@ -191,6 +192,19 @@ fn same_messages(view: &View, at: MailboxRef, plain: &Mailbox) {
         assert_eq!(read::message(view, at, message.uid).unwrap(), Some(row));
     }
     assert_eq!(left.next(), None);
+    let range = Uid::new(3).unwrap()..=Uid::new(130).unwrap();
+    let uids: Vec<Uid> = (3..=130).filter_map(Uid::new).collect();
+    let messages = read::messages_of(view, at, &uids).unwrap();
+    assert!(messages.iter().map(|one| one.uid.value()).eq(plain.messages.range(3..=130).map(|one| *one.0)));
+    let flags = messages.into_iter().map(|read::Message { uid, row }| read::MessageFlags {
+        uid,
+        modseq: row.modseq,
+        flags: row.flags,
+        keywords: row.keywords,
+        email: row.email,
+    });
+    assert!(flags.clone().eq(read::flags(view, at, range).unwrap().map(Result::unwrap)));
+    assert!(flags.eq(read::flags_of(view, at, &uids).unwrap()));
 }
 
 fn same_mailbox(view: &View, maps: &(UidMaps, Maildrops), at: MailboxRef, plain: &Mailbox) {
@@ -277,7 +291,7 @@ fn same_account(view: &View, maps: &(UidMaps, Maildrops), at: AccountRef, plain:
     assert_eq!(read::account(view, at).unwrap().is_some(), plain.exists && !plain.deleted);
 }
 
-/// Asserts that the consistency check passes and that blob reference counts match the messages.
+/// Asserts that the consistency check passes and that blob reference counts match the emails.
 fn assert_consistent(shard: ShardId, accounts: &BTreeMap<u64, Account>) {
     let mut named: BTreeMap<[u8; 32], i64> = BTreeMap::new();
     let report =
@@ -286,8 +300,15 @@ fn assert_consistent(shard: ShardId, accounts: &BTreeMap<u64, Account>) {
     let plain: Vec<_> = accounts.values().flat_map(Account::mailboxes).collect();
     assert_eq!(report.mailboxes, plain.len() as u64);
     for blob in 0..6u8 {
-        let expected = plain.iter().flat_map(|mailbox| mailbox.messages.values());
-        let expected = expected.filter(|message| message.blob == BlobHash([blob; 32])).count();
+        let emails = |account: &Account| {
+            let messages = account.mailboxes().flat_map(|mailbox| mailbox.messages.values());
+            messages
+                .filter(|one| one.blob.0 == [blob; 32])
+                .map(|one| one.email)
+                .collect::<BTreeSet<_>>()
+                .len()
+        };
+        let expected: usize = accounts.values().map(emails).sum();
         let key = [&[blob; 32][..], &shard.0.to_be_bytes()].concat();
         let stored = store().read(Family::BlobRef, &key).unwrap();
         let stored = stored.map_or(0, |value| i64::from_be_bytes(value[1..].try_into().unwrap()));

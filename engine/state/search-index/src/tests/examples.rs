@@ -52,6 +52,56 @@ fn only_emails_with_the_words_are_proposed() {
 }
 
 #[test]
+fn a_single_word_is_proven_in_its_own_field() {
+    let fixture = samples();
+    let not = |search| Search::Not(Box::new(search));
+    let cases: [(Search, &[u64]); 11] = [
+        (body("UICK"), &[1]),
+        (body("quick brown"), &[]),
+        (body("eacute"), &[2]),
+        (body("crème"), &[]),
+        (body("übersicht"), &[]),
+        (Search::Text("übersicht".to_owned()), &[4]),
+        (Search::Address("To", "ann".to_owned()), &[1]),
+        (Search::Address("From", "zoe".to_owned()), &[]),
+        (Search::Header("References", "html".to_owned()), &[]),
+        (not(body("fox brown")), &[2, 3, 4]),
+        (Search::And(vec![body("fox"), body("--")]), &[]),
+    ];
+    for (search, expected) in cases {
+        assert_eq!(fixture.proven(&search), expected, "{search:?}");
+        fixture.compare(&[search]);
+    }
+    let view = fixture.view();
+    let filter = EmailFilter::And(vec![body("crème café").for_jmap(), EmailFilter::Other(())]);
+    let search = EmailSearch::new(fixture.source(), &mut Reader::open(&view), &filter).unwrap();
+    let (email, never_read) = (view.email(EmailId(2)).unwrap().unwrap(), || Err(Error::TooManyTerms));
+    for other in [false, true] {
+        assert_eq!(search.matches(&email, &mut |(), _| Ok(other), &never_read).unwrap(), other);
+    }
+}
+
+#[test]
+fn a_signature_is_found_only_by_the_name_of_its_header() {
+    let fixture = Fixture::new();
+    let inner = "ARC-Seal: b=zq2\r\n\r\nhello\r\n";
+    fixture.add(&[format!("dkim-signature: v=1;\r\n b=zq1\r\nContent-Type: message/rfc822\r\n\r\n{inner}")]);
+    fixture.settle(EAGER, NOW_MS);
+    for (search, is_match) in [
+        (Search::Text("zq".to_owned()), false),
+        (Search::Text("DKIM-Signature:".to_owned()), true),
+        (Search::Header("DKIM-Signature", "zq1".to_owned()), true),
+    ] {
+        let content = &mut Content::new(fixture.source(), emails(&fixture.view())[0].1);
+        assert_eq!(
+            [search.matches(content), fixture.candidates(&search) == [1]],
+            [is_match; 2],
+            "{search:?}"
+        );
+    }
+}
+
+#[test]
 fn sort_keys_follow_rfc_5256() {
     let fixture = samples();
     let view = fixture.view();
@@ -116,7 +166,8 @@ fn jmap_searches_ignore_markup_and_have_snippets() {
 fn a_search_can_be_stopped_between_the_conditions_on_one_email() {
     let fixture = samples();
     let view = fixture.view();
-    let absent = EmailFilter::<()>::Not(Box::new(EmailFilter::Text(TextField::Body, "absent".to_owned())));
+    // The email has the words of this phrase, so the index cannot decide.
+    let absent = EmailFilter::Not(Box::new(body("'fox brown'").for_jmap()));
     let filter = EmailFilter::And(vec![absent; 10]);
     let search = EmailSearch::new(fixture.source(), &mut Reader::open(&view), &filter).unwrap();
     let reads = std::cell::Cell::new(0);
@@ -135,7 +186,8 @@ fn new_mail_is_a_candidate_until_it_is_indexed_and_segments_merge() {
     fixture.add(&numbered(2..=28));
     fixture.settle(SMALL, NOW_MS);
     assert_eq!(fixture.segments(), [12, 12, 3]);
-    assert_eq!(fixture.index_rows().len(), 1 + 3 * 15);
+    // The manifest, the segments with three fields each, and a page of outlines.
+    assert_eq!(fixture.index_rows().len(), 1 + 3 * 11 + 1);
     assert_eq!(fixture.candidates(&body("word17x")), [17, 28]);
     let status = Reader::open(&fixture.view()).status();
     assert_eq!((status.indexed, status.unindexed, status.stale), (27, 1, 0));
@@ -212,7 +264,8 @@ fn damage_to_any_row_is_bypassed_and_repaired() {
     fixture.add(&numbered(1..=3));
     fixture.settle(SMALL, NOW_MS);
     let (search, mut noticed) = (Search::Text("word2x".to_owned()), 0);
-    for number in 0..fixture.index_rows().len() {
+    // The last row is a page of outlines, which belongs to no segment.
+    for number in 0..fixture.index_rows().len() - 1 {
         let Row { key, value } = fixture.index_rows().swap_remove(number);
         let mut value = value.to_vec();
         let middle = value.len() / 2;
@@ -229,8 +282,8 @@ fn damage_to_any_row_is_bypassed_and_repaired() {
         fixture.settle(SMALL, NOW_MS);
         assert_eq!(fixture.candidates(&search), [2]);
     }
-    // The postings of the four fields without the word were not read.
-    assert_eq!(noticed, 16 - 4);
+    // The postings of the two fields without the word were not read.
+    assert_eq!(noticed, 12 - 2);
 }
 
 #[test]
@@ -238,7 +291,9 @@ fn a_rebuild_replaces_one_segment_at_a_time() {
     let fixture = Fixture::new();
     fixture.add(&numbered(1..=24));
     fixture.settle(SMALL, NOW_MS);
-    let old = fixture.index_rows();
+    let mut old = fixture.index_rows();
+    // The page of outlines keeps its key.
+    old.pop();
     fixture.review(Review::Rebuild);
     assert_eq!(Reader::open(&fixture.view()).status().stale, 24);
     while fixture.step(SMALL, NOW_MS) {
@@ -276,6 +331,7 @@ fn unreadable_and_huge_emails_are_always_candidates() {
     let subject = Search::Header("Subject", "absent".to_owned());
     assert_eq!(fixture.segments(), [12]);
     assert_eq!((fixture.candidates(&body("w49999")), fixture.candidates(&subject)), (vec![1, 2], vec![2]));
+    assert_eq!([fixture.proven(&body("w49999")), fixture.proven(&body("w17"))], [vec![], vec![1]]);
     fixture.review(Review::Routine);
     assert!(!fixture.step(SMALL, NOW_MS));
     // The blob arrives from another node.

@@ -1,6 +1,7 @@
 //! Tests over a real store. The reference is always a scan of all emails.
 
 mod examples;
+mod outlines;
 mod property;
 
 use crate::manifest::Manifest;
@@ -18,7 +19,7 @@ use tempfile::TempDir;
 
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
 const NOW_MS: u64 = 1_790_000_000_000;
-const SMALL: Limits = Limits { batch_emails: 2, step_emails: 3, segment_emails: 16 };
+const SMALL: Limits = Limits { batch_emails: 2, step_emails: 3, segment_emails: 16, merge_ratio: 3 };
 const ALL_KEYS: SortFields = SortFields { date: true, subject: true, addresses: true, references: true };
 
 /// A search, as IMAP evaluates it.
@@ -43,7 +44,21 @@ impl Search {
             Search::Text(text) => Filter::text(&Folded::new(text)),
             Search::And(all) => Filter::all_of(all.iter().map(Search::filter)),
             Search::Or(some) => Filter::any_of(some.iter().map(Search::filter)),
-            Search::Not(_) => Filter::default(),
+            Search::Not(one) => one.filter().negated(),
+        }
+    }
+
+    /// A similar search in JMAP.
+    fn for_jmap(&self) -> EmailFilter<()> {
+        match self {
+            Search::Header(name, text) | Search::Address(name, text) => {
+                EmailFilter::Header((*name).to_owned(), Some(text.clone()))
+            }
+            Search::Body(text) => EmailFilter::Text(TextField::Body, text.clone()),
+            Search::Text(text) => EmailFilter::Text(TextField::Text, text.clone()),
+            Search::And(all) => EmailFilter::And(all.iter().map(Search::for_jmap).collect()),
+            Search::Or(some) => EmailFilter::Or(some.iter().map(Search::for_jmap).collect()),
+            Search::Not(one) => EmailFilter::Not(Box::new(one.for_jmap())),
         }
     }
 
@@ -56,7 +71,10 @@ impl Search {
                 let structure = content.structure().unwrap();
                 let envelope = structure.envelope().unwrap();
                 let list = if *name == "From" { &envelope.from } else { &envelope.to };
-                list.iter().any(|address| Folded::new(text).is_in_address(address))
+                let folded = Folded::new(text);
+                Search::Header(name, text.clone()).matches(content)
+                    || (folded.as_str().contains(['<', '>', '@', '"'])
+                        && list.iter().any(|address| folded.is_in_address(address)))
             }
             Search::Body(text) => content.body(&mut |part| Folded::new(text).is_in(part)).unwrap(),
             Search::Text(text) => {
@@ -202,6 +220,28 @@ impl Fixture {
         candidates.list(usize::MAX).unwrap().into_iter().map(|id| id.0).collect()
     }
 
+    fn proven(&self, search: &Search) -> Vec<u64> {
+        let found = Reader::open(&self.view()).candidates(&search.filter());
+        self.candidates(search)
+            .into_iter()
+            .filter(|id| found.verdict(EmailId(*id)) == Verdict::Proven)
+            .collect()
+    }
+
+    /// The results of JMAP searches.
+    fn query(&self, searches: &[Search]) -> Vec<Vec<EmailId>> {
+        let view = self.view();
+        let all: Vec<_> = emails(&view).iter().map(|(id, _)| view.email(*id).unwrap().unwrap()).collect();
+        let query = |search: &Search| {
+            let search =
+                EmailSearch::new(self.source(), &mut Reader::open(&view), &search.for_jmap()).unwrap();
+            let matches =
+                |email| search.matches(email, &mut |(), _| Ok::<_, Error>(true), &|| Ok(())).unwrap();
+            all.iter().filter(|email| matches(email)).map(|email| email.id).collect()
+        };
+        searches.iter().map(query).collect()
+    }
+
     /// Compares searches and sort keys with a scan of the same snapshot, and returns the number of
     /// emails that the index ruled out.
     fn compare(&self, searches: &[Search]) -> usize {
@@ -212,9 +252,11 @@ impl Fixture {
             let listed = candidates.list(usize::MAX).unwrap();
             for (id, blob) in &emails {
                 assert_eq!(listed.contains(id), candidates.contains(*id));
-                if !candidates.contains(*id) {
-                    ruled_out += 1;
-                    assert!(!search.matches(&mut Content::new(self.source(), *blob)), "{id} has {search:?}");
+                let verdict = candidates.verdict(*id);
+                if verdict != Verdict::Possible {
+                    let is_match = search.matches(&mut Content::new(self.source(), *blob));
+                    assert_eq!(is_match, verdict == Verdict::Proven, "{id}: {search:?}");
+                    ruled_out += usize::from(!is_match);
                 }
             }
         }

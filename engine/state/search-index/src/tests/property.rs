@@ -20,13 +20,14 @@ fn text(pieces: std::ops::Range<usize>) -> impl Strategy<Value = String> {
 }
 
 fn message() -> impl Strategy<Value = String> {
-    (vec(text(0..8), 7), select(&["text/plain", "text/html", "message/rfc822"][..]), 1..28).prop_map(
+    (vec(text(0..8), 8), select(&["text/plain", "text/html", "message/rfc822"][..]), 1..28).prop_map(
         |(t, media_type, day)| {
             format!(
                 "From: {} <{}@a>\r\nTo: {}\r\nSubject: {}\r\nDate: {day} Jan 2020 00:00 +0000\r\n\
-                 References: <{day}@a>\r\nX-Ab: {}\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\
+                 References: <{day}@a>\r\nX-Ab: {}\r\nARC-Seal: {}\r\n\
+                 Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\
                  Content-Type: {media_type}; charset=utf-8; name=\"{}\"\r\n\r\nCc: {}\r\n\r\n{}\r\n--b--\r\n",
-                t[0], t[1], t[2], t[3], t[4], t[5], t[6], t[2],
+                t[0], t[1], t[2], t[3], t[4], t[7], t[5], t[6], t[2],
             )
         },
     )
@@ -34,7 +35,8 @@ fn message() -> impl Strategy<Value = String> {
 
 fn search() -> impl Strategy<Value = Search> {
     let leaf = prop_oneof![
-        (select(&["Subject", "from", "To", "X-Ab"][..]), text(0..4)).prop_map(|(n, t)| Search::Header(n, t)),
+        (select(&["Subject", "from", "To", "Cc", "X-Ab", "arc-seal"][..]), text(0..4))
+            .prop_map(|(n, t)| Search::Header(n, t)),
         (select(&["From", "To"][..]), text(1..4)).prop_map(|(name, text)| Search::Address(name, text)),
         text(1..4).prop_map(Search::Body),
         text(1..4).prop_map(Search::Text),
@@ -167,4 +169,28 @@ fn the_index_never_rules_out_a_match() {
     });
     result.unwrap();
     assert!(ruled_out.into_inner() > 200);
+}
+
+#[test]
+fn the_index_proves_only_what_a_scan_finds() {
+    let proven = AtomicUsize::new(0);
+    let cases = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(4);
+    let config =
+        ProptestConfig { cases, max_shrink_iters: 50, failure_persistence: None, ..Default::default() };
+    let input = (vec(message(), 30), vec(search(), 60));
+    let result = proptest::test_runner::TestRunner::new(config).run(&input, |(messages, mut searches)| {
+        for word in PIECES.into_iter().chain(["b", "amp", "aa"]).map(str::to_owned) {
+            searches.extend([body(&word), Search::Address("From", word.clone()), Search::Text(word)]);
+        }
+        let fixture = Fixture::new();
+        fixture.add(&messages);
+        let scanned = fixture.query(&searches);
+        fixture.settle(SMALL, NOW_MS);
+        assert_eq!(fixture.query(&searches), scanned);
+        fixture.compare(&searches);
+        proven.fetch_add(searches.iter().map(|search| fixture.proven(search).len()).sum(), Ordering::Relaxed);
+        Ok(())
+    });
+    result.unwrap();
+    assert!(proven.into_inner() > 200);
 }

@@ -53,6 +53,11 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Store) -> Next {
 }
 
 impl Storing {
+    /// With CONDSTORE, even a silent STORE reports the new MODSEQ (RFC 7162 §3.1.3).
+    fn reports(&self, core: &Core) -> bool {
+        !self.silent || core.enabled.condstore
+    }
+
     /// Asks for the next batch.
     pub(super) fn resume(mut self, core: &mut Core) -> Next {
         let Some(view) = &core.view else { return self.complete(core) };
@@ -66,6 +71,7 @@ impl Storing {
             how: self.how,
             flags: self.flags.clone(),
             unchanged_since: self.unchanged_since,
+            silent: !self.reports(core),
         };
         Next::Request(request, Pending::Store(Box::new(self)))
     }
@@ -77,11 +83,9 @@ impl Storing {
         if let Some(view) = &mut core.view {
             view.note_own(own_modseq, modseq);
         }
-        let there: UidSet = messages.iter().map(|message| message.uid).collect();
-        self.missing |= there.union(&modified).len() < self.requested.len();
         self.modified = self.modified.union(&modified);
-        // With CONDSTORE, even a silent STORE reports the new MODSEQ (RFC 7162 §3.1.3).
-        if !self.silent || core.enabled.condstore {
+        if self.reports(core) {
+            self.missing |= messages.len() < self.requested.len().saturating_sub(modified.len()) as usize;
             let uid = self.by_uid || core.enabled.rev2 || core.enabled.qresync;
             for message in &messages {
                 core.send_flag_update(message, uid, !self.silent);

@@ -77,7 +77,18 @@ pub(in crate::session) struct Backend {
     handed_out: Vec<(BlobKey, Bytes)>,
 }
 
+impl Mail {
+    fn changed(&self, uid: Uid) -> Changed {
+        Changed { uid, flags: Arc::new(self.flags.clone()), modseq: self.modseq }
+    }
+}
+
 impl Folder {
+    fn flags(&self, uids: &UidSet) -> Response {
+        let messages = uids.iter().filter_map(|of| Some(self.mails.get(&of.value())?.changed(of)));
+        Response::Flags { messages: messages.collect(), modseq: ModSeq(self.modseq) }
+    }
+
     fn uids(&self) -> UidSet {
         self.mails.keys().map(|value| uid(*value)).collect()
     }
@@ -216,6 +227,7 @@ impl Backend {
 
     pub(super) fn respond_selected(&mut self, request: Request) -> Response {
         if let Request::Fetch { mailbox, .. }
+        | Request::Flags { mailbox, .. }
         | Request::Store { mailbox, .. }
         | Request::Copy { mailbox, .. }
         | Request::Expunge { mailbox, .. }
@@ -229,18 +241,10 @@ impl Backend {
             Request::Fetch { mailbox, uids, items, budget_bytes } => {
                 self.fetch(mailbox, &uids, items, budget_bytes)
             }
-            Request::Read { ranges } => {
-                let cut = |(key, range): (BlobKey, std::ops::Range<u64>)| {
-                    let (_, body) = self.handed_out.iter().find(|(of, _)| *of == key).unwrap();
-                    vec![body.slice(range.start as usize..range.end as usize)]
-                };
-                let parts: Vec<Vec<Bytes>> = ranges.into_iter().map(cut).collect();
-                let size = parts.iter().flatten().map(|bytes| bytes.len() as u64).sum();
-                self.largest_response = self.largest_response.max(size);
-                Response::Read(parts)
-            }
-            Request::Store { mailbox, uids, how, flags, unchanged_since } => {
-                self.store(mailbox, &uids, how, &flags, unchanged_since)
+            Request::Read { ranges } => self.read(ranges),
+            Request::Flags { mailbox, uids } => self.by_id(mailbox).flags(&uids),
+            Request::Store { mailbox, uids, how, flags, unchanged_since, silent } => {
+                self.store(mailbox, &uids, how, &flags, unchanged_since, silent)
             }
             Request::Copy { mailbox, uids, require_all, to, remove } => {
                 self.copy(mailbox, &uids, require_all, to.as_str(), remove)
@@ -402,6 +406,17 @@ impl Backend {
         Response::Fetched { messages, through, modseq }
     }
 
+    fn read(&mut self, ranges: Vec<(BlobKey, std::ops::Range<u64>)>) -> Response {
+        let cut = |(key, range): (BlobKey, std::ops::Range<u64>)| {
+            let (_, body) = self.handed_out.iter().find(|(of, _)| *of == key).unwrap();
+            vec![body.slice(range.start as usize..range.end as usize)]
+        };
+        let parts: Vec<Vec<Bytes>> = ranges.into_iter().map(cut).collect();
+        let size = parts.iter().flatten().map(|bytes| bytes.len() as u64).sum();
+        self.largest_response = self.largest_response.max(size);
+        Response::Read(parts)
+    }
+
     fn store(
         &mut self,
         mailbox: MailboxId,
@@ -409,6 +424,7 @@ impl Backend {
         how: StoreAction,
         flags: &Flags,
         unchanged_since: Option<ModSeq>,
+        silent: bool,
     ) -> Response {
         let folder = self.by_id(mailbox);
         let next = ModSeq(folder.modseq + 1);
@@ -432,7 +448,7 @@ impl Backend {
                 mail.modseq = next;
                 own_modseq = Some(next);
             }
-            messages.push(Changed { uid: of, flags: mail.flags.clone(), modseq: mail.modseq });
+            messages.extend((!silent).then(|| mail.changed(of)));
         }
         folder.modseq = own_modseq.map_or(folder.modseq, |own| own.0);
         let modseq = ModSeq(folder.modseq);
@@ -482,7 +498,7 @@ impl Backend {
             .mails
             .iter()
             .filter(|(value, mail)| mail.modseq > since && known.contains(uid(**value)))
-            .map(|(value, mail)| Changed { uid: uid(*value), flags: mail.flags.clone(), modseq: mail.modseq })
+            .map(|(value, mail)| mail.changed(uid(*value)))
             .collect();
         changed.sort_by_key(|one| one.modseq);
         let more = changed.len() > limit as usize;

@@ -221,3 +221,18 @@ fn large_headers_do_not_pile_up() {
     assert_eq!(client.text().matches("FETCH (BODY[HEADER] {20007}").count(), 46);
     assert_eq!(world.borrow().largest_response, 0);
 }
+
+#[test]
+fn flags_alone_are_fetched_without_the_messages() {
+    let world = world(&[PLAIN; 5]);
+    let config = Config { login_without_tls: true, changes_batch: 2, ..Config::default() };
+    let mut client = Client::with(&world, config);
+    client.run("a SELECT INBOX (CONDSTORE)");
+    client.run("a STORE 2:3 +FLAGS (\\Seen $Work)");
+    for (command, items) in [("FETCH", "FLAGS"), ("UID FETCH", "FLAGS"), ("UID FETCH", "MODSEQ FLAGS UID")] {
+        let general = client.run(&format!("b {command} 1:* ({items} SAVEDATE)"));
+        world.borrow_mut().requested.clear();
+        assert_eq!(client.run(&format!("b {command} 1:* ({items})")), general.replace(" SAVEDATE NIL", ""));
+        assert_eq!(world.borrow().requested, ["Flags"; 3]);
+    }
+}

@@ -212,8 +212,8 @@ const SESSIONS: &[Metric] = &[
     ),
     counter(
         "estafette_login_cache_lookups_total",
-        &[("result", &["hit", "miss"])],
-        "Lookups in the cache of verified credentials. A miss costs one Argon2 hash.",
+        &[("result", &["hit", "retained", "miss"])],
+        "Lookups in the cache of verified credentials. A miss costs one Argon2 hash, and a retained entry 1/64 of one.",
     ),
     counter(
         "estafette_proxy_sessions_total",
@@ -566,11 +566,6 @@ const BACKUPS: &[Metric] = &[
 ];
 
 const STORAGE: &[Metric] = &[
-    counter(
-        "estafette_storage_recompressed_bytes_total",
-        &[("form", &["original", "stored"])],
-        "The size of the blobs that were recompressed, and the space that they take.",
-    ),
     gauge("estafette_storage_failed", &[], "1 if the store has stopped accepting writes after a failure."),
     gauge(
         "estafette_storage_database_corrupt",
@@ -597,6 +592,9 @@ const STORAGE: &[Metric] = &[
     counter("estafette_storage_sync_bytes_total", &[], "Bytes made durable by syncs of the write-ahead log."),
     histogram("estafette_storage_sync_duration_seconds", &[], "Time to write and sync one batch of commits."),
     histogram("estafette_storage_sync_batch_commits", &[], "Commits that share one sync (group commit)."),
+    counter("estafette_storage_rows_read_total", &[], "Rows that were looked up or scanned in RocksDB."),
+    counter("estafette_storage_rows_written_total", &[], "Rows that were written to RocksDB or deleted."),
+    counter("estafette_storage_written_bytes_total", &[], "Bytes that were written to the write-ahead log."),
     gauge("estafette_storage_wal_bytes", &[], "Size of RocksDB's write-ahead log files."),
     gauge("estafette_storage_sst_bytes", &[COLUMN_FAMILY], "Size of RocksDB's SST files."),
     gauge("estafette_storage_blob_bytes", &[COLUMN_FAMILY], "Size of RocksDB's blob files."),

@@ -5,15 +5,17 @@ mod sent;
 use super::convert;
 use estafette_imap::codec::date::DateTime;
 use estafette_imap::session::{Criterion, Flags, SearchDepth, SearchSubject, SystemFlags};
-use estafette_mailbox::MailboxRef;
+use estafette_mailbox::{Keyword, KeywordSet, MailboxRef};
 use estafette_mailstore::{Candidate, Depth, Error, Filter, Query, Snapshot};
 use estafette_mime::Envelope;
 use estafette_types::{EmailId, ModSeq, ThreadId, Uid, UidSet};
 
 /// Up to this many candidates, reading their rows is cheaper than reading a set of the whole mailbox.
 const FEW_CANDIDATES: u32 = 512;
-/// The number of criteria that are tried against UID sets. The rest are evaluated per message.
+/// The number of criteria that are tried against UID sets and flags. The rest are evaluated per message.
 const CRITERIA_MAX: usize = 16;
+/// That number for few candidates, which are searched on the session's thread.
+const FEW_CRITERIA_MAX: usize = 4;
 
 #[derive(Clone)]
 pub(super) struct ImapQuery(pub(super) Criterion);
@@ -32,8 +34,10 @@ impl Query for ImapQuery {
         narrow(snapshot, at, among, self.0).map(|(candidates, rest)| (candidates, ImapQuery(rest)))
     }
 
-    fn filter(&self) -> Filter {
-        filter(&self.0)
+    fn split(&self) -> (Filter, Self) {
+        let is_on_rows = |one: &Criterion| one.depth() == SearchDepth::Row;
+        let (rows, texts): (Vec<_>, Vec<_>) = conjuncts(self.0.clone()).into_iter().partition(is_on_rows);
+        (Filter::all_of(texts.iter().map(filter)), ImapQuery(conjunction(rows)))
     }
 
     fn matches(&mut self, candidate: &mut Candidate<'_>) -> Result<bool, Error> {
@@ -42,11 +46,24 @@ impl Query for ImapQuery {
     }
 }
 
-/// The words that a message must have to match. The parser's nesting limit bounds the recursion.
+/// The criteria that must all hold.
+fn conjuncts(criterion: Criterion) -> Vec<Criterion> {
+    match criterion {
+        Criterion::And(all) => all.into_iter().flat_map(conjuncts).collect(),
+        one => vec![one],
+    }
+}
+
+fn conjunction(criteria: Vec<Criterion>) -> Criterion {
+    if criteria.is_empty() { Criterion::Anything } else { Criterion::all_of(criteria) }
+}
+
+/// The criterion for the search index. The parser's nesting limit bounds the recursion.
 fn filter(criterion: &Criterion) -> Filter {
     match criterion {
         Criterion::And(all) => Filter::all_of(all.iter().map(filter)),
         Criterion::Or(some) => Filter::any_of(some.iter().map(filter)),
+        Criterion::Not(one) => filter(one).negated(),
         Criterion::Header { name, text } => Filter::header(name, text),
         Criterion::Address(field, text) => Filter::header(field.name(), text),
         Criterion::Body(text) => Filter::body(text),
@@ -125,53 +142,63 @@ fn narrow(
     among: UidSet,
     criterion: Criterion,
 ) -> Result<(UidSet, Criterion), Error> {
-    let criteria = match criterion {
-        Criterion::And(all) => all,
-        one => vec![one],
-    };
-    let (mut candidates, mut left) = (among, Vec::new());
-    for (index, one) in criteria.into_iter().enumerate() {
-        let narrowed = if index < CRITERIA_MAX { by_sets(snapshot, at, &candidates, &one)? } else { None };
+    let budget = if among.len() <= FEW_CANDIDATES { FEW_CRITERIA_MAX } else { CRITERIA_MAX };
+    let (mut sets, mut candidates, mut left) = (Sets { snapshot, at, budget }, among, Vec::new());
+    for one in conjuncts(criterion) {
+        let narrowed = if one.depth() == SearchDepth::Row { sets.select(&candidates, &one)? } else { None };
         match narrowed {
             Some(narrowed) => candidates = narrowed,
             None => left.push(one),
         }
     }
-    let criterion = match left.len() {
-        0 => Criterion::Anything,
-        1 => left.swap_remove(0),
-        _ => Criterion::And(left),
-    };
-    Ok((candidates, criterion))
+    Ok((candidates, conjunction(left)))
 }
 
-/// Filters the candidates using UID sets; `None` if the criterion must be evaluated per message.
-/// Reading a set can cost as much as the mailbox is large, so a few candidates are evaluated on
-/// their own rows instead.
-fn by_sets(
-    snapshot: &Snapshot<'_>,
+/// Evaluates criteria on whole sets of UIDs.
+struct Sets<'a> {
+    snapshot: &'a Snapshot<'a>,
     at: MailboxRef,
-    candidates: &UidSet,
-    criterion: &Criterion,
-) -> Result<Option<UidSet>, Error> {
-    let few = candidates.len() <= FEW_CANDIDATES;
-    Ok(match criterion {
-        Criterion::Anything => Some(candidates.clone()),
-        Criterion::Never => Some(UidSet::new()),
-        Criterion::Uids(uids) => Some(candidates.intersection(uids)),
-        Criterion::Flags(SystemFlags::DELETED) if !few => {
-            Some(candidates.intersection(&snapshot.deleted(at)?))
-        }
-        Criterion::ModSeqFrom(ModSeq(from)) => match from.checked_sub(1) {
-            None => Some(candidates.clone()),
-            Some(_) if few => None,
-            Some(before) => Some(candidates.intersection(&snapshot.changed_since(at, ModSeq(before))?)),
-        },
-        Criterion::Not(one)
-            if matches!(**one, Criterion::Uids(_) | Criterion::Flags(SystemFlags::DELETED)) =>
-        {
-            by_sets(snapshot, at, candidates, one)?.map(|holds| candidates.difference(&holds))
-        }
-        _ => None,
-    })
+    /// The number of criteria that it may still try.
+    budget: usize,
+}
+
+impl Sets<'_> {
+    /// The matches `among` some messages; `None` if the criterion must be evaluated per message.
+    fn select(&mut self, among: &UidSet, criterion: &Criterion) -> Result<Option<UidSet>, Error> {
+        let Some(budget) = self.budget.checked_sub(1) else { return Ok(None) };
+        self.budget = budget;
+        let (snapshot, at, is_many) = (self.snapshot, self.at, among.len() > FEW_CANDIDATES);
+        Ok(Some(match criterion {
+            Criterion::Anything | Criterion::ModSeqFrom(ModSeq(0)) => among.clone(),
+            Criterion::Never => UidSet::new(),
+            Criterion::Uids(uids) => among.intersection(uids),
+            Criterion::Flags(SystemFlags::DELETED) if is_many => among.intersection(&snapshot.deleted(at)?),
+            Criterion::ModSeqFrom(ModSeq(from)) if is_many => {
+                among.intersection(&snapshot.changed_since(at, ModSeq(from - 1))?)
+            }
+            Criterion::Flags(flags) => {
+                let wanted = convert::flags(&Flags::system(*flags)).0.system;
+                snapshot.select_by_flags(at, among, &|message| message.flags.has(wanted))?
+            }
+            Criterion::Keyword(keyword) => {
+                let (table, name) = (snapshot.keywords(at)?, Keyword::parse(keyword.as_str()).ok());
+                match name.and_then(|name| table.id(&name)).map(KeywordSet::one) {
+                    Some(wanted) => {
+                        snapshot.select_by_flags(at, among, &|message| message.keywords.has(wanted))?
+                    }
+                    None => UidSet::new(),
+                }
+            }
+            Criterion::Not(one) => return Ok(self.select(among, one)?.map(|holds| among.difference(&holds))),
+            Criterion::And(all) | Criterion::Or(all) => {
+                let (mut open, is_and) = (among.clone(), matches!(criterion, Criterion::And(_)));
+                for one in all {
+                    let Some(holds) = self.select(&open, one)? else { return Ok(None) };
+                    open = if is_and { holds } else { open.difference(&holds) };
+                }
+                if is_and { open } else { among.difference(&open) }
+            }
+            _ => return Ok(None),
+        }))
+    }
 }

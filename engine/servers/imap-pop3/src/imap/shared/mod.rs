@@ -46,6 +46,7 @@ const LINKS_MAX: usize = 8;
 fn selected_mailbox(request: &mut Request) -> Option<&mut MailboxId> {
     match request {
         Request::Fetch { mailbox, .. }
+        | Request::Flags { mailbox, .. }
         | Request::Store { mailbox, .. }
         | Request::Copy { mailbox, .. }
         | Request::Expunge { mailbox, .. }

@@ -151,6 +151,7 @@ subset! {
             #[n(2)] how: StoreAction,
             #[n(3)] flags: Flags,
             #[n(4)] unchanged_since: Option<ModSeq>,
+            #[n(5)] silent: bool,
         }
         #[n(11)] Copy {
             #[n(0)] mailbox: MailboxId,
@@ -186,6 +187,7 @@ subset! {
             #[n(4)] linearizable: bool,
         }
         #[n(17)] Recent { #[n(0)] mailbox: MailboxId, #[n(1)] uids: UidSet, #[n(2)] claim: bool }
+        #[n(18)] Flags { #[n(0)] mailbox: MailboxId, #[n(1)] uids: UidSet }
     ] []
 }
 
@@ -216,6 +218,7 @@ subset! {
         }
         #[n(7)] Expunged { #[n(0)] uids: UidSet, #[n(1)] modseq: ModSeq }
         #[n(8)] Found { #[n(0)] uids: UidSet, #[n(1)] found_modseq: Option<ModSeq>, #[n(2)] modseq: ModSeq }
+        #[n(18)] Flags { #[n(0)] messages: Vec<Changed>, #[n(1)] modseq: ModSeq }
     ] [
         #[n(9)] Mailboxes(#[n(0)] all: Vec<MailboxInfo>)
         #[n(10)] Created(#[n(0)] id: MailboxId)

@@ -6,7 +6,8 @@ use estafette_imap::codec::flag::{Flag, Keyword};
 use estafette_mailstore::BATCH_MESSAGES as WORK;
 use estafette_storage::{Batch, Direction, Family, Read};
 
-const BODY: FetchItems = FetchItems { structure: false, body: true, preview: false, changed_since: None };
+const BODY: FetchItems =
+    FetchItems { structure: false, body: true, preview: false, changed_since: None, outline: false };
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_appended_message_is_fetched_unchanged() {
@@ -159,12 +160,13 @@ async fn flags_are_stored() {
         how: StoreAction::Replace,
         flags: deleted(),
         unchanged_since: Some(before),
+        silent: false,
     };
     let Response::Stored { messages, modified, own_modseq, modseq } = client.request(request).await else {
         panic!()
     };
     assert_eq!((messages.len(), modified, own_modseq), (1, set(&[1, 3]), Some(modseq)));
-    assert_eq!(messages[0].flags, deleted());
+    assert_eq!(*messages[0].flags, deleted());
     // Unchanged flags are reported without a new mod-sequence.
     let (messages, same) = client.store(set(&[2]), StoreAction::Replace, deleted()).await;
     assert_eq!((messages.len(), same), (1, modseq));
@@ -175,6 +177,7 @@ async fn flags_are_stored() {
         how: StoreAction::Add,
         flags: long,
         unchanged_since: None,
+        silent: false,
     };
     assert_eq!(client.failure(request).await, Failure::Limit);
     fixture.end().await;

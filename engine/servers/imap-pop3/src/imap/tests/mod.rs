@@ -166,7 +166,10 @@ impl Client {
 
     async fn store(&mut self, uids: UidSet, how: StoreAction, flags: Flags) -> (Vec<Changed>, ModSeq) {
         let mailbox = self.id();
-        match self.request(Request::Store { mailbox, uids, how, flags, unchanged_since: None }).await {
+        match self
+            .request(Request::Store { mailbox, uids, how, flags, unchanged_since: None, silent: false })
+            .await
+        {
             Response::Stored { messages, modseq, .. } => (messages, modseq),
             other => panic!("{other:?}"),
         }

@@ -148,6 +148,7 @@ async fn only_the_owner_trains_the_filter() {
         how: StoreAction::Add,
         flags,
         unchanged_since: None,
+        silent: false,
     };
     assert!(matches!(guest.request(store).await, Response::Stored { .. }));
     let moved = guest.request(move_to(SHARED_MAILBOX, "Other Users/admin@example.org/Junk")).await;

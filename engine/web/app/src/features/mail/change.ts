@@ -1,13 +1,19 @@
 // Changes emails: on the screen at once, and then on the server. What it refuses is rolled back.
 
-import { checked, jmap, limiter, mailboxes, reloadMailboxes } from '@/jmap';
-import type { GetResponse, SetResponse } from '@/jmap';
+import { checked, limiter, mailboxes, reloadMailboxes, request } from '@/jmap';
+import type { Call, GetResponse, SetResponse } from '@/jmap';
 import { batches, changed, confirm, emailOf, generation, invalidate } from './cache';
 import { isKnownSince, memberOf, META, patched, unconfirmed } from './cache';
 import type { Change, Meta, Patch } from './cache';
 
 /** Decides the change of one email. */
 export type Edit = (email: Meta) => Change;
+
+/** The most calls in one request. Their patches stay below the server's limit on JSON values. */
+const CALLS_MAX = 4;
+
+/** Divides items into requests, and those into calls. */
+const inRequests = <T>(items: T[]) => batches([...batches(items)], CALLS_MAX);
 
 /** Changes reach the server in the order in which the user made them. */
 const inOrder = limiter(1);
@@ -37,27 +43,53 @@ function adjustCounts(pairs: [before: Meta, after: Meta | null][]) {
   mailboxes.set(adjusted);
 }
 
+const setCall = (batch: [string, Change][]): Call => [
+  'Email/set',
+  {
+    update: Object.fromEntries(batch.filter(([, one]) => one !== 'destroy')),
+    destroy: batch.filter(([, one]) => one === 'destroy').map(([id]) => id),
+  },
+];
+
+/** Records the changes that the server has made, and returns the response with its refusals. */
+function confirmAll(batch: [string, Change][], response: SetResponse): SetResponse {
+  const refused = { ...response.notUpdated, ...response.notDestroyed };
+  for (const [id, one] of batch) {
+    // An email that another client has deleted needs no change.
+    if (refused[id]?.type === 'notFound') confirm(id, 'destroy');
+    else if (!refused[id]) confirm(id, one);
+  }
+  const others = Object.entries(refused).filter(([, error]) => error.type !== 'notFound');
+  return { ...response, notUpdated: Object.fromEntries(others), notDestroyed: null };
+}
+
 async function send(changes: Map<string, Change>) {
-  for (const batch of batches([...changes])) {
-    const response = await jmap<SetResponse>('Email/set', {
-      update: Object.fromEntries(batch.filter(([, one]) => one !== 'destroy')),
-      destroy: batch.filter(([, one]) => one === 'destroy').map(([id]) => id),
-    });
+  for (const calls of inRequests([...changes])) {
+    const results = await request(calls.map(setCall));
     // Responses to earlier requests must not overwrite what is confirmed here.
     invalidate();
-    const refused = { ...response.notUpdated, ...response.notDestroyed };
-    for (const [id, one] of batch) {
-      // An email that another client has deleted needs no change.
-      if (refused[id]?.type === 'notFound') confirm(id, 'destroy');
-      else if (!refused[id]) confirm(id, one);
-    }
-    const others = Object.entries(refused).filter(([, error]) => error.type !== 'notFound');
-    checked({ ...response, notUpdated: Object.fromEntries(others), notDestroyed: null });
+    calls.map((batch, index) => confirmAll(batch, results.get(index))).forEach(checked);
   }
 }
 
-/** Applies an edit. Returns the function that undoes it, or throws the first refusal. */
-export async function change(ids: string[], edit: Edit): Promise<() => Promise<unknown>> {
+async function readMeta(all: string[]) {
+  const emails: Meta[] = [];
+  for (const calls of inRequests(all)) {
+    const results = await request(calls.map((ids) => ['Email/get', { ids, properties: META }]));
+    emails.push(...calls.flatMap((_, index) => results.get<GetResponse<Meta>>(index).list));
+  }
+  return emails;
+}
+
+/**
+ * Applies an edit. Returns the function that undoes it, or throws the first refusal. Emails that
+ * are not cached are read first, unless `assumed` holds all that the edit and its undoing need.
+ */
+export async function change(
+  ids: string[],
+  edit: Edit,
+  assumed?: Omit<Meta, 'id'>,
+): Promise<() => Promise<unknown>> {
   const [changes, inverses] = [new Map<string, Change>(), new Map<string, Patch>()];
   const plan = (email: Meta, isCurrent: boolean): [Meta, Meta | null] => {
     const wanted = edit(email);
@@ -74,13 +106,8 @@ export async function change(ids: string[], edit: Edit): Promise<() => Promise<u
   changed();
   try {
     await inOrder(async () => {
-      for (const batch of batches(unknown)) {
-        const { list } = await jmap<GetResponse<Meta>>('Email/get', {
-          ids: batch,
-          properties: META,
-        });
-        for (const email of list) plan(email, true);
-      }
+      const others = assumed ? unknown.map((id) => ({ id, ...assumed })) : await readMeta(unknown);
+      for (const email of others) plan(email, true);
       await send(changes);
     });
   } catch (error) {

@@ -17,7 +17,8 @@ export async function setFolders(changes: object) {
 
 export async function markAllRead(folder: Mailbox) {
   const ids = await queryIds({ filter: { inMailbox: folder.id, notKeyword: '$seen' } });
-  const undo = await change(ids, () => ({ 'keywords/$seen': true }));
+  const unread = { keywords: {}, mailboxIds: {} };
+  const undo = await change(ids, () => ({ 'keywords/$seen': true }), unread);
   toast(translate('wm-marked-read', { count: ids.length }), { undo });
 }
 

@@ -3,7 +3,8 @@
 //!
 //! Messages are fetched in batches that are bounded by count and size. Only the requested byte
 //! ranges are read, and a section larger than a batch is streamed with backpressure. `\Seen` is set
-//! for each batch before that batch is sent.
+//! for each batch before that batch is sent. A FETCH of nothing but FLAGS, UID and MODSEQ asks the
+//! backend only for these.
 
 mod render;
 pub(in crate::session) mod source;
@@ -55,6 +56,8 @@ struct Plan {
     by_uid: bool,
     attributes: Vec<FetchAttribute>,
     items: FetchItems,
+    /// Whether [`Request::Flags`] supplies all items.
+    is_flags_only: bool,
     marks_seen: bool,
     share: Option<Share>,
     /// Decides both BODYSTRUCTURE and the section numbers, which must agree.
@@ -116,6 +119,8 @@ enum Outstanding {
     Resync(UidSet),
     /// A batch of messages.
     Messages(UidSet),
+    /// The flags of this many messages.
+    Flags(u32),
     /// Setting `\Seen` in this batch.
     Seen(Vec<Message>),
     /// The byte ranges of the messages to be sent next.
@@ -180,7 +185,11 @@ fn begin(core: &mut Core, purpose: Purpose, what: Fetch, selecting: Option<Outco
             body: attributes.iter().any(source::needs_body),
             preview: attributes.iter().any(|one| matches!(one, FetchAttribute::Preview { .. })),
             changed_since: what.changed_since,
+            outline: !attributes.iter().any(source::needs_header),
         },
+        is_flags_only: attributes
+            .iter()
+            .all(|one| matches!(one, FetchAttribute::Flags | FetchAttribute::Uid | FetchAttribute::ModSeq)),
         marks_seen: view.rights().has(Rights::SEEN) && attributes.iter().any(FetchAttribute::marks_seen),
         share: view.share,
         global: if core.enabled.rev2 { Global::Message } else { Global::Opaque },
@@ -227,10 +236,19 @@ impl Fetching {
         if !self.ready.is_empty() {
             return self.request_parts(core);
         }
-        let requested = self.rest.split_off_first(core.config.fetch_batch_messages.max(1));
+        let batch = if self.plan.is_flags_only {
+            core.config.changes_batch
+        } else {
+            core.config.fetch_batch_messages
+        };
+        let requested = self.rest.split_off_first(batch.max(1));
         let Some(view) = core.view.as_ref().filter(|_| !requested.is_empty()) else {
             return self.complete(core);
         };
+        if self.plan.is_flags_only {
+            self.outstanding = Outstanding::Flags(requested.len());
+            return Next::Request(Request::Flags { mailbox: view.id, uids: requested }, Pending::Fetch(self));
+        }
         let request = Request::Fetch {
             mailbox: view.id,
             uids: requested.clone(),
@@ -266,6 +284,15 @@ impl Fetching {
                 self.missing |= self.plan.items.changed_since.is_none() && found < handled;
                 self.rest = unhandled.union(&self.rest);
                 self.mark_seen(core, messages)
+            }
+            (Outstanding::Flags(requested), Response::Flags { messages, modseq }) => {
+                if let Some(view) = &mut core.view {
+                    view.note(modseq);
+                }
+                self.missing |=
+                    self.plan.items.changed_since.is_none() && messages.len() < requested as usize;
+                render::flag_responses(core, &self.plan, &messages);
+                Next::Drain(Pending::Fetch(self))
             }
             (Outstanding::Seen(messages), response) => self.marked(core, messages, response),
             (Outstanding::Parts(messages), Response::Read(parts)) => self.send_parts(core, messages, parts),
@@ -308,6 +335,7 @@ impl Fetching {
             how: StoreAction::Add,
             flags: Flags::system(SystemFlags::SEEN),
             unchanged_since: None,
+            silent: false,
         };
         self.outstanding = Outstanding::Seen(messages);
         Next::Request(request, Pending::Fetch(self))
@@ -327,7 +355,7 @@ impl Fetching {
             let now = marked.remove(&message.uid);
             let newly_seen = now.is_some();
             if let Some(Changed { flags, modseq, .. }) = now {
-                (message.flags, message.modseq) = (flags, modseq);
+                (message.flags, message.modseq) = (Arc::unwrap_or_clone(flags), modseq);
             }
             Ready { message, newly_seen }
         });

@@ -3,7 +3,7 @@
 //! Items are in the requested order, except that streamed items come last.
 
 use super::super::super::core::Core;
-use super::super::super::request::BlobKey;
+use super::super::super::request::{BlobKey, Changed};
 use super::source::{self, Located, Source};
 use super::{Plan, email_id, thread_id};
 use crate::codec::date::DateTime;
@@ -72,6 +72,25 @@ pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_
         }
     }
     Rest { streamed: finish(line, message.blob_key, streamed), undecodable }
+}
+
+/// Prints the responses of a FETCH whose only items are FLAGS, UID and MODSEQ.
+pub(super) fn flag_responses(core: &mut Core, plan: &Plan, messages: &[Changed]) {
+    let adds_uid = plan.by_uid && !plan.attributes.contains(&FetchAttribute::Uid);
+    for message in messages.iter().filter(|one| Some(one.modseq) > plan.items.changed_since) {
+        core.learn_keywords(&message.flags.keywords);
+        let recent = core.is_recent(message.uid);
+        let Some(mut line) = core.begin_fetch(message.uid, adds_uid) else { continue };
+        for attribute in &plan.attributes {
+            match attribute {
+                FetchAttribute::Flags => line.flags(message.flags.names(), recent),
+                FetchAttribute::Uid => line.uid(message.uid),
+                FetchAttribute::ModSeq => line.mod_seq(message.modseq),
+                _ => {}
+            }
+        }
+        line.finish();
+    }
 }
 
 /// Finishes the line, or announces the first streamed item and returns the rest of the response.

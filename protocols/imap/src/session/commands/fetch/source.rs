@@ -13,13 +13,13 @@ use std::ops::Range;
 
 /// The location of a section's content.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::session) enum Located {
+pub(in crate::session) enum Located<'a> {
     /// There is no such part.
     Nothing,
     /// A range that is sent unchanged.
     Raw(Range<u64>),
     /// Selected fields of the header in this range.
-    Fields(Range<u64>, Vec<String>, Select),
+    Fields(Range<u64>, &'a [String], Select),
     /// A body with its transfer encoding taken off.
     Decoded(Range<u64>, Option<Bytes>),
     /// A body whose transfer encoding is not known, or that is too large to be decoded.
@@ -45,6 +45,17 @@ pub(super) fn needs_structure(attribute: &FetchAttribute) -> bool {
     }
 }
 
+/// Whether the item is taken from the header block of the message.
+pub(super) fn needs_header(attribute: &FetchAttribute) -> bool {
+    match attribute {
+        FetchAttribute::Rfc822Header => true,
+        FetchAttribute::Section(fetch) => {
+            fetch.section.part.is_root() && !matches!(fetch.section.text, None | Some(SectionText::Text))
+        }
+        _ => false,
+    }
+}
+
 /// Whether the item needs the whole message.
 pub(super) fn needs_body(attribute: &FetchAttribute) -> bool {
     match attribute {
@@ -56,16 +67,20 @@ pub(super) fn needs_body(attribute: &FetchAttribute) -> bool {
 }
 
 /// Returns the location and partial range of an item's content; `None` for a metadata item.
-pub(super) fn locate(
+pub(super) fn locate<'a>(
     plan: &Plan,
     message: &Message,
-    attribute: &FetchAttribute,
-) -> Option<(Located, Option<Partial>)> {
-    let text = |text| Section { part: Part::default(), text: Some(text) };
+    attribute: &'a FetchAttribute,
+) -> Option<(Located<'a>, Option<Partial>)> {
+    let root = message.structure.as_deref().and_then(Structure::root);
     Some(match attribute {
-        FetchAttribute::Rfc822 => (section(plan, message, &Section::default()), None),
-        FetchAttribute::Rfc822Header => (section(plan, message, &text(SectionText::Header)), None),
-        FetchAttribute::Rfc822Text => (section(plan, message, &text(SectionText::Text)), None),
+        FetchAttribute::Rfc822 => (Located::Raw(0..message.size_bytes), None),
+        FetchAttribute::Rfc822Header => {
+            (root.map_or(Located::Nothing, |root| Located::Raw(root.header_range())), None)
+        }
+        FetchAttribute::Rfc822Text => {
+            (root.map_or(Located::Nothing, |root| Located::Raw(root.body_range())), None)
+        }
         FetchAttribute::Section(fetch) => (section(plan, message, &fetch.section), fetch.partial),
         FetchAttribute::Binary(fetch) => (binary(plan, message, &fetch.part), fetch.partial),
         FetchAttribute::BinarySize(part) => (binary(plan, message, part), None),
@@ -73,7 +88,7 @@ pub(super) fn locate(
     })
 }
 
-fn section(plan: &Plan, message: &Message, section: &Section) -> Located {
+fn section<'a>(plan: &Plan, message: &Message, section: &'a Section) -> Located<'a> {
     if *section == Section::default() {
         return Located::Raw(0..message.size_bytes);
     }
@@ -81,11 +96,11 @@ fn section(plan: &Plan, message: &Message, section: &Section) -> Located {
     structure.and_then(|structure| in_structure(structure, section, plan.global)).unwrap_or(Located::Nothing)
 }
 
-pub(in crate::session) fn in_structure(
+pub(in crate::session) fn in_structure<'a>(
     structure: &Structure,
-    section: &Section,
+    section: &'a Section,
     global: Global,
-) -> Option<Located> {
+) -> Option<Located<'a>> {
     let (part, implied) = find(structure, &section.part, global)?;
     let Some(text) = &section.text else { return Some(Located::Raw(part.body_range())) };
     // HEADER and TEXT are of the message itself, or of a part that is a message.
@@ -95,11 +110,9 @@ pub(in crate::session) fn in_structure(
         SectionText::Mime => Located::Raw(part.header_range()),
         SectionText::Header => Located::Raw(message()?.header_range()),
         SectionText::Text => Located::Raw(message()?.body_range()),
-        SectionText::HeaderFields(names) => {
-            Located::Fields(message()?.header_range(), names.clone(), Select::Named)
-        }
+        SectionText::HeaderFields(names) => Located::Fields(message()?.header_range(), names, Select::Named),
         SectionText::HeaderFieldsNot(names) => {
-            Located::Fields(message()?.header_range(), names.clone(), Select::NotNamed)
+            Located::Fields(message()?.header_range(), names, Select::NotNamed)
         }
     })
 }
@@ -116,7 +129,7 @@ fn find<'a>(structure: &'a Structure, part: &Part, global: Global) -> Option<(Pa
     multipart.is_undivided().then_some((multipart, true))
 }
 
-fn binary(plan: &Plan, message: &Message, part: &Part) -> Located {
+fn binary(plan: &Plan, message: &Message, part: &Part) -> Located<'static> {
     if part.is_root() {
         return Located::Raw(0..message.size_bytes);
     }
@@ -162,7 +175,6 @@ pub(in crate::session) fn clip(range: &Range<u64>, partial: Option<Partial>) -> 
 /// The ranges to read before a message can be sent. A raw range over the budget is streamed
 /// instead.
 pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> {
-    let source = Source { message, read: Vec::new() };
     let mut ranges: Vec<Range<u64>> = Vec::new();
     for attribute in &plan.attributes {
         let range = match locate(plan, message, attribute) {
@@ -175,11 +187,18 @@ pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> 
             Some((Located::Fields(range, ..) | Located::Decoded(range, _), _)) => range,
             _ => continue,
         };
-        if range.start < range.end && source.bytes(&range).is_none() && !ranges.contains(&range) {
+        let is_in_memory = message.body.is_some() || in_header(message, &range).is_some();
+        if range.start < range.end && !is_in_memory && !ranges.contains(&range) {
             ranges.push(range);
         }
     }
     ranges
+}
+
+/// The bytes of a range that lies in the header block of the structure.
+fn in_header<'a>(message: &'a Message, range: &Range<u64>) -> Option<&'a [u8]> {
+    let HeaderBlock::Kept(header) = message.structure.as_deref()?.header() else { return None };
+    header.get(usize::try_from(range.start).ok()?..usize::try_from(range.end).ok()?)
 }
 
 /// The number of content bytes that are already in memory.
@@ -213,14 +232,14 @@ impl Source<'_> {
     }
 
     /// The content of an item; `None` if it does not exist or is not in memory.
-    pub(super) fn content(&self, located: &Located, partial: Option<Partial>) -> Option<Rope> {
+    pub(super) fn content(&self, located: &Located<'_>, partial: Option<Partial>) -> Option<Rope> {
         let made: Bytes = match located {
             Located::Nothing | Located::Undecodable => return None,
             Located::Raw(range) => return self.bytes(&clip(range, partial)),
-            Located::Fields(range, names, select) => {
-                let header = self.bytes(range)?.to_bytes();
-                select_fields(&header, names, *select)
-            }
+            Located::Fields(range, names, select) => match in_header(self.message, range) {
+                Some(header) => select_fields(header, names, *select),
+                None => select_fields(&self.bytes(range)?.to_bytes(), names, *select),
+            },
             Located::Decoded(range, encoding) => {
                 let body = self.bytes(range)?;
                 decode_body(encoding.as_deref(), body.pieces(), usize::MAX).into()

@@ -91,14 +91,22 @@ async fn store_permitted(
         return Err(Failure::NoPermission.into());
     }
     let how = if is_replace { StoreAction::Add } else { how };
-    let stored = run(session, Request::Store { mailbox, uids, how, flags, unchanged_since }).await?;
+    let stored =
+        run(session, Request::Store { mailbox, uids, how, flags, unchanged_since, silent: false }).await?;
     let Response::Stored { messages, modified, .. } = &stored else { return Err(Failure::Internal.into()) };
     let flags = if is_replace { surplus(messages, &named).permitted(rights) } else { Flags::default() };
     if flags == Flags::default() {
         return Ok(stored);
     }
     let (uids, modified) = (messages.iter().map(|message| message.uid).collect(), modified.clone());
-    let remove = Request::Store { mailbox, uids, how: StoreAction::Remove, flags, unchanged_since: None };
+    let remove = Request::Store {
+        mailbox,
+        uids,
+        how: StoreAction::Remove,
+        flags,
+        unchanged_since: None,
+        silent: false,
+    };
     match run(session, remove).await? {
         Response::Stored { messages, own_modseq, modseq, .. } => {
             Ok(Response::Stored { messages, modified, own_modseq, modseq })
