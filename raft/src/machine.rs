@@ -143,8 +143,8 @@ pub struct Proposal {
     pub blobs: Vec<NewBlob>,
 }
 
-/// The most bytes that a proposal packs on its own thread, which also serves other sessions.
-const PACKED_IN_PLACE_BYTES: u64 = 128 << 10;
+/// The most bytes that a request packs or unpacks on its own thread, which also serves other sessions.
+pub(crate) const PACKED_IN_PLACE_BYTES: u64 = 128 << 10;
 
 impl Proposal {
     /// Packs the blobs on the node that proposes them, before they reach the log or a peer.

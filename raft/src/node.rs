@@ -288,7 +288,7 @@ impl Node {
     #[crate::boxed]
     pub async fn has_all_blobs(&self, node: NodeId) -> bool {
         if node == self.id {
-            return self.client.has_all_blobs().unwrap_or(false);
+            return self.client.has_all_blobs().await.unwrap_or(false);
         }
         let reply =
             self.client.call(node, Channel::Urgent, GroupId::CONTROL, wire::Rpc::HasAllBlobs, []).await;

@@ -20,6 +20,9 @@ use crate::read::{Cursor, Direction, Pinned, Read, Scan};
 use crate::row_cache::RowCache;
 use crate::store::Store;
 
+/// The space that is reserved for the framing of a row in a write batch.
+const ROW_MORE_BYTES: usize = 16;
+
 /// A set of buffered writes. Reads see the store and these writes. Dropping the transaction
 /// discards them.
 pub struct Transaction {
@@ -255,7 +258,13 @@ impl Transaction {
     /// Converts all writes to one RocksDB write batch.
     pub(crate) fn to_write(&self, database: &Database, now_ms: u64) -> Result<WriteBatch, Error> {
         self.validate()?;
-        let mut out = WriteBatch::default();
+        // Growing the batch would copy it repeatedly.
+        let rows = self.overlays.iter().flat_map(|overlay| &overlay.rows);
+        let sizes = rows.map(|(key, entry)| match entry {
+            Entry::Put(value) => ROW_MORE_BYTES + key.len() + value.len(),
+            Entry::Delete | Entry::Add(_) => ROW_MORE_BYTES + key.len(),
+        });
+        let mut out = WriteBatch::with_capacity_bytes(sizes.sum());
         for (family, overlay) in Family::ALL.into_iter().zip(&self.overlays) {
             let handle = database.handle(family);
             for range in &overlay.deleted_ranges {

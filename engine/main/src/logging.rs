@@ -40,11 +40,20 @@ pub(crate) fn start(config: &Config) -> Result<LogHandle, ConfigError> {
     Ok(handle)
 }
 
+/// Returns whether an event can be written as it is, which is true of nearly all.
+fn is_clean_line(event: &[u8]) -> bool {
+    let [text @ .., b'\n'] = event else { return false };
+    text.len() <= LINE_MAX_BYTES && text.is_ascii() && !b"\n\r\0".iter().any(|end| text.contains(end))
+}
+
 /// Writes each buffer as one line. The subscriber passes a whole event in one call.
 struct SingleLine<W>(W);
 
 impl<W: Write> Write for SingleLine<W> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        if is_clean_line(event) {
+            return self.0.write_all(event).map(|()| event.len());
+        }
         let text = String::from_utf8_lossy(event);
         // journald also ends a line at a NUL byte.
         let mut line = text.trim_end_matches('\n').replace(['\n', '\r', '\0'], " ");
@@ -64,6 +73,12 @@ fn an_event_is_one_line_of_bounded_length() {
     let mut log = SingleLine(Vec::new());
     log.write_all(b"one\r\ntwo\0three\n").unwrap();
     assert_eq!(std::mem::take(&mut log.0), b"one  two three\n");
+    for event in ["a b\n", "a\nb\n", "a\rb\n", "a\0b\n", "a b"] {
+        log.write_all(event.as_bytes()).unwrap();
+        assert_eq!(std::mem::take(&mut log.0), b"a b\n");
+    }
+    log.write_all(("a".repeat(LINE_MAX_BYTES + 1) + "\n").as_bytes()).unwrap();
+    assert_eq!(std::mem::take(&mut log.0).len(), LINE_MAX_BYTES + 1);
     log.write_all("€".repeat(LINE_MAX_BYTES).as_bytes()).unwrap();
     assert_eq!(log.0, ("€".repeat(LINE_MAX_BYTES / 3) + "\n").as_bytes());
 }

@@ -7,6 +7,7 @@
 //! send them back.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use estafette_storage::{BlobHash, CHUNK_BYTES, NewBlob, Store, StoredChunk};
@@ -16,6 +17,7 @@ use super::PeerClient;
 use super::wire::{self, BlobHead, BlobPart, Done, Refused, Reply, Rpc, Transfer};
 use crate::blocking::blocking;
 use crate::codec::Undecodable;
+use crate::machine::PACKED_IN_PLACE_BYTES;
 use crate::{Channel, Error, GroupId, NodeId, TransportError};
 
 /// The size of the largest blob that is sent inline.
@@ -113,8 +115,24 @@ impl From<Undecodable> for ReceiveError {
 }
 
 impl PeerClient {
-    /// Verifies and collects the blobs of an incoming request, ready to be stored.
-    pub(crate) fn received(
+    /// Verifies and collects the blobs of an incoming request, ready to be stored. A large request is
+    /// unpacked on a blocking thread, so a later one may overtake it.
+    pub(crate) async fn received(
+        self: &Arc<Self>,
+        heads: &[BlobHead],
+        mut tail: Bytes,
+    ) -> Result<HashMap<BlobHash, NewBlob>, ReceiveError> {
+        let is_inline = |head: &&BlobHead| matches!(head.transfer, Transfer::Inline { .. });
+        let bytes = heads.iter().filter(is_inline).fold(0_u64, |sum, head| sum.saturating_add(head.len));
+        if bytes <= PACKED_IN_PLACE_BYTES {
+            return self.unpack(heads, &mut tail);
+        }
+        let (client, heads) = (Arc::clone(self), heads.to_vec());
+        let unpacked = blocking(&self.store, move || client.unpack(&heads, &mut tail)).await;
+        unpacked.map_err(|_| ReceiveError::Storage)?
+    }
+
+    fn unpack(
         &self,
         heads: &[BlobHead],
         tail: &mut Bytes,

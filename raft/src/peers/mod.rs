@@ -29,7 +29,8 @@ use estafette_storage::Store;
 
 use self::blob_cache::{BlobCache, PinnedBlobs};
 use self::files::Files;
-use self::wire::{Request, Rpc};
+use self::wire::{Refused, Request, Rpc};
+use crate::blocking::blocking;
 use crate::{Channel, GroupId, NodeId, Transport, TransportError};
 
 /// A node's RPC client and transfer state, shared by all groups.
@@ -59,9 +60,13 @@ impl PeerClient {
         }
     }
 
-    /// Returns whether the store has no missing blobs.
-    pub(crate) fn has_all_blobs(&self) -> Result<bool, estafette_storage::Error> {
-        Ok(self.store.missing(None, 1)?.is_empty())
+    /// Returns whether the store has no missing blobs. The scan may pass many deleted rows.
+    pub(crate) async fn has_all_blobs(&self) -> Result<bool, Refused> {
+        let store = self.store.clone();
+        match blocking(&self.store, move || store.missing(None, 1)).await {
+            Ok(Ok(missing)) => Ok(missing.is_empty()),
+            _ => Err(Refused::Storage),
+        }
     }
 
     /// Sends a request and decodes the response. An undecodable response counts as no response.

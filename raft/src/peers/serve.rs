@@ -45,7 +45,7 @@ pub(crate) async fn serve(
             reply(client.part_of(estafette_storage::BlobHash(hash), chunk).await)
         }
         (Rpc::BlobsRead { hashes }, _) => reply(client.small_blobs(hashes).await),
-        (Rpc::HasAllBlobs, _) => reply(client.has_all_blobs().map_err(|_| Refused::Storage)),
+        (Rpc::HasAllBlobs, _) => reply(client.has_all_blobs().await),
         (call, None) => closed(&call),
         (call, Some(group)) => of_group(client, &group, from, call, tail).await,
     }
@@ -131,18 +131,18 @@ fn refused(error: &Error) -> Refused {
     }
 }
 
-async fn appended(client: &PeerClient, inner: &Inner, append: Append, mut tail: Bytes) -> Appended {
-    let read = (|| -> Result<_, ReceiveError> {
+async fn appended(client: &Arc<PeerClient>, inner: &Inner, append: Append, mut tail: Bytes) -> Appended {
+    let read = async {
         let mut rows = Vec::with_capacity(append.entries.len());
         for (index, bytes) in &append.entries {
             rows.push((*index, wire::take(&mut tail, u64::from(*bytes))?));
         }
-        let blobs = client.received(&append.blobs, &mut tail)?;
+        let blobs = client.received(&append.blobs, tail).await?;
         let entries: Result<Vec<_>, _> =
             rows.iter().map(|(index, row)| network::entry(*index, row, &blobs)).collect();
-        Ok(entries?)
-    })();
-    let entries = match read {
+        Ok::<_, ReceiveError>(entries?)
+    };
+    let entries = match read.await {
         Ok(entries) => entries,
         Err(ReceiveError::Missing(hashes)) => return Appended::Missing(hashes),
         Err(ReceiveError::Damaged(hashes)) => return Appended::Damaged(hashes),
@@ -196,7 +196,7 @@ async fn voted(inner: &Inner, pre: bool, vote: VoteRow, last: Option<LogIdRow>, 
 }
 
 async fn proposed(
-    client: &PeerClient,
+    client: &Arc<PeerClient>,
     (group, from): (&Group, NodeId),
     command_bytes: u32,
     heads: &[BlobHead],
@@ -206,13 +206,13 @@ async fn proposed(
     if let Some(elsewhere) = group.remote_leader() {
         return Proposed::Refused(Refused::NotLeader(Some(elsewhere.0)));
     }
-    let read = (|| -> Result<Proposal, ReceiveError> {
+    let read = async {
         let command = wire::take(&mut tail, u64::from(command_bytes))?;
-        let mut blobs = client.received(heads, &mut tail)?;
+        let mut blobs = client.received(heads, tail).await?;
         let in_order = heads.iter().filter_map(|head| blobs.remove(&estafette_storage::BlobHash(head.hash)));
-        Ok(Proposal { command, blobs: in_order.collect() })
-    })();
-    let proposal = match read {
+        Ok::<_, ReceiveError>(Proposal { command, blobs: in_order.collect() })
+    };
+    let proposal = match read.await {
         Ok(proposal) => proposal,
         Err(ReceiveError::Missing(hashes)) => return Proposed::Missing(hashes),
         Err(ReceiveError::Damaged(hashes)) => return Proposed::Damaged(hashes),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use estafette_storage::{BlobHash, NewBlob};
+use futures_util::FutureExt;
 
 use crate::counter;
 use crate::peers::PeerClient;
@@ -29,23 +30,49 @@ async fn arrives(client: &PeerClient, number: usize) -> Result<BlobHead, Refused
     Ok(BlobHead { hash, len, transfer: Transfer::Separate })
 }
 
-#[test]
-fn an_inline_blob_travels_packed_and_is_verified() {
+#[tokio::test]
+async fn an_inline_blob_travels_packed_and_is_verified() {
     let folder = tempfile::tempdir().unwrap();
     let snapshots = counter::settings(folder.path()).snapshots;
-    let client = PeerClient::new(NodeId(1), counter::store(folder.path()), Arc::new(Nobody), snapshots);
+    let store = counter::store(folder.path());
+    let client = Arc::new(PeerClient::new(NodeId(1), store, Arc::new(Nobody), snapshots));
     let (blob, mut sent) = (NewBlob::of(vec!["a line\r\n".repeat(16_000).into()]), Outgoing::default());
     sent.add(&blob).unwrap();
     let (head, tail) = (sent.heads.remove(0), sent.tail.concat());
     assert!(tail.len() < 200);
-    let receive =
-        |head: &BlobHead, times| client.received(&vec![head.clone(); times], &mut tail.repeat(times).into());
-    assert_eq!(receive(&head, 1).unwrap()[&blob.hash()].bytes_to_pack(), 0);
+    let receive = async |head: &BlobHead, times: usize| {
+        client.received(&vec![head.clone(); times], tail.repeat(times).into()).await
+    };
+    assert_eq!(receive(&head, 1).await.unwrap()[&blob.hash()].bytes_to_pack(), 0);
     for wrong in [BlobHead { hash: [7; 32], ..head }, BlobHead { len: head.len + 1, ..head }] {
-        assert_eq!(receive(&wrong, 1).unwrap_err(), ReceiveError::Damaged(vec![wrong.hash]));
+        assert_eq!(receive(&wrong, 1).await.unwrap_err(), ReceiveError::Damaged(vec![wrong.hash]));
     }
     // A small request must not unpack to any size.
-    assert_eq!(receive(&head, 1000).unwrap_err(), ReceiveError::Undecodable);
+    assert_eq!(receive(&head, 1000).await.unwrap_err(), ReceiveError::Undecodable);
+}
+
+#[test]
+fn long_work_for_a_peer_runs_on_a_blocking_thread() {
+    let folder = tempfile::tempdir().unwrap();
+    let (store, snapshots) = (counter::store(folder.path()), counter::settings(folder.path()).snapshots);
+    let client = Arc::new(PeerClient::new(NodeId(1), store, Arc::new(Nobody), snapshots));
+    let mut sent = Outgoing::default();
+    for line in ["line 1\r\n", "line 2\r\n"] {
+        sent.add(&NewBlob::of(vec![line.repeat(16_000).into()])).unwrap();
+    }
+    let tail = Bytes::from(sent.tail.concat());
+    let runtime = tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().unwrap();
+    runtime.block_on(async {
+        let (release, wait) = std::sync::mpsc::channel::<()>();
+        let busy = tokio::task::spawn_blocking(move || wait.recv());
+        assert!(client.received(&sent.heads[..1], tail.clone()).now_or_never().is_some());
+        assert!(client.received(&sent.heads, tail.clone()).now_or_never().is_none());
+        assert!(client.has_all_blobs().now_or_never().is_none());
+        release.send(()).unwrap();
+        busy.await.unwrap().unwrap();
+        assert_eq!(client.received(&sent.heads, tail).await.unwrap().len(), 2);
+        assert_eq!(client.has_all_blobs().await, Ok(true));
+    });
 }
 
 /// Used blobs must be released immediately. Otherwise a busy node would fill the cache and reject
@@ -55,13 +82,13 @@ async fn used_blobs_leave_the_cache() {
     let folder = tempfile::tempdir().unwrap();
     let store = counter::store(folder.path());
     let snapshots = counter::settings(folder.path()).snapshots;
-    let client = PeerClient::new(NodeId(1), store, Arc::new(Nobody), snapshots);
+    let client = Arc::new(PeerClient::new(NodeId(1), store, Arc::new(Nobody), snapshots));
     for number in 0..CACHED_BLOBS_MAX + 10 {
         let heads = [arrives(&client, number).await.unwrap()];
-        let blobs = client.received(&heads, &mut Bytes::new()).unwrap();
+        let blobs = client.received(&heads, Bytes::new()).await.unwrap();
         assert_eq!(blobs.values().map(NewBlob::len).sum::<u64>(), heads[0].len);
         client.blob_cache.used(&heads);
-        let missing = client.received(&heads, &mut Bytes::new()).unwrap_err();
+        let missing = client.received(&heads, Bytes::new()).await.unwrap_err();
         assert_eq!(missing, ReceiveError::Missing(vec![heads[0].hash]));
     }
     // The number of unused blobs is limited.

@@ -53,7 +53,7 @@ pub(crate) fn pack(chunk: &[u8], number: u64) -> Bytes {
 }
 
 fn segments(mut rest: &[u8], mut has_header: bool) -> Vec<u8> {
-    let (mut out, mut decoded) = (Vec::new(), Vec::new());
+    let (mut out, mut decoded) = (Vec::with_capacity(rest.len()), Vec::new());
     let method = if rest.len() < ZSTANDARD_MIN_BYTES { LZ4 } else { ZSTANDARD };
     while !rest.is_empty() {
         let run = base64_lines::next_run(rest, &mut decoded);

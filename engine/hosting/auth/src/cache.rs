@@ -207,20 +207,23 @@ impl fmt::Debug for CredentialCache {
 impl Observer for CredentialCache {
     fn applied(&self, directory: &Directory, change: &Change) {
         match change {
-            Change::SetPassword { account, .. } => {
+            Change::SetPassword { account, .. } | Change::DeleteAccount { account } => {
                 self.evict(*account);
-                self.retained.lock().remove((directory.customer_of_account(*account), *account));
+                self.retained.lock().remove(*account);
             }
-            Change::ChangeAccount { account, .. } | Change::DeleteAccount { account } => self.evict(*account),
-            Change::ChangeDomain { domain, .. } | Change::DeleteDomain { domain } => {
+            Change::ChangeAccount { account, .. } => self.evict(*account),
+            Change::ChangeDomain { domain, .. } => self.evict_domain(*domain),
+            Change::DeleteDomain { domain } => {
                 self.evict_domain(*domain);
+                self.retained.lock().remove_deleted(directory);
             }
             _ => {}
         }
     }
 
-    fn replaced(&self, _: &Directory) {
+    fn replaced(&self, directory: &Directory) {
         self.evict_all();
+        self.retained.lock().remove_deleted(directory);
     }
 }
 

@@ -4,6 +4,7 @@
 //! at the expense of the customer with the most entries, so no customer can displace a smaller one.
 
 use blake3::Hash;
+use estafette_directory::Directory;
 use estafette_types::{AccountId, CustomerId};
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -45,14 +46,25 @@ impl Retained {
         }
     }
 
-    pub(crate) fn remove(&mut self, (customer, account): Key) {
-        let removed = self.customers.get_mut(&customer).and_then(|entries| entries.remove(&account));
-        self.len -= usize::from(removed.is_some());
+    /// Searches all customers, because the directory no longer names that of a deleted account.
+    pub(crate) fn remove(&mut self, account: AccountId) {
+        for entries in self.customers.values_mut() {
+            self.len -= usize::from(entries.remove(&account).is_some());
+        }
+    }
+
+    /// Removes the accounts that are not in `directory`.
+    pub(crate) fn remove_deleted(&mut self, directory: &Directory) {
+        self.retain(|account, _| directory.account(account).is_some());
     }
 
     pub(crate) fn expire(&mut self, now: Instant) {
+        self.retain(|_, entry| now < entry.until);
+    }
+
+    fn retain(&mut self, keep: impl Fn(AccountId, &Entry) -> bool) {
         self.customers.retain(|_, entries| {
-            entries.retain(|_, entry| now < entry.until);
+            entries.retain(|account, entry| keep(*account, entry));
             !entries.is_empty()
         });
         self.len = self.customers.values().map(BTreeMap::len).sum();
@@ -74,7 +86,8 @@ mod tests {
         }
         let held = |customer| keys(customer, 100).filter(|key| table.contains(*key, &hash, now)).count();
         assert_eq!(([1, 2, 3].map(held), table.len), ([3, 5, 2], 10));
-        keys(1, 5).for_each(|key| table.remove(key));
+        table.remove(AccountId(0));
+        table.remove(AccountId(99));
         assert_eq!(table.len, 7);
         table.expire(until);
         assert_eq!((table.len, table.customers.len()), (0, 0));

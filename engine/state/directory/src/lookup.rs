@@ -4,7 +4,7 @@ use crate::login::password::PasswordHash;
 use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, Settings};
 use crate::store::indexes::{DomainEntry, LocalPartEntry, Referrer};
 use crate::store::tables::Directory;
-use estafette_types::{AccountId, Address, Domain, DomainId, ShardId, Username};
+use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
 use std::sync::Arc;
 
 /// Why an account may not log in, even with the correct password.
@@ -31,6 +31,16 @@ impl Login {
     /// The hash to pass to [`crate::login::password::Hasher::verify`]; `None` if no password is set.
     pub fn password_hash(&self) -> Option<&PasswordHash> {
         self.account.password_hash.as_ref()
+    }
+}
+
+/// Whether `folded` is the lower-case form of `local`. An ASCII name is compared without allocation.
+pub(crate) fn folds_to(local: &LocalPart, folded: &str) -> bool {
+    let name = local.as_str();
+    if name.is_ascii() {
+        name.bytes().map(|byte| byte.to_ascii_lowercase()).eq(folded.bytes())
+    } else {
+        local.folded() == folded
     }
 }
 
@@ -123,12 +133,12 @@ impl Directory {
         let name = (domain, folded);
         let has_it = |account: &&Arc<Account>| {
             account.domain == Some(domain)
-                && account.addresses.iter().any(|address| address.local.folded() == folded)
+                && account.addresses.iter().any(|address| folds_to(&address.local, folded))
         };
         let account =
             self.account_addresses.candidates(name).filter_map(|id| self.accounts.get(id)).find(has_it);
         let mut aliases = self.alias_addresses.candidates(name).filter_map(|id| self.aliases.get(id));
-        let alias = aliases.find(|alias| alias.domain == domain && alias.local.folded() == folded);
+        let alias = aliases.find(|alias| alias.domain == domain && folds_to(&alias.local, folded));
         LocalPartEntry { account: account.map(|account| account.id), alias: alias.map(|alias| alias.id) }
     }
 

@@ -16,6 +16,7 @@
 mod destinations;
 pub(crate) mod explain;
 
+use crate::lookup::folds_to;
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
 use crate::refusal::Refusal;
 use crate::store::indexes::LocalPartEntry;
@@ -266,7 +267,7 @@ impl<'a> Overlay<'a> {
 
     fn is_enabled(&self, account: AccountId, folded: &str) -> bool {
         let addresses = self.account(account).map_or(&[][..], |a| &a.addresses);
-        addresses.iter().any(|a| a.enabled && a.local.folded() == folded)
+        addresses.iter().any(|a| a.enabled && folds_to(&a.local, folded))
     }
 
     /// The accounts that have the address enabled, with or without its detail.
@@ -558,7 +559,8 @@ impl<'a> Walk<'a> {
             return Ok(());
         }
         let reached = self.reached;
-        let may_copy = account.services.forward && !self.stop_at_accounts;
+        let has_bcc = self.overlay.directory.user_rules(id).is_some_and(|rules| !rules.bcc.is_empty());
+        let may_copy = has_bcc && account.services.forward && !self.stop_at_accounts;
         if !self.stop_at_accounts {
             for (destination, pass) in account.passes_to() {
                 if !self.overlay.may_pass(account, destination) {

@@ -112,14 +112,22 @@ impl EmailRow {
 
 impl Presence {
     pub(crate) fn of(copies: Option<&Copies>) -> Presence {
-        let (mut mailboxes, mut is_read) = (Vec::new(), false);
+        let mut presence = Presence::default();
+        presence.set(copies);
+        presence
+    }
+
+    /// Like [`Presence::of`], but reuses the memory.
+    pub(crate) fn set(&mut self, copies: Option<&Copies>) {
+        let mut is_read = false;
+        self.mailboxes.clear();
         for copy in copies.into_iter().flat_map(|copies| &copies.all).filter(|copy| copy.is_visible()) {
-            mailboxes.push(copy.mailbox);
+            self.mailboxes.push(copy.mailbox);
             is_read |= copy.flags.has(SystemFlags::SEEN) || copy.flags.has(SystemFlags::DRAFT);
         }
-        mailboxes.sort_unstable();
-        mailboxes.dedup();
-        Presence { is_unread: !is_read && !mailboxes.is_empty(), mailboxes }
+        self.mailboxes.sort_unstable();
+        self.mailboxes.dedup();
+        self.is_unread = !is_read && !self.mailboxes.is_empty();
     }
 }
 
@@ -276,16 +284,18 @@ pub(crate) struct ThreadRow {
 }
 
 impl ThreadRow {
-    /// Adds an email to the shares if `sign` is 1, or removes it if `sign` is -1.
-    pub(crate) fn count(&mut self, presence: &Presence, sign: i32) {
-        for mailbox in &presence.mailboxes {
-            let share = self.shares.entry(*mailbox).or_default();
-            share.emails = share.emails.saturating_add_signed(sign);
-            share.unread = share.unread.saturating_add_signed(sign * i32::from(presence.is_unread));
-            if share.emails == 0 {
-                self.shares.remove(mailbox);
-            }
+    /// Adds an email to the share of a mailbox if `sign` is 1, or removes it if `sign` is -1. Returns
+    /// the share without that email.
+    pub(crate) fn count(&mut self, mailbox: MailboxId, is_unread: bool, sign: i32) -> Share {
+        let share = self.shares.entry(mailbox).or_default();
+        let before = *share;
+        share.emails = share.emails.saturating_add_signed(sign);
+        share.unread = share.unread.saturating_add_signed(sign * i32::from(is_unread));
+        let after = *share;
+        if after.emails == 0 {
+            self.shares.remove(&mailbox);
         }
+        if sign > 0 { before } else { after }
     }
 }
 

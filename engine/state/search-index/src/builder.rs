@@ -86,7 +86,9 @@ impl Builder {
         content.file_names(&mut |name| self.add_text(Field::FileNames, name))?;
         let is_cut = content.texts(&mut |text, is_html| {
             if is_html {
-                self.add_text(Field::Markup, text) || self.add_text(Field::Rendered, &visible_text(text))
+                // Markup that is cut off at an embedded image leaves the rendered text exact.
+                self.add_text(Field::Markup, text);
+                self.add_text(Field::Rendered, &visible_text(text))
             } else {
                 self.add_text(Field::Body, text)
             }

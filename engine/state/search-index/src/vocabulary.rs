@@ -19,6 +19,11 @@ const BLOCK_BYTES: usize = u64::BITS as usize;
 pub(crate) const WORD_BYTES: usize = 88;
 /// The memory that a posting takes, before and after it is grouped.
 const POSTING_BYTES: usize = 12;
+/// A longer ASCII word is taken for encoded data, such as an image in a `data:` URL.
+const NATURAL_WORD_MAX_BYTES: usize = 32;
+/// The new encoded data at which a text is cut off. Its words would take as much space as the message,
+/// and every search would read them there too.
+const ENCODED_MAX_BYTES: usize = 16 << 10;
 
 /// The memory limit of a segment keeps these numbers far below their maximum.
 #[derive(Clone, Copy)]
@@ -60,7 +65,8 @@ impl Vocabulary {
     }
 
     /// Adds the words of a text to `field`, except those that the email has in one of `unless`.
-    /// Returns false if it stopped because the memory would exceed `memory_max`.
+    /// Returns false if it stopped because the memory would exceed `memory_max`, or at
+    /// [`ENCODED_MAX_BYTES`].
     pub(crate) fn add(&mut self, text: &str, field: Field, unless: Fields, memory_max: usize) -> bool {
         const PADDING: &str =
             concat!("                                        ", "                                        ",);
@@ -68,11 +74,16 @@ impl Vocabulary {
         let mut folded = std::mem::take(&mut self.folded);
         fold_into(text, &mut folded);
         folded.push_str(PADDING);
-        let bytes = folded.as_bytes();
+        let (bytes, mut encoded) = (folded.as_bytes(), 0_usize);
         let is_whole = split(bytes.get(..bytes.len() - SHORT_BYTES).unwrap_or_default(), |word| {
-            let fits = self.memory + word.len() <= memory_max;
+            let fits = self.memory + word.len() <= memory_max && encoded <= ENCODED_MAX_BYTES;
             if fits {
-                self.post(bytes.get(word.start..).unwrap_or_default(), word.len(), field, unless);
+                let (known, len) = (self.words, word.len());
+                self.post(bytes.get(word.start..).unwrap_or_default(), len, field, unless);
+                let is_long_and_new = len > NATURAL_WORD_MAX_BYTES && self.words > known;
+                if is_long_and_new && bytes.get(word).is_some_and(<[u8]>::is_ascii) {
+                    encoded += len;
+                }
             }
             fits
         });

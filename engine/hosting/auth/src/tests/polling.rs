@@ -1,6 +1,7 @@
 //! Clients that return after `cache_ttl`.
 
 use super::*;
+use estafette_directory::Observer;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -51,6 +52,24 @@ async fn a_retained_password_delays_no_revocation() {
     fixture.auth.verified.insert(old, Instant::now());
     fixture.pause();
     assert_eq!(fixture.login(RIGHT).await, "wrong");
+    fixture.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_retained_of_a_deleted_account() {
+    let fixture = Fixture::new(quick()).await;
+    let (cache, empty) = (&*fixture.auth.verified, estafette_directory::Directory::default());
+    let (account, domain) = (fixture.account, fixture.domain);
+    for change in [Change::DeleteAccount { account }, Change::DeleteDomain { domain }] {
+        cache.insert(fixture.reduced(RIGHT), Instant::now());
+        cache.applied(&empty, &change);
+        assert!(!fixture.retains(RIGHT, 0), "{change:?}");
+    }
+    cache.insert(fixture.reduced(RIGHT), Instant::now());
+    cache.replaced(&fixture.auth.peers.directory().read());
+    assert!(fixture.retains(RIGHT, 0), "the account still exists");
+    cache.replaced(&empty);
+    assert!(!fixture.retains(RIGHT, 0));
     fixture.end().await;
 }
 

@@ -1,5 +1,6 @@
 //! Applies [`Edit`]s. Each is settled on its own, so that a rejected one can be rolled back and the
 //! next one reads its effect from the rows. A run of edits of distinct emails is first tried as one.
+//! An edit must not call [`Applier::settle`] itself, because settled threads are not rolled back.
 
 use super::index::Pending;
 use super::{Abort, Applier, Arrival};

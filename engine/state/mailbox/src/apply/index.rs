@@ -1,9 +1,10 @@
 //! Keeps emails, threads and the JMAP counts in step with the messages.
 //!
-//! A command reports each copy that it adds, flags or removes. The emails and threads concerned are
+//! A command reports each copy that it adds, flags or removes. The emails concerned are
 //! held in memory until [`Applier::settle`], which writes each page once and logs the net effect. An
 //! email therefore survives a moment without copies, as in a move.
 
+use super::threads::Tally;
 use super::{Abort, Applier, Open};
 use crate::command::Refusal;
 use crate::email::{
@@ -15,39 +16,35 @@ use crate::log::{Change, Event};
 use crate::messages::Placed;
 use crate::pages::Pages;
 use crate::read;
-use crate::rows::{MailboxRow, MessageState, NameRow, Totals};
+use crate::rows::{MessageState, NameRow};
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An entry as it will be. Its page still has it as it was.
-struct Touched<T> {
-    row: T,
-    /// Whether JMAP clients that know the object must read it again.
+/// An email as it will be. Its page still has it as it was.
+struct Touched {
+    row: Copies,
+    /// Whether JMAP clients that know the email must read it again.
     is_updated: bool,
 }
-
-/// The contribution of the touched threads to each mailbox, before and after.
-type Contributions = BTreeMap<MailboxId, (Totals, Totals)>;
 
 /// The work that [`Applier::settle`] finishes.
 pub(super) struct Pending {
     /// The emails, each with the latest copy that it lost outside the hidden mailboxes.
-    emails: BTreeMap<EmailId, (Touched<Copies>, Option<LastCopy>)>,
-    threads: BTreeMap<ThreadId, Touched<ThreadRow>>,
+    emails: BTreeMap<EmailId, (Touched, Option<LastCopy>)>,
+    /// The emails that threads gain. A thread without an entry also gains its first email and its shares.
+    pub(super) joined: BTreeMap<ThreadId, ThreadRow>,
     /// The events of the emails whose flags have changed without an effect on their pages.
     updated: Vec<(EmailId, ThreadId, Event)>,
     email_pages: Pages<Copies>,
-    thread_pages: Pages<ThreadRow>,
     /// The previous row and subscription of each name that was written.
     pub(super) names: BTreeMap<MailboxName, (Option<NameRow>, bool)>,
 }
 
 impl Pending {
     pub(super) fn new(at: AccountRef) -> Pending {
-        let (email_pages, thread_pages) = (Pages::new(at.index()), Pages::new(at.index()));
-        let (emails, threads, updated, names) = Default::default();
-        Pending { emails, threads, updated, email_pages, thread_pages, names }
+        let (emails, joined, updated, names) = Default::default();
+        Pending { emails, joined, updated, email_pages: Pages::new(at.index()), names }
     }
 }
 
@@ -86,7 +83,7 @@ impl Applier<'_> {
 
     /// Whether a thread exists and can take another email.
     fn has_room(&mut self, thread: ThreadId) -> Result<bool, Abort> {
-        Ok(match self.thread(thread)?.row.emails.len() {
+        Ok(match self.thread_size(thread)? {
             // A thread without an entry exists as long as its only email does.
             0 => {
                 self.pending.emails.contains_key(&EmailId(thread.0))
@@ -97,16 +94,18 @@ impl Applier<'_> {
     }
 
     fn join(&mut self, thread: ThreadId, email: EmailId) -> Result<(), Abort> {
-        if self.thread(thread)?.row.emails.is_empty() {
+        if self.thread_size(thread)? == 0 {
             // The thread gets the entry that it would have had before this command.
             let first = EmailId(thread.0);
             let mut row = ThreadRow { emails: vec![first], ..ThreadRow::default() };
-            row.count(&Presence::of(self.pending.email_pages.get(&*self.tx, first.0)?), 1);
-            self.pending.thread_pages.set(self.tx, thread.0, Some(row.clone()))?;
-            self.thread(thread)?.row = row;
+            let presence = Presence::of(self.pending.email_pages.get(&*self.tx, first.0)?);
+            for mailbox in presence.mailboxes {
+                row.count(mailbox, presence.is_unread, 1);
+            }
+            self.pending.joined.insert(thread, row);
             self.email(first)?.0.row.shared_thread = Some(thread);
         }
-        self.thread(thread)?.row.emails.push(email);
+        self.pending.joined.entry(thread).or_default().emails.push(email);
         Ok(())
     }
 
@@ -192,46 +191,29 @@ impl Applier<'_> {
     /// Writes what is pending. No mailbox may be open, because this updates mailbox rows.
     pub(super) fn settle(&mut self) -> Result<(), Abort> {
         self.settle_names()?;
-        let mut totals = Contributions::new();
-        self.settle_emails(&mut totals)?;
-        self.settle_threads(&mut totals)?;
-        for (id, (before, after)) in totals.into_iter().filter(|(_, (before, after))| before != after) {
-            let at = self.at.mailbox(id);
-            let Some(row) = read::mailbox(&*self.tx, at)? else { continue };
-            let row = MailboxRow { totals: row.totals.replace(before, after), ..row };
-            self.put(at.key(Kind::Mailbox, &[]), row.encode());
-            self.changes.push(Change::Counts { id });
-        }
-        Ok(())
+        self.settle_joined()?;
+        let mut tally = Tally::default();
+        self.settle_emails(&mut tally)?;
+        self.settle_tally(tally)
     }
 
-    fn settle_emails(&mut self, totals: &mut Contributions) -> Result<(), Abort> {
+    fn settle_emails(&mut self, tally: &mut Tally) -> Result<(), Abort> {
         // Changes of one kind stay together, so that the log can store them as ranges.
         let (mut email_events, mut thread_events) = (std::mem::take(&mut self.pending.updated), Vec::new());
-        let mut erased = Vec::new();
+        let (mut erased, mut was, mut is) = (Vec::new(), Presence::default(), Presence::default());
         for (id, (Touched { row, is_updated }, last)) in std::mem::take(&mut self.pending.emails) {
             let before = self.pending.email_pages.get(&*self.tx, id.0)?;
-            let (was, is, is_changed) =
-                (Presence::of(before), Presence::of(Some(&row)), before != Some(&row));
+            was.set(before);
+            is.set(Some(&row));
+            let is_changed = before != Some(&row);
             let (was_visible, is_visible) = (!was.mailboxes.is_empty(), !is.mailboxes.is_empty());
             let (thread, is_dropped) = (row.thread(id), row.all.is_empty());
             if row.shared_thread.is_none() {
-                for mailbox in was.mailboxes {
-                    totals.entry(mailbox).or_default().0.add_thread(1, was.is_unread.into());
-                }
-                for mailbox in is.mailboxes {
-                    totals.entry(mailbox).or_default().1.add_thread(1, is.is_unread.into());
-                }
+                tally.count(None, &was, &is);
                 thread_events
                     .extend(Event::between(was_visible, is_visible, false).map(|event| (thread, event)));
             } else if was != is || is_dropped {
-                let thread = self.thread(thread)?;
-                thread.row.count(&is, 1);
-                thread.row.count(&was, -1);
-                thread.is_updated |= was_visible != is_visible;
-                if is_dropped {
-                    thread.row.emails.retain(|email| *email != id);
-                }
+                self.count_in_thread(tally, thread, &was, &is, is_dropped.then_some(id))?;
             }
             if is_changed {
                 self.pending.email_pages.set(self.tx, id.0, (!is_dropped).then_some(row))?;
@@ -256,30 +238,6 @@ impl Applier<'_> {
         erased.into_iter().try_for_each(|id| self.erase_email(id))
     }
 
-    fn settle_threads(&mut self, totals: &mut Contributions) -> Result<(), Abort> {
-        let absent = ThreadRow::default();
-        for (id, Touched { row, is_updated }) in std::mem::take(&mut self.pending.threads) {
-            let before = self.pending.thread_pages.get(&*self.tx, id.0)?.unwrap_or(&absent);
-            for (mailbox, share) in &before.shares {
-                totals.entry(*mailbox).or_default().0.add_thread(share.emails, share.unread);
-            }
-            for (mailbox, share) in &row.shares {
-                totals.entry(*mailbox).or_default().1.add_thread(share.emails, share.unread);
-            }
-            let event = Event::between(!before.shares.is_empty(), !row.shares.is_empty(), is_updated);
-            self.changes.extend(event.map(|event| Change::Thread { id, event }));
-            if row != *before {
-                self.pending.thread_pages.set(
-                    self.tx,
-                    id.0,
-                    Some(row).filter(|row| !row.emails.is_empty()),
-                )?;
-            }
-        }
-        self.pending.thread_pages.write(self.tx);
-        Ok(())
-    }
-
     fn link(&self, link: u64) -> Result<Option<LinkRow>, Abort> {
         Ok(read::row(&*self.tx, Kind::Link, self.at.indexed(Kind::Link, link), LinkRow::decode)?)
     }
@@ -293,7 +251,7 @@ impl Applier<'_> {
         Ok(())
     }
 
-    fn email(&mut self, id: EmailId) -> Result<&mut (Touched<Copies>, Option<LastCopy>), Abort> {
+    fn email(&mut self, id: EmailId) -> Result<&mut (Touched, Option<LastCopy>), Abort> {
         Ok(match self.pending.emails.entry(id) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
@@ -303,13 +261,9 @@ impl Applier<'_> {
         })
     }
 
-    fn thread(&mut self, id: ThreadId) -> Result<&mut Touched<ThreadRow>, Abort> {
-        Ok(match self.pending.threads.entry(id) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => {
-                let row = self.pending.thread_pages.get(&*self.tx, id.0)?.cloned().unwrap_or_default();
-                entry.insert(Touched { row, is_updated: false })
-            }
-        })
+    /// The number of emails in a thread; 0 if it has no entry and is not about to get one.
+    fn thread_size(&mut self, id: ThreadId) -> Result<usize, Abort> {
+        let parts = [self.thread_pages.get(&*self.tx, id.0)?, self.pending.joined.get(&id)];
+        Ok(parts.into_iter().flatten().map(|row| row.emails.len()).sum())
     }
 }

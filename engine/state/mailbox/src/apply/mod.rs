@@ -6,8 +6,8 @@
 //! `add` adds messages, `change` flags and expunges them, `folders` manages the hierarchy, and
 //! `purge` removes deleted data. `delivery` and `request` deduplicate retries, `auto_reply` limits
 //! auto-replies, and `shard_move` transfers accounts between shards. `edit` addresses emails and
-//! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`,
-//! which updates emails and threads, and in `log`, which records its changes. `history` keeps what
+//! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`
+//! and `threads`, which update emails, and in `log`, which records its changes. `history` keeps what
 //! they overwrite, and `messages` writes the pages of a mailbox.
 
 mod add;
@@ -28,12 +28,13 @@ mod objects;
 mod purge;
 mod request;
 mod shard_move;
+mod threads;
 #[cfg(test)]
 mod uid_range_tests;
 
 use crate::block;
 use crate::command::{Action, COMMAND_MESSAGES_MAX, Command, Context, Refusal, Response};
-use crate::email::LastCopy;
+use crate::email::{LastCopy, ThreadRow};
 use crate::error::Error;
 use crate::flags::{KeywordSet, KeywordTable};
 use crate::history::Retention;
@@ -150,6 +151,8 @@ pub(crate) struct Applier<'a> {
     tx: &'a mut Transaction,
     notifications: &'a mut Vec<Notification>,
     pending: index::Pending,
+    /// The settled threads, which are written at the end.
+    thread_pages: Pages<ThreadRow>,
     /// The changes that are not in the log yet.
     changes: Vec<Change>,
     /// The former states of messages that are not in the history yet.
@@ -204,6 +207,7 @@ impl<'a> Applier<'a> {
             tx,
             notifications,
             pending: index::Pending::new(at),
+            thread_pages: Pages::new(at.index()),
             versions: Vec::new(),
             dropped: Vec::new(),
             changes: Vec::new(),
@@ -279,6 +283,7 @@ impl<'a> Applier<'a> {
 
     fn finish(mut self) -> Result<(), Abort> {
         self.settle()?;
+        self.thread_pages.write(self.tx);
         self.expire_objects()?;
         self.write_log()?;
         if self.before != Some(self.account) {

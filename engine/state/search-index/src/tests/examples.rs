@@ -321,6 +321,24 @@ fn an_index_that_is_ahead_of_the_rows_is_ignored() {
 }
 
 #[test]
+fn encoded_data_in_a_text_is_scanned_instead_of_indexed() {
+    let fixture = Fixture::new();
+    let data: String = (0..5000).map(|number| format!("{number:060}+")).collect();
+    let chinese: String = (0..1000).map(|number| format!("{}{number} ", "東".repeat(20))).collect();
+    fixture.add(&[
+        format!("Content-Type: text/html\r\n\r\nbefore <img src='data:{data}'> after"),
+        format!("Content-Type: text/plain; charset=utf-8\r\n\r\n{chinese}"),
+    ]);
+    fixture.settle(SMALL, NOW_MS);
+    let view = fixture.view();
+    assert!(Reader::open(&view).status().bytes < 100_000);
+    assert_eq!([fixture.candidates(&body("absent")), fixture.proven(&body("before"))], [vec![1], vec![1]]);
+    for word in ["after", "04999", "absent"] {
+        fixture.compare(&[body(word), Search::Not(Box::new(body(word))), Search::Text(word.to_owned())]);
+    }
+}
+
+#[test]
 fn unreadable_and_huge_emails_are_always_candidates() {
     let fixture = Fixture::new();
     let words: String = (0..50_000).map(|number| format!("w{number} ")).collect();

@@ -1,7 +1,7 @@
 // Changes emails: on the screen at once, and then on the server. What it refuses is rolled back.
 
-import { checked, limiter, mailboxes, reloadMailboxes, request } from '@/jmap';
-import type { Call, GetResponse, SetResponse } from '@/jmap';
+import { checked, jmap, limiter, mailboxes, reloadMailboxes, request } from '@/jmap';
+import type { GetResponse, SetResponse } from '@/jmap';
 import { batches, changed, confirm, emailOf, generation, invalidate } from './cache';
 import { isKnownSince, memberOf, META, patched, unconfirmed } from './cache';
 import type { Change, Meta, Patch } from './cache';
@@ -9,11 +9,8 @@ import type { Change, Meta, Patch } from './cache';
 /** Decides the change of one email. */
 export type Edit = (email: Meta) => Change;
 
-/** The most calls in one request. Their patches stay below the server's limit on JSON values. */
+/** The most calls in one request that reads. */
 const CALLS_MAX = 4;
-
-/** Divides items into requests, and those into calls. */
-const inRequests = <T>(items: T[]) => batches([...batches(items)], CALLS_MAX);
 
 /** Changes reach the server in the order in which the user made them. */
 const inOrder = limiter(1);
@@ -43,14 +40,6 @@ function adjustCounts(pairs: [before: Meta, after: Meta | null][]) {
   mailboxes.set(adjusted);
 }
 
-const setCall = (batch: [string, Change][]): Call => [
-  'Email/set',
-  {
-    update: Object.fromEntries(batch.filter(([, one]) => one !== 'destroy')),
-    destroy: batch.filter(([, one]) => one === 'destroy').map(([id]) => id),
-  },
-];
-
 /** Records the changes that the server has made, and returns the response with its refusals. */
 function confirmAll(batch: [string, Change][], response: SetResponse): SetResponse {
   const refused = { ...response.notUpdated, ...response.notDestroyed };
@@ -63,18 +52,22 @@ function confirmAll(batch: [string, Change][], response: SetResponse): SetRespon
   return { ...response, notUpdated: Object.fromEntries(others), notDestroyed: null };
 }
 
+/** Each batch has its own request, because the server runs the calls that follow a refusal. */
 async function send(changes: Map<string, Change>) {
-  for (const calls of inRequests([...changes])) {
-    const results = await request(calls.map(setCall));
+  for (const batch of batches([...changes])) {
+    const response = await jmap<SetResponse>('Email/set', {
+      update: Object.fromEntries(batch.filter(([, one]) => one !== 'destroy')),
+      destroy: batch.filter(([, one]) => one === 'destroy').map(([id]) => id),
+    });
     // Responses to earlier requests must not overwrite what is confirmed here.
     invalidate();
-    calls.map((batch, index) => confirmAll(batch, results.get(index))).forEach(checked);
+    checked(confirmAll(batch, response));
   }
 }
 
 async function readMeta(all: string[]) {
   const emails: Meta[] = [];
-  for (const calls of inRequests(all)) {
+  for (const calls of batches([...batches(all)], CALLS_MAX)) {
     const results = await request(calls.map((ids) => ['Email/get', { ids, properties: META }]));
     emails.push(...calls.flatMap((_, index) => results.get<GetResponse<Meta>>(index).list));
   }

@@ -1,0 +1,18 @@
+import { expect, test, vi } from 'vitest';
+import { jmap } from '@/jmap';
+import { BATCH } from './cache';
+import { change } from './change';
+
+vi.mock('@/jmap', async () => ({
+  ...(await import('@/jmap/client')),
+  jmap: vi.fn(() => Promise.resolve({ notUpdated: { e0: { type: 'overQuota' } } })),
+  mailboxes: { get: vi.fn(), set: vi.fn() },
+  reloadMailboxes: () => Promise.resolve(),
+}));
+
+test('no batch is sent after a refusal', async () => {
+  const ids = Array.from({ length: 3 * BATCH }, (_, index) => `e${index}`);
+  const done = change(ids, () => ({ 'keywords/$seen': true }), { keywords: {}, mailboxIds: {} });
+  await expect(done).rejects.toMatchObject({ type: 'overQuota' });
+  expect(jmap).toHaveBeenCalledTimes(1);
+});
