@@ -87,6 +87,8 @@ class Copy(typing.NamedTuple):
     to: Account | str
     route: tuple = ()
     kinds: tuple = ()
+    # Whether a copy for another customer's mailbox waits for the release of its author.
+    is_held: bool = False
 
     @property
     def place(self):
@@ -174,6 +176,8 @@ class Model:
             self.reaches(recipient)
         waiting, self.waiting = self.waiting, []
         for subject, author, copy in waiting:
+            if copy.is_held and author.exists and not author.is_held and author.customer not in self.suspended:
+                copy = copy._replace(is_held=False)
             if not self.must_wait(author, copy):
                 self.delivered[copy.place].append(subject)
                 continue
@@ -185,7 +189,7 @@ class Model:
     def must_wait(self, author, copy):
         """A local copy needs room. A remote copy needs its author and all of its forwarders to be free to send."""
         if isinstance(copy.to, Account):
-            return self.is_closed(copy.to)
+            return copy.is_held or self.is_closed(copy.to)
         accounts = [one for one in (author, *copy.route) if isinstance(one, Account)]
         return any(one.is_held or not one.exists for one in accounts) \
             or any(one.customer in self.suspended for one in (*accounts, *copy.route[-1:]))
@@ -253,7 +257,8 @@ class Model:
                 require(len(routes) == 1 or not any(self.must_wait(author, other) for other in routes))
             elif not author or author.customer != copy.to.customer:
                 self.filtered.add((place, subject))
-            if isinstance(copy.to, Account) and not copy.route:
+                copy = copy._replace(is_held=bool(author and author.is_held))
+            if isinstance(copy.to, Account) and not copy.route and not copy.is_held:
                 self.delivered[place].append(subject)
             else:
                 self.waiting.append((subject, author, copy))

@@ -16,6 +16,8 @@ from backups import Repository
 from clustered import CONFIG, deliver, equal, found, group_of, leader, text
 from mail import wait_for
 from nodes import PROGRAM, Cluster, Node
+from tenants import console
+from test_hijacking import told
 from test_relay import Relay, queued, send, settings
 
 
@@ -258,3 +260,18 @@ def test_a_stalled_survivor_can_be_recovered(three):
     first.command("cluster", "recover", "--yes")
     first.start()
     assert (states(first), found(first, bob)) == ([("set-aside", [1])], [text("before")])
+
+
+def test_a_failing_record_of_a_notice_delays_no_other_account(tmp_path):
+    with running(Node(tmp_path, accounts=2, shards=1, config="[login]\nannounce_changes = true\n")) as node:
+        def forward(account, to):
+            console(node, "PUT", f"/accounts/{account['username']}/forward", {"to": [to], "keep_copy": True})
+            told(node, account, to)
+
+        ann, bob = node.accounts
+        restart(node, f"Credential:{id_of(node, ann)}")
+        forward(ann, "first@elsewhere.test")
+        wait_for(lambda: [state for state, _ in states(node)] == ["set-aside"], "the verdict")
+        forward(bob, "second@elsewhere.test")
+        forward(bob, "third@elsewhere.test")
+        assert len(failed(node)) == 1

@@ -1,6 +1,7 @@
 """Tests that quota, virus scan, lists and filter policy hold for each final mailbox, on every route."""
 
 import email
+import json
 import smtplib
 import socketserver
 import threading
@@ -11,7 +12,7 @@ import mail
 from jmap import Jmap, held
 from nodes import Server
 from tenants import Tenant, call, console, home
-from test_filter import CONFIG
+from test_filter import CONFIG, await_directory
 from test_filter_senders import Scanner
 from test_message_log import OUTSIDER, search, send, submit
 from test_user_rules import rules
@@ -236,6 +237,31 @@ def test_a_waiting_copy_outlasts_a_deletion_and_a_hold_on_its_author(server, our
     console(server, "PATCH", home(ours.ann), {"quota": 1_000_000})
     mail.wait_for(lambda: not queued(server, address), "the delivery")
     assert len(stored(server, ours.ann)) == 1
+
+
+@pytest.mark.parametrize("route", ["direct", "alias", "forward", "redirect"])
+def test_mail_of_a_held_account_for_another_customer_waits(server, ours, theirs, route):
+    own = ours.ann["address"]
+    to = [ours.bob["address"], theirs.ann["address"]] if route == "direct" else [lead(server, route, ours.bob, theirs.ann)]
+    server.command("sender", "hold", own)
+    await_directory(server)
+    submit(server, ours.ann, to)
+    assert json.loads(server.command("sender", "purge", own, "--yes", "--json").stdout)["entries"] == 1
+    submit(server, ours.ann, to)
+    assert [len(stored(server, one)) for one in (ours.bob, theirs.ann)] == [2, 0]
+    server.command("sender", "release", own)
+    assert len(mail.wait_for(lambda: stored(server, theirs.ann), "the release")) == 1
+
+
+def test_the_held_mail_for_a_mailbox_is_bounded(server, ours, theirs):
+    console(server, "PATCH", home(theirs.ann), {"quota": 100_000_000})
+    server.command("sender", "hold", ours.ann["address"])
+    await_directory(server)
+    for _ in range(3):
+        submit(server, ours.ann, [theirs.ann["address"]], text=LARGE * 8)
+    with pytest.raises(smtplib.SMTPDataError, match="4.4.5"):
+        submit(server, ours.ann, [theirs.ann["address"]])
+    server.command("sender", "purge", ours.ann["address"], "--yes")
 
 
 def test_dsns_exceed_a_quota_by_a_bounded_amount(server, ours):

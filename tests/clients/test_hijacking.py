@@ -96,6 +96,24 @@ def test_a_token_for_one_domain_learns_nothing_of_the_others(server, tenant):
     assert Browser(server).ask("GET", references, headers={"authorization": f"Bearer {secret}"})[1]["items"] == []
 
 
+def test_an_operators_token_for_one_domain_lifts_no_restriction(server, tenant):
+    confined, whole = (token(server, Tenant(server).create("root", role="operator"), **scope) for scope in ({"domain": tenant.name}, {}))
+    for rest, imposing, lifting in [("", {"disabled": True}, {"disabled": False}),
+                                    ("/permissions", {"forward_outside": False}, {"forward_outside": True})]:
+        assert [confined("PATCH", path_of(tenant.bob, rest), body) for body in (imposing, lifting)] == [200, 200]
+        console(server, "PATCH", path_of(tenant.ann, rest), imposing)
+        assert [ask("PATCH", path_of(tenant.ann, rest), lifting) for ask in (confined, whole)] == [403, 200]
+
+
+def test_new_addresses_of_an_identity_are_announced(server, tenant):
+    client = Jmap(server, tenant.ann)
+    identity = client.create("Identity", email=tenant.ann["address"], bcc=[{"email": THIEF}])["id"]
+    assert client.update("Identity", identity, {"textSignature": "Ann"}) is None
+    assert client.update("Identity", identity, {"replyTo": [{"email": "fence@elsewhere.test"}, {"email": "free text"}]}) is None
+    whole = told(server, tenant.ann, THIEF, "fence@elsewhere.test")
+    assert whole.count("A sending identity") == 2 and "free text" not in whole
+
+
 def test_an_export_ends_with_its_credential(server, tenant):
     with mail.imap(server, tenant.ann) as client:
         # The export must be larger than the buffers of the connection.

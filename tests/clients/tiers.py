@@ -209,6 +209,7 @@ TESTS = {
     "test_own_account.py": "default three_nodes any_driver",
     "test_package.py": "full any_driver",
     "test_pages.py": "default three_nodes any_driver",
+    "test_polling_logins.py": "full any_driver",
     "test_postfix.py": "full",
     "test_programs.py": "default three_nodes",
     "test_programs.py::test_neomutt_resynchronizes_its_cache": "full any_driver",

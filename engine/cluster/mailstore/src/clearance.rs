@@ -72,6 +72,15 @@ pub trait Reservation: Send + Sync {
 pub struct Clearance {
     pub(crate) author: Option<AccountId>,
     pub(crate) recipients: BTreeMap<Address, Option<Forwarders>>,
+    /// Whether the entry is held from the start.
+    pub(crate) is_held: bool,
+}
+
+impl Clearance {
+    /// The clearance of local copies that wait until the hold on their `author` ends.
+    pub fn held(author: AccountId) -> Clearance {
+        Clearance { author: Some(author), recipients: BTreeMap::new(), is_held: true }
+    }
 }
 
 /// The result of [`QueueClient::clear`].
@@ -112,7 +121,8 @@ impl QueueClient {
             }
             _ => None,
         };
-        Some(Cleared { clearance: Clearance { author: author.account(), recipients }, reservation })
+        let clearance = Clearance { author: author.account(), recipients, is_held: false };
+        Some(Cleared { clearance, reservation })
     }
 }
 

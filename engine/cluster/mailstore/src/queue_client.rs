@@ -7,7 +7,8 @@ use crate::{Clearance, Error, Shards};
 use estafette_message_log::Record;
 use estafette_queue::read::{self, Counters};
 use estafette_queue::{
-    Command, Entry, EntryId, EntryInfo, EntryKey, EntryPage, LocalAction, Recipient, Response, State,
+    ACCOUNT_HOLD, Command, Entry, EntryId, EntryInfo, EntryKey, EntryPage, Hold, LocalAction, Recipient,
+    Response, State,
 };
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::{BlobHash, Read, now_ms};
@@ -115,6 +116,7 @@ impl NewQueueEntry {
             .filter_map(|(index, to)| Some((index, self.clearance.recipients.get(&to.address)?.clone()?)))
             .collect();
         let (generated, author) = (self.generated, self.clearance.author);
+        let hold = self.clearance.is_held.then(|| Hold { reason: ACCOUNT_HOLD.to_owned(), since_ms: 0 });
         Entry {
             message: self.message,
             reverse_path: self.reverse_path.clone(),
@@ -132,7 +134,7 @@ impl NewQueueEntry {
             delay_dsn_sent: false,
             recipients,
             local_actions: BTreeMap::new(),
-            control: estafette_queue::Control { generated, author, forwarders, ..Default::default() },
+            control: estafette_queue::Control { hold, generated, author, forwarders, ..Default::default() },
         }
     }
 }

@@ -263,6 +263,8 @@ struct Options {
     relay: bool,
     /// Whether this server wrote the message.
     generated: bool,
+    /// The account on whose behalf the message is sent.
+    author: Option<AccountId>,
     /// The preferred shard for the queue entry.
     shard: Option<ShardId>,
     /// The deadline for all proposals.
@@ -424,7 +426,8 @@ impl Acceptor {
             Source::Generated { shard, .. } => (incoming.id, true, Some(shard)),
         };
         let (relay, wait) = (generated || incoming.submitter.is_some(), self.shards().deadline());
-        Options { message: incoming.id, first, relay, generated, shard, wait, place: incoming.place.clone() }
+        let (author, place) = (incoming.author().account(), incoming.place.clone());
+        Options { message: incoming.id, first, relay, generated, author, shard, wait, place }
     }
 
     /// Delivers a message to its local recipients, and queues it for the others.
@@ -499,7 +502,8 @@ impl Acceptor {
         }
     }
 
-    /// Delivers to the mailboxes, and lets the copies of full ones wait. Returns the same as `settle`.
+    /// Delivers to the mailboxes, and lets held copies and those of full mailboxes wait.
+    /// Returns the same as `settle`.
     async fn store(
         &self,
         job: &Job<'_>,
@@ -507,6 +511,11 @@ impl Acceptor {
         reception: &Reception<'_>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
+        let held = job.options.author.and_then(|author| self.take_held(author, &mut mailboxes));
+        if let Some((copies, _)) = &held {
+            Box::pin(self.bound_held(copies, plan)).await;
+            plan.drop_failed(&mut mailboxes);
+        }
         let mut dependent = plan::dependent(&mut mailboxes);
         let (mut failing, mut queued) = self.deliver_all(job, mailboxes, plan).await;
         if !plan.full.is_empty() {
@@ -518,8 +527,9 @@ impl Acceptor {
             failing.extend(more_failing);
             queued.extend(more_queued);
         }
-        if !plan.full.is_empty() {
-            Box::pin(self.enqueue_waiting(job, reception.is_sender_authenticated, plan)).await;
+        let full = (!plan.full.is_empty()).then(|| (std::mem::take(&mut plan.full), Clearance::default()));
+        for waiting in full.into_iter().chain(held) {
+            Box::pin(self.enqueue_waiting(job, waiting, reception.is_sender_authenticated, plan)).await;
         }
         plan.drop_failed(&mut BTreeMap::new());
         (failing, queued)

@@ -108,7 +108,9 @@ impl Job<'_> {
         }
         // The reply would wait in the queue, and be out of date at its release.
         let directory = self.context.acceptor.directory().read();
-        let is_held = directory.is_sending_stopped(account) && !directory.is_local_domain(&sender.domain);
+        let customer = directory.domain_named(&sender.domain).map(|domain| domain.customer);
+        let is_held =
+            directory.is_sending_stopped(account) && customer != directory.customer_of_account(account);
         is_held.then_some("Auto-reply suppressed: the account's outgoing mail is held")
     }
 

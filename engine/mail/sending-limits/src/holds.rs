@@ -63,7 +63,7 @@ async fn run(limiter: Arc<Limiter>, shard: ShardId, last: &mut Option<Scanned>) 
     Ok(Done)
 }
 
-/// A hold covers only mail for other servers, and not the copies that wait for local mailboxes.
+/// A new hold covers mail for other servers, and not the copies that already wait for local mailboxes.
 fn hold(id: EntryId, entry: &EntryInfo) -> Option<Command> {
     let is_remote = entry.recipients.iter().any(|to| to.account.is_none() && to.next_ms.is_some());
     is_remote.then(|| Command::Hold { id, reason: ACCOUNT_HOLD.to_owned() })

@@ -3,13 +3,16 @@
 //! Each address and alias of the account, and each address that it was granted, is an identity without
 //! being stored. An edit stores its properties under the same ID. The state therefore has two parts: that
 //! of the change log, and a digest of what the directory contributes.
+//!
+//! Invariant: a new Bcc or Reply-To address is announced before it is stored (decision 089).
 
 use crate::account_call::{AccountCall, answer, ask};
 use crate::context::{Context, decode_record, encode_record};
 use crate::error::OrFail;
 use crate::methods::changes_since;
+use crate::settings::change_directory;
 use crate::{Jmap, digest, random};
-use estafette_directory::SenderPattern;
+use estafette_directory::{CredentialEdit, SenderPattern};
 use estafette_jmap::email::header::Address as Named;
 use estafette_jmap::{Changes, Error, Fields, Get, Id, Object, Set, SetResponse, object, patched};
 use estafette_mailbox::{AccountView, DataType, Edit, ObjectKind};
@@ -32,6 +35,8 @@ const PROPERTIES: [&str; 8] =
 const DERIVED: u64 = 1 << 63;
 /// The most aliases that are identities, so that all identities fit into one `Identity/get`.
 const ALIASES_MAX: usize = 500;
+/// The most addresses in the command that announces them. The notice names fewer.
+const ANNOUNCED_MAX: usize = 16;
 
 /// Its size is bounded by that of an account's objects.
 type Destinations = BTreeSet<(ForwardKind, String)>;
@@ -63,6 +68,16 @@ impl Identity {
             html_signature: fields.or_default("htmlSignature")?,
         };
         fields.finish().map(|()| identity)
+    }
+
+    fn destinations(&self) -> Destinations {
+        let mut found = Destinations::new();
+        for (kind, list) in
+            [(ForwardKind::IdentityBcc, &self.bcc), (ForwardKind::IdentityReplies, &self.reply_to)]
+        {
+            found.extend(list.iter().flatten().map(|address| (kind, address.email.clone())));
+        }
+        found
     }
 
     fn render(&self, id: u64) -> Object {
@@ -136,13 +151,8 @@ pub(crate) fn serve_destinations(jmap: &Arc<Jmap>) {
 }
 
 fn destinations(context: &mut Context) -> Result<Destinations, Error> {
-    let mut found = Destinations::new();
-    for (_, Identity { bcc, reply_to, .. }) in all(context, &context.view()?)?.0 {
-        for (kind, list) in [(ForwardKind::IdentityBcc, bcc), (ForwardKind::IdentityReplies, reply_to)] {
-            found.extend(list.into_iter().flatten().map(|address| (kind, address.email)));
-        }
-    }
-    Ok(found)
+    let (all, _) = all(context, &context.view()?)?;
+    Ok(all.iter().flat_map(|(_, identity)| identity.destinations()).collect())
 }
 
 pub(crate) fn find(
@@ -176,7 +186,13 @@ pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object
     Ok(call.response(&state_of(set.state, &derived), set.more, Id::Identity, lists))
 }
 
-fn put(context: &mut Context, id: u64, identity: &Identity) -> Result<(), Error> {
+fn put(context: &mut Context, id: u64, old: &Identity, identity: &Identity) -> Result<(), Error> {
+    let (before, after) = (old.destinations(), identity.destinations());
+    if !after.is_subset(&before) {
+        let added = after.difference(&before).filter_map(|(_, text)| Address::parse(text).ok());
+        let edit = CredentialEdit::AnnounceIdentity(added.take(ANNOUNCED_MAX).collect());
+        change_directory(context, edit.of(context.user.account))?;
+    }
     let object = estafette_mailbox::Object { value: encode_record(identity), blob: None, expires_ms: None };
     context.edit_one(None, Edit::PutObject { kind: ObjectKind::Identity, id, object }).map(drop)
 }
@@ -188,7 +204,7 @@ fn create(context: &mut Context, properties: Object) -> Result<Object, Error> {
         return Err(Error::new("forbiddenFrom", format!("the account may not send as {address}")));
     }
     let id = u64::from_be_bytes(random()?) & !DERIVED;
-    put(context, id, &identity)?;
+    put(context, id, &Identity::default(), &identity)?;
     let mut created = identity.render(id);
     created.retain(|name, value| properties.get(name) != Some(value));
     Ok(created)
@@ -202,7 +218,7 @@ fn update(context: &mut Context, id: &str, patch: Object) -> Result<Object, Erro
     }
     let mut properties = object(json!(identity));
     properties.extend(changed);
-    put(context, id, &Identity::parse(properties)?).map(|()| Object::new())
+    put(context, id, &identity, &Identity::parse(properties)?).map(|()| Object::new())
 }
 
 fn destroy(context: &mut Context, id: &str) -> Result<(), Error> {

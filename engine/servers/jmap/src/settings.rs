@@ -43,6 +43,17 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     call.among(vec![settings.clone()], &known, &state_of(settings.clone()), &context.budget)
 }
 
+/// Commits a change to the directory in the user's name.
+pub(crate) fn change_directory(context: &Context, change: Change) -> Result<(), Error> {
+    let (actor, origin) = (Actor::Account(context.user.account), Origin::Client(context.user.client));
+    match context.wait(|mail| async move { mail.peers().change(actor, origin, change).await })? {
+        Ok(_) => Ok(()),
+        Err(estafette_node::Error::Refused(refusal)) => Err(Error::new("forbidden", refusal)),
+        Err(estafette_node::Error::Raft(error)) => Err(error).or_fail(),
+        Err(error) => Err(unavailable(error)),
+    }
+}
+
 fn update(context: &Context, patch: Object) -> Result<Object, Error> {
     let (account, mut changes) = (context.at.account, WebmailPreferences::new());
     for (name, value) in patched(&current(context.mail(), account), patch)? {
@@ -52,15 +63,9 @@ fn update(context: &Context, patch: Object) -> Result<Object, Error> {
     if changes.is_empty() {
         return Ok(Object::new());
     }
-    let (actor, origin) = (Actor::Account(context.user.account), Origin::Client(context.user.client));
-    let change = Change::Owner { account, change: OwnerChange::ChangeWebmail(changes) };
-    match context.wait(|mail| async move { mail.peers().change(actor, origin, change).await })? {
-        // The event sources of other nodes find the change when they next poll the directory.
-        Ok(_) => context.mail().wake_account(context.at),
-        Err(estafette_node::Error::Refused(refusal)) => return Err(Error::new("forbidden", refusal)),
-        Err(estafette_node::Error::Raft(error)) => return Err(error).or_fail(),
-        Err(error) => return Err(unavailable(error)),
-    }
+    change_directory(context, Change::Owner { account, change: OwnerChange::ChangeWebmail(changes) })?;
+    // The event sources of other nodes find the change when they next poll the directory.
+    context.mail().wake_account(context.at);
     Ok(Object::new())
 }
 

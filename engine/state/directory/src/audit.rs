@@ -96,7 +96,7 @@ impl AuditQuery {
             && (self.action.is_empty() || action.is_some_and(|rest| rest.is_empty() || rest.starts_with('.')))
             && entry.object.to_lowercase().contains(&self.object)
             && ([&entry.actor, &entry.object].into_iter().chain(values).any(has)
-                || matches!(entry.origin, Origin::Client(address) if has(&address.to_string())))
+                || entry.origin.client().is_some_and(|address| has(&address.to_string())))
     }
 }
 

@@ -63,6 +63,7 @@ cluster_formats!(CredentialEdit {
         RemoveRecoveryAddress,
         ReplacePassword,
         TakeBack,
+        AnnounceIdentity,
     ],
 });
 

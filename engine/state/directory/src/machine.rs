@@ -66,6 +66,9 @@ impl Machine for DirectoryMachine {
 
     fn subject(&self, command: &[u8], _: &dyn Read) -> Subject {
         let Ok(Command { actor, change, .. }) = Command::decode(command) else { return Subject::default() };
+        if let Change::Credential(CredentialChange::Announced(attempts)) = &change {
+            return Subject::of_variant(&change, attempts.iter().map(|(account, _)| account.0));
+        }
         let author = if let Actor::Account(account) = actor { Some(account) } else { None };
         Subject::of_variant(&change, changed_account(&change).or(author).map(|account| account.0))
     }

@@ -125,6 +125,8 @@ named_enum! {
         NoCopy = (14, "no-copy"),
         /// Rules that may forward mail were changed.
         Rules = (15, "rules"),
+        /// A JMAP identity got a further Bcc or Reply-To address.
+        Identity = (16, "identity"),
     }
 }
 

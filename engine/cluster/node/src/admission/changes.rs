@@ -22,10 +22,11 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 fn may_be_refused(change: &Change) -> bool {
     match change {
-        Change::Credential(change) => {
-            matches!(change, CredentialChange::Account(_, CredentialEdit::CreateAppPassword { .. }))
+        Change::Credential(CredentialChange::Account(_, edit)) => {
+            matches!(edit, CredentialEdit::CreateAppPassword { .. } | CredentialEdit::AnnounceIdentity(_))
         }
-        Change::SetPassword { .. }
+        Change::Credential(_)
+        | Change::SetPassword { .. }
         | Change::SignIn { change: SignInChange::RevokeToken { .. }, .. }
         | Change::Owner { change: OwnerChange::ChangeWebmail(_), .. } => false,
         _ => true,

@@ -6,10 +6,11 @@
 //! Invariant: a limit loses no received mail. The message stays in the mailbox of the forwarding
 //! account, or its recipient is deferred.
 
+use super::quota::Waiting;
 use super::{Acceptor, Incoming, Problem, Source};
-use crate::plan::{Owners, Plan};
+use crate::plan::{Mailbox, Owners, Plan};
 use estafette_directory::{DEPTH_MAX, Directory, MailboxTarget, Targets, Via};
-use estafette_mailstore::{Author, Cleared};
+use estafette_mailstore::{Author, Clearance, Cleared};
 use estafette_queue::{Forwarder, Forwarders};
 use estafette_types::{AccountId, Address, ForwardPath, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -164,6 +165,23 @@ impl Acceptor {
         }
         hops.add(targets, Some(by), &self.directory().read());
         true
+    }
+
+    /// Removes the mailboxes of other customers if `author` is held. Their copies wait like remote ones.
+    pub(super) fn take_held(
+        &self,
+        author: AccountId,
+        mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>,
+    ) -> Option<Waiting> {
+        let directory = self.directory().read();
+        directory.sending_hold(author)?;
+        let (own, mut held) = (directory.customer_of_account(author), Vec::new());
+        for (shard, of_shard) in mailboxes.iter_mut() {
+            let foreign = of_shard.extract_if(.., |to| directory.customer_of_account(to.account) != own);
+            held.extend(foreign.map(|to| (*shard, to)));
+        }
+        mailboxes.retain(|_, of_shard| !of_shard.is_empty());
+        Some((held, Clearance::held(author)))
     }
 
     /// Clears the remote copies of a complete plan, apart from those that are `queued` already. At a

@@ -12,7 +12,7 @@ use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::report_address::ReportAddress;
 use estafette_directory::{Account, Directory, Targets};
 use estafette_mailbox::AccountRef;
-use estafette_mailstore::NewRecipient;
+use estafette_mailstore::{Clearance, NewRecipient};
 use estafette_queue::{LocalAction, WaitingCopy};
 use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
 use std::collections::BTreeMap;
@@ -22,6 +22,9 @@ const GRACE_BYTES: u64 = 1024 * 1024;
 /// About the size of our trace headers with an empty message. Use stops short of the quota, so a mailbox
 /// with less room than this counts as full. `accounts/shared.tsx` in the web app has the same value.
 const MESSAGE_MIN_BYTES: u64 = 300;
+
+/// Copies that must wait in the queue, and the clearance of their entries.
+pub(super) type Waiting = (Vec<(ShardId, Mailbox)>, Clearance);
 
 /// Returns the quota in bytes under which mail is delivered to an account; `None` if it is unlimited.
 /// The quota is 0 while the account is suspended or the storage of its plan is used up. Mail that
@@ -86,6 +89,15 @@ impl Acceptor {
         let Some(mail) = self.mail_store() else { return false };
         let accounts: Vec<_> = accounts.into_iter().filter_map(|account| self.locator.of(account)).collect();
         mail.can_wait(&accounts).await
+    }
+
+    /// Defers the recipients of held copies beyond the bound on waiting mail, which would never expire.
+    pub(super) async fn bound_held(&self, copies: &[(ShardId, Mailbox)], plan: &mut Plan) {
+        for (_, mailbox) in copies {
+            if plan.is_wanted(&mailbox.owners) && !self.can_wait(vec![mailbox.account]).await {
+                plan.settle(&mailbox.owners, Some(Problem::SendingLimit));
+            }
+        }
     }
 
     /// Defers the recipients whose mailboxes are all full, apart from a postmaster whose mail can wait.
@@ -160,10 +172,16 @@ impl Acceptor {
         mailboxes.retain(|_, of_shard| !of_shard.is_empty());
     }
 
-    /// Queues the copies that found no room, in one entry for each shard and version.
-    pub(super) async fn enqueue_waiting(&self, job: &Job<'_>, may_notify: bool, plan: &mut Plan) {
+    /// Queues the copies that found no room or are held, in one entry for each shard and version.
+    pub(super) async fn enqueue_waiting(
+        &self,
+        job: &Job<'_>,
+        (waiting, clearance): Waiting,
+        may_notify: bool,
+        plan: &mut Plan,
+    ) {
         let mut entries: BTreeMap<(ShardId, Version), Vec<Mailbox>> = BTreeMap::new();
-        for (shard, mailbox) in std::mem::take(&mut plan.full) {
+        for (shard, mailbox) in waiting {
             if plan.is_wanted(&mailbox.owners) {
                 entries.entry((shard, job.version(&mailbox))).or_default().push(mailbox);
             }
@@ -178,12 +196,12 @@ impl Acceptor {
             let (mut entry, first) = (job.entry(version, recipients), job.options.first);
             // The ID follows from the copies, so that a retry or another variant does not add them again.
             (entry.message, entry.part) = (first.0, first.derived("waiting", &copies).spread(0));
-            entry.shard = Some(shard);
+            (entry.shard, entry.clearance) = (Some(shard), clearance.clone());
             let bodies = vec![job.body(version).clone()];
             if let Err(error) =
                 self.queue.enqueue_avoiding(entry, record, bodies, &[], job.options.wait).await
             {
-                tracing::warn!(queue_id = %job.options.message, %error, "cannot queue the copy for a full mailbox");
+                tracing::warn!(queue_id = %job.options.message, %error, "cannot queue a waiting copy");
                 plan.settle(&owners.concat(), Some(fault(error)));
             }
         }

@@ -128,6 +128,7 @@ security-link = Another account can now switch to this one.
 security-forward = A forward or a copy of incoming mail was set up.
 security-forward-removed = A forward or a copy of incoming mail was stopped.
 security-no-copy = The mailbox no longer keeps the mail that is forwarded.
+security-identity = A sending identity got a new Bcc or Reply-To address.
 security-rules = Rules that may forward mail were changed.
 
 reset-subject = A new password for { $login }

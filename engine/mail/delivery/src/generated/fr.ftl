@@ -134,6 +134,7 @@ security-link = Un autre compte peut désormais basculer vers celui-ci.
 security-forward = Un transfert ou une copie du courrier reçu a été mis en place.
 security-forward-removed = Un transfert ou une copie du courrier reçu a été arrêté.
 security-no-copy = La boîte ne conserve plus le courrier transféré.
+security-identity = Une identité d’envoi a reçu une nouvelle adresse de copie cachée ou de réponse.
 security-rules = Des règles susceptibles de transférer du courrier ont été modifiées.
 
 reset-subject = Un nouveau mot de passe pour { $login }

@@ -3,27 +3,32 @@
 //! Invariants:
 //! - The owner's copy is stored in the inbox without routing, so no forward, rule or quota hides it.
 //! - A notice is sent before it is recorded as sent. The mailbox ignores an exact repetition.
+//! - A record on which the directory fails delays only the notices of its own account.
 
 use crate::compose;
 use crate::generated::{language, translate};
 use crate::notices::{Error, Notice, Notifier, text};
 use estafette_directory::{Account, Announcements, Change, CredentialChange, Language, SecurityEvent};
 use estafette_mailbox::{Action, DeliveryId, Flags, NewMessage, Response, Target};
-use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address};
 use futures_util::future::join_all;
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The interval at which the directory is examined.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// The pause after the directory has failed on the record of a run, whose notices are then sent again.
+/// The pause after the directory has failed on the record of an account, whose notices are then sent again.
 const UNRECORDED_PAUSE: Duration = Duration::from_secs(3600);
 /// The most accounts in one run.
 const ACCOUNTS_MAX: usize = 64;
+
+/// The accounts whose record has failed, each with the time of the failure.
+type Paused = BTreeMap<AccountId, Instant>;
 
 impl Notifier {
     /// Starts announcing changes. While `is_enabled` returns false, they are discarded instead.
@@ -33,14 +38,17 @@ impl Notifier {
         jobs: &mut Jobs,
     ) {
         let job = Job::every("security-notices", INTERVAL).on_control_leader();
-        jobs.add(job, self, move |notifier| notifier.announce_due(is_enabled()));
+        jobs.add_with_state(job, self, move |notifier, paused| {
+            Box::pin(notifier.announce_due(is_enabled(), paused))
+        });
     }
 
-    async fn announce_due(self: Arc<Self>, is_enabled: bool) -> JobResult {
+    async fn announce_due(self: Arc<Self>, is_enabled: bool, paused: &mut Paused) -> JobResult {
+        paused.retain(|_, since| since.elapsed() < UNRECORDED_PAUSE);
         let due: Vec<(AccountId, Announcements)> = {
             let directory = self.mail.directory().read();
-            let due = directory.due_announcements(now_ms()).take(ACCOUNTS_MAX);
-            due.map(|(id, waiting)| (id, waiting.clone())).collect()
+            let due = directory.due_announcements(now_ms()).filter(|(id, _)| !paused.contains_key(id));
+            due.take(ACCOUNTS_MAX).map(|(id, waiting)| (id, waiting.clone())).collect()
         };
         if due.is_empty() {
             return Ok(Done);
@@ -60,14 +68,26 @@ impl Notifier {
                 failure = Some(format!("cannot announce the changes of account {id}: {error}"));
             }
         }
-        let record = Change::Credential(CredentialChange::Announced(attempts));
-        match self.mail.peers().system_change(record).await {
-            Err(estafette_node::Error::Raft(error)) if error.is_set_aside() => {
-                return Ok(Pause(UNRECORDED_PAUSE));
+        if !self.record_attempts(attempts.clone()).await? {
+            for (id, through) in attempts {
+                if due.len() == 1 || !self.record_attempts(vec![(id, through)]).await? {
+                    paused.insert(id, Instant::now());
+                }
             }
-            recorded => _ = recorded?,
         }
         failure.map_or(Ok(Done), |failure| Err(failure.into()))
+    }
+
+    /// Returns false if the directory has set the record aside.
+    async fn record_attempts(
+        &self,
+        attempts: Vec<(AccountId, Option<u64>)>,
+    ) -> Result<bool, estafette_node::Error> {
+        let record = Change::Credential(CredentialChange::Announced(attempts));
+        match self.mail.peers().system_change(record).await {
+            Err(estafette_node::Error::Raft(error)) if error.is_set_aside() => Ok(false),
+            recorded => recorded.map(|_| true),
+        }
     }
 
     async fn announce(&self, id: AccountId, waiting: &Announcements, is_enabled: bool) -> Result<(), String> {

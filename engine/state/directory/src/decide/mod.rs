@@ -7,7 +7,7 @@
 pub(crate) mod limits;
 
 use crate::audit::{AuditDraft, AuditEntry, AuditScope, audit_row, expired_index, index_key};
-use crate::command::{Actor, Applied, At, Change, Command, Reply};
+use crate::command::{Actor, Applied, At, Change, Command, Origin, Reply};
 use crate::destinations::follow::NameChanges;
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId, Role};
@@ -247,6 +247,7 @@ impl Directory {
         let audit = self.audit_draft(&command.change);
         let by_operator = match command.actor {
             Actor::System | Actor::Console => true,
+            Actor::Account(_) if matches!(command.origin, Origin::DomainToken(_)) => false,
             Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
         };
         let (counters, writes) = (self.counters, Vec::new());

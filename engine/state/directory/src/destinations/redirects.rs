@@ -25,25 +25,56 @@ pub(crate) fn translate(redirects: &mut Redirects, ids: &dyn IdMap) -> bool {
     redirects.values_mut().all(|to| to.translate(ids))
 }
 
-/// The literal addresses of redirects and of `mailto` URIs, outside of comment lines.
+/// The literal addresses of redirects and notifications, outside of comment lines.
 fn addresses(script: &str) -> Vec<Address> {
     let code: String = script.lines().filter(|line| !line.trim_start().starts_with('#')).collect();
     let code = code.replace(r"\\", "").replace(r#"\""#, "");
     let pairs = code.split('"').zip(code.split('"').skip(1));
-    let literal = pairs.flat_map(|(before, text)| recipients(before, text)).filter(|to| !to.contains("${"));
-    literal.filter_map(|to| Address::parse(to.trim()).ok()).take(REDIRECTS_MAX).collect()
+    let (mut found, mut last_option) = (Vec::new(), None);
+    for (place, (before, text)) in pairs.enumerate() {
+        let before = before.trim_start().to_ascii_lowercase();
+        // The `notify` of draft-martin-sieve-notify-01 lists its recipients after `:options`.
+        let continues = before.starts_with(',') && last_option.is_some_and(|last: usize| last + 2 == place);
+        let is_option = continues || before.contains(":options");
+        if is_option {
+            last_option = Some(place);
+        }
+        match text.split_once(':').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("mailto")) {
+            Some((_, uri)) => found.extend(mailto_recipients(uri)),
+            None if is_option || before.contains("redirect") => found.extend(literal(text)),
+            None => {}
+        }
+    }
+    found.truncate(REDIRECTS_MAX);
+    found
 }
 
-/// The recipients in the string `text`, which follows the code `before`.
-fn recipients<'a>(before: &str, text: &'a str) -> Vec<&'a str> {
-    if let Some((_, uri)) = text.split_once(':').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("mailto")) {
-        let (path, query) = uri.split_once('?').unwrap_or((uri, ""));
-        let fields = query.split('&').filter_map(|field| field.split_once('='));
-        let lists = fields.filter(|(name, _)| matches!(name.to_ascii_lowercase().as_str(), "to" | "cc"));
-        return lists.map(|(_, list)| list).chain([path]).flat_map(|list| list.split(',')).collect();
+/// The address in `text`, which may have a display name; `None` if it is computed from variables.
+fn literal(text: &str) -> Option<Address> {
+    let to = text.rsplit_once('<').and_then(|(_, rest)| rest.split('>').next()).unwrap_or(text);
+    Address::parse(to.trim()).ok().filter(|_| !to.contains("${"))
+}
+
+/// The recipients of a `mailto` URI without its scheme (RFC 6068 §2).
+fn mailto_recipients(uri: &str) -> Vec<Address> {
+    let (path, query) = uri.split_once('?').unwrap_or((uri, ""));
+    let fields = query.split('&').filter_map(|field| field.split_once('='));
+    let lists =
+        fields.filter(|(name, _)| matches!(unescaped(name).to_ascii_lowercase().as_str(), "to" | "cc"));
+    let lists: Vec<String> = lists.map(|(_, list)| list).chain([path]).map(unescaped).collect();
+    lists.iter().flat_map(|list| list.split(',')).filter_map(literal).collect()
+}
+
+/// Decodes percent-encoding (RFC 3986 §2.1). A malformed escape stays as it is.
+fn unescaped(text: &str) -> String {
+    let mut parts = text.split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        let escape = part.split_at_checked(2).and_then(|(code, rest)| Some((hex::decode(code).ok()?, rest)));
+        let (byte, rest) = escape.unwrap_or_else(|| (b"%".to_vec(), part));
+        bytes.extend(byte.into_iter().chain(rest.bytes()));
     }
-    let bracketed = text.rsplit_once('<').and_then(|(_, rest)| rest.split('>').next());
-    Vec::from_iter(before.to_ascii_lowercase().contains("redirect").then_some(bracketed.unwrap_or(text)))
+    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 impl Directory {

@@ -225,6 +225,8 @@ pub enum CredentialEdit {
     /// Sets a password that the owner must change, and revokes every other credential, including the
     /// second factor and the recovery address.
     #[n(15)] TakeBack(#[n(0)] PasswordHash),
+    /// Announces new Bcc or Reply-To addresses of a JMAP identity, which the account's shard stores.
+    #[n(16)] AnnounceIdentity(#[n(0)] Vec<Address>),
 }
 
 impl CredentialChange {
@@ -276,6 +278,7 @@ impl CredentialChange {
             CredentialEdit::RemoveRecoveryAddress => "account.recovery-address.remove",
             CredentialEdit::ReplacePassword(_) => "account.password",
             CredentialEdit::TakeBack(_) => "account.take-back",
+            CredentialEdit::AnnounceIdentity(_) => "account.identity",
         }
     }
 }
@@ -428,6 +431,7 @@ impl Directory {
                     | CreateAppPassword { .. }
                     | UsePasswordLink { .. }
                     | ProposeRecoveryAddress(..)
+                    | AnnounceIdentity(_)
                     | ConfirmRecoveryAddress(_) => own,
                     RemoveSecondFactor | RevokeAppPassword(_) | RemoveRecoveryAddress | RevokeInvitation => {
                         own || manages

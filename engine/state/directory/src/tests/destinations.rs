@@ -234,10 +234,15 @@ fn a_script_follows_a_rename_however_it_spells_the_address() {
         r#"redirect "\"Lee, Ann\" <Ann@x.test>";"#,
         r#"notify :message "New" "mailto:ann@x.test?subject=nobody@x.test";"#,
         r#"notify "mailto:?cc=ann@x.test";"#,
+        r#"notify "mailto:%61nn%40x.test";"#,
+        r#"notify "mailto:?%74o=ann@x.test%2CAnn@x.test";"#,
+        r#"notify :options "ann@x.test" :message "nobody@x.test";"#,
+        r#"notify :method "mailto" :options ["Ann@x.test", "ann@x.test"] :id "nobody@x.test";"#,
         "# redirect \"nobody@x.test\";\nredirect \"${name}@x.test\"; redirect\n\"ann@x.test\";",
     ] {
         let (mut bench, domain, [ann, bob, _]) = company();
-        let script = format!("require [\"enotify\", \"variables\"];\n{action}");
+        let extension = if action.contains(":options") { "notify" } else { "enotify" };
+        let script = format!("require [\"{extension}\", \"variables\"];\n{action}");
         bench.done(Change::SetSieve { account: bob, rules: Some(script) });
         rename(&mut bench, ann, "ann", "anna");
         let forwards = bench.directory.forwards_of(bench.directory.account(bob).unwrap());

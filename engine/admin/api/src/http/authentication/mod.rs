@@ -154,7 +154,11 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
             limits.lift();
         }
         parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
-        Ok(Caller { actor: Actor::Account(account), origin: Origin::Client(from), credential })
+        let origin = match credential {
+            Credential::Token { domain: Some(_) } => Origin::DomainToken(from),
+            _ => Origin::Client(from),
+        };
+        Ok(Caller { actor: Actor::Account(account), origin, credential })
     })
 }
 
@@ -378,6 +382,6 @@ impl Caller {
 
     /// The client's address; the loopback address on the control socket.
     pub(crate) fn client(self) -> IpAddr {
-        if let Origin::Client(address) = self.origin { address } else { Ipv4Addr::LOCALHOST.into() }
+        self.origin.client().unwrap_or(Ipv4Addr::LOCALHOST.into())
     }
 }

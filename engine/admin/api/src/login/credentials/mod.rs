@@ -101,10 +101,7 @@ fn login_name(directory: &Directory, account: &Account) -> String {
 
 /// The client's address; unspecified on the control socket.
 fn client(origin: Origin) -> IpAddr {
-    match origin {
-        Origin::Client(address) => address,
-        Origin::Internal | Origin::LocalSocket => Ipv4Addr::UNSPECIFIED.into(),
-    }
+    origin.client().unwrap_or(Ipv4Addr::UNSPECIFIED.into())
 }
 
 fn wrong_code() -> Coded {

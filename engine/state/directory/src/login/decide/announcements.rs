@@ -4,10 +4,10 @@
 use crate::account::forwards::{Forwards, forwarding_scripts, forwards, may_forward};
 use crate::account::scripts::ScriptLibrary;
 use crate::account::user_rules::UserRules;
-use crate::command::{Actor, Change, Command, Origin};
+use crate::command::{Actor, Change, Command};
 use crate::decide::{Draft, Write};
 use crate::login::announcements::SecurityEvent;
-use crate::login::credentials::AccountCredentials;
+use crate::login::credentials::{AccountCredentials, CredentialChange, CredentialEdit};
 use crate::login::sign_in::{SignInChange, SignInRecord};
 use crate::model::{Account, Destination};
 use crate::policy::rights::account_of;
@@ -102,6 +102,13 @@ fn keeps_no_copy(account: &Account) -> bool {
     forward.is_some_and(|forward| !forward.keep_copy || !account.services.mailbox)
 }
 
+/// The first [`ADDRESSES_MAX`] names, and an ellipsis if there are more.
+fn abridged(mut all: impl Iterator<Item = String>) -> Vec<String> {
+    let mut names: Vec<String> = all.by_ref().take(ADDRESSES_MAX).collect();
+    names.extend(all.next().map(|_| "...".to_owned()));
+    names
+}
+
 impl Directory {
     /// Whether a command would pass mail of an account on to a further destination, stop keeping a
     /// copy of it, or change rules that may forward it. An inactive script counts too, because a
@@ -122,11 +129,8 @@ impl Directory {
 
     /// Names the destinations of `list` that `other` lacks or has switched off.
     fn further<'a>(&self, list: &Forwards<'a>, other: &Forwards<'a>) -> Vec<String> {
-        let mut further = list.iter().filter(|(key, is_on)| other.get(*key) < Some(*is_on));
-        let mut names: Vec<String> =
-            further.by_ref().take(ADDRESSES_MAX).map(|((_, to), _)| self.destination_name(to)).collect();
-        names.extend(further.next().map(|_| "...".to_owned()));
-        names
+        let further = list.iter().filter(|(key, is_on)| other.get(*key) < Some(*is_on));
+        abridged(further.map(|((_, to), _)| self.destination_name(to)))
     }
 
     fn forward_changes(&self, before: Records<'_>, after: Records<'_>) -> Changes {
@@ -191,6 +195,12 @@ impl Draft<'_> {
             let holder = directory.account(*account).map(|holder| holder.username.to_string());
             all.entry(*to).or_default().insert(SecurityChange::Link, holder.into_iter().collect());
         }
+        if let Change::Credential(CredentialChange::Account(id, edit)) = &command.change
+            && let CredentialEdit::AnnounceIdentity(added) = edit
+        {
+            let addresses = abridged(added.iter().map(ToString::to_string));
+            all.entry(*id).or_default().insert(SecurityChange::Identity, addresses);
+        }
         for (id, changes) in all.into_iter().filter(|(_, changes)| !changes.is_empty()) {
             let mut waiting = directory.announcements.get(&id).cloned().unwrap_or_default();
             for (change, addresses) in changes {
@@ -200,10 +210,7 @@ impl Draft<'_> {
                     time_ms: self.time_ms,
                     change,
                     addresses,
-                    client: match command.origin {
-                        Origin::Client(address) if by_owner => Some(address),
-                        _ => None,
-                    },
+                    client: command.origin.client().filter(|_| by_owner),
                     had_mailbox: directory.account(id).is_some_and(|account| account.services.mailbox),
                     recovery: directory.recovery_destination(id),
                 });

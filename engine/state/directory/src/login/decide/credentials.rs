@@ -142,6 +142,7 @@ impl Draft<'_> {
                 self.replace_password(account, &mut all, hash)?;
                 all.must_change_password = true;
             }
+            CredentialEdit::AnnounceIdentity(_) => return Ok(Reply::Done),
             CredentialEdit::RemoveRecoveryAddress => self.set_recovery_address(&mut all, None),
         }
         self.put(Record::Credentials(id, all));

@@ -266,6 +266,7 @@ audit-action-account-disposable-create = Disposable alias created
 audit-action-account-disposable-delete = Disposable alias deleted
 audit-action-account-disposable-expire = Disposable alias expired
 audit-action-account-hold = Outgoing mail held
+audit-action-account-identity = Bcc or Reply-To address added to an identity
 audit-action-account-invitation-create = Invitation created
 audit-action-account-invitation-revoke = Invitation revoked
 audit-action-account-limits = Sending limits changed

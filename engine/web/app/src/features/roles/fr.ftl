@@ -266,6 +266,7 @@ audit-action-account-disposable-create = Alias jetable créé
 audit-action-account-disposable-delete = Alias jetable supprimé
 audit-action-account-disposable-expire = Alias jetable expiré
 audit-action-account-hold = Envois suspendus
+audit-action-account-identity = Adresse de copie cachée ou de réponse ajoutée à une identité
 audit-action-account-invitation-create = Invitation créée
 audit-action-account-invitation-revoke = Invitation révoquée
 audit-action-account-limits = Limites d’envoi modifiées
