@@ -11,7 +11,7 @@ import programs
 import tiers
 from alone import is_alone
 from clustered import ACCOUNTS, CONFIG
-from nodes import IO, NODES, PROGRAM, SEED, Cluster, Server  # noqa: F401 (tests take them from here)
+from nodes import CREATED, IO, NODES, PROGRAM, SEED, Cluster, Server  # noqa: F401 (tests take them from here)
 
 DIFFICULT_MAIL = pathlib.Path(__file__).parents[1] / "data" / "mail"
 
@@ -35,6 +35,16 @@ def pytest_collection_modifyitems(items):
             item.add_marker(name)
         if NODES > 1 and (reason := is_alone(item)):
             item.add_marker(pytest.mark.skip(reason=f"of one node: {reason}"))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def free_disk_reserves():
+    """The folders of a file's fixtures stay until the run ends, and their reserves would fill the disk."""
+    yield
+    for node in CREATED:
+        if not node.runs:
+            shutil.rmtree(node.data / "store" / "reserve", ignore_errors=True)
+    CREATED.clear()
 
 
 @pytest.fixture(scope="session")

@@ -37,6 +37,8 @@ FIXED_PORTS = (21_000, 31_000)
 PORT_ATTEMPTS_MAX = 1000
 # Sockets whose names reserve ports against other test processes, until this process ends.
 RESERVATIONS = []
+# The nodes that were created since the last test file ended.
+CREATED = []
 CHEAP_HASH = "argon2_memory = '64KiB'\nargon2_passes = 1\n"
 
 
@@ -69,6 +71,7 @@ class Node:
         config = without_announcements(without_limits(config))
         self.config_file.write_text("\n".join(lines) + "\n" + without_direct_delivery(with_cheap_hash(config)))
         self.process = None
+        CREATED.append(self)
 
     @property
     def nodes(self):

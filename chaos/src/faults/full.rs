@@ -28,6 +28,9 @@ const TAKEN_BYTES: u64 = 128 * 1024 * 1024;
 const LEFT_BYTES: u64 = 100 * 1024 * 1024;
 /// The smallest amount that is worth allocating.
 const FILL_BYTES_MIN: u64 = 4096;
+/// The largest allocation. tmpfs undoes one that fails because the node wrote meanwhile. Repeating a
+/// large one can last until the node releases its reserve, which the filler would then take too.
+const FILL_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// Time for the node to notice a change in free space.
 const NOTICE: Duration = Duration::from_secs(3);
 /// How long the node may still accept mail after the disk last had enough free space.
@@ -70,7 +73,7 @@ impl Disk {
         loop {
             let free = self.free()?;
             most = free.max(most);
-            let bytes = free.saturating_sub(left);
+            let bytes = free.saturating_sub(left).min(FILL_BYTES_MAX);
             if bytes < FILL_BYTES_MIN {
                 return Ok(most);
             }
