@@ -314,6 +314,7 @@ def test_a_survivor_recovers_and_founds_a_new_cluster(own_cluster):
         assert [talk.search(f"SEARCH SUBJECT {word}") for word in ("kept", "lost", "afterwards")] == [[1], [], [2]]
 
     # The second node still runs with its old data, and keeps trying to connect.
+    wait_for(lambda: is_partitioned(second), "the loss of the quorum")
     token = survivor.command("cluster", "init").stdout.strip()
     for node in first, second:
         if node is second:
