@@ -1,4 +1,5 @@
-//! Builds a [`Structure`] from a message in a single pass, line by line.
+//! Builds a [`Structure`] from a message in a single pass. Headers and lines that may be boundaries
+//! are read one by one, and all other lines are only counted.
 //!
 //! Invariants: `open` is the path from the root to the current part, so its length is the depth.
 //! Every entry of `boundaries` belongs to a part in `open`, outermost first. The work per line is
@@ -12,12 +13,17 @@ use crate::{
     Part, Structure,
 };
 use bytes::Bytes;
+use memchr::memmem::Finder;
+use std::sync::LazyLock;
 
 /// The length of the buffered prefix of a body line. It suffices to detect a closing boundary.
 const BODY_LINE_KEPT_BYTES: usize = BOUNDARY_MAX_BYTES + 16;
 
 /// The initial capacity of the header buffer.
 const USUAL_HEADER_BYTES: usize = 4096;
+
+/// Finds the end of the line before a possible boundary.
+static BEFORE_DASHES: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(b"\n--"));
 
 /// An incremental MIME parser that accepts a message in chunks of any size.
 #[derive(Debug)]
@@ -120,9 +126,11 @@ impl Scanner {
 
     /// Processes the next chunk of the message.
     pub fn feed(&mut self, mut chunk: &[u8]) {
-        while !self.is_last()
-            && let Some(at) = memchr::memchr(b'\n', chunk)
-        {
+        loop {
+            if self.header.is_none() && self.line_length == 0 {
+                chunk = self.skip_content(chunk);
+            }
+            let Some(at) = memchr::memchr(b'\n', chunk) else { break };
             let (piece, rest) = chunk.split_at_checked(at.saturating_add(1)).unwrap_or((chunk, &[]));
             chunk = rest;
             if self.line_length == 0 {
@@ -132,18 +140,23 @@ impl Scanner {
                 self.end_line(true);
             }
         }
-        if self.is_last()
-            && let Some(at) = memchr::memrchr(b'\n', chunk)
-        {
-            let (lines, rest) = chunk.split_at_checked(at.saturating_add(1)).unwrap_or((chunk, &[]));
-            chunk = rest;
-            self.offset = self.offset.saturating_add(self.line_length).saturating_add(length(lines));
-            let count = u64::try_from(memchr::memchr_iter(b'\n', lines).count()).unwrap_or(u64::MAX);
-            self.lines = self.lines.saturating_add(count);
-            (self.line_length, self.line_last) = (0, 0);
-            self.line.clear();
-        }
         self.keep(chunk);
+    }
+
+    /// Counts the complete lines before the next one that may be a boundary, and returns the rest.
+    fn skip_content<'a>(&mut self, chunk: &'a [u8]) -> &'a [u8] {
+        let before_dashes = match self.boundaries.is_empty() {
+            true => None,
+            false if chunk.starts_with(b"--") => return chunk,
+            false => BEFORE_DASHES.find(chunk),
+        };
+        let Some(at) = before_dashes.or_else(|| memchr::memrchr(b'\n', chunk)) else { return chunk };
+        let (lines, rest) = chunk.split_at_checked(at.saturating_add(1)).unwrap_or((chunk, &[]));
+        let count = u64::try_from(memchr::memchr_iter(b'\n', lines).count()).unwrap_or(u64::MAX);
+        self.offset = self.offset.saturating_add(length(lines));
+        self.lines = self.lines.saturating_add(count);
+        self.line_end_before = if lines.ends_with(b"\r\n") { 2 } else { 1 };
+        rest
     }
 
     /// Whether the input so far ends inside the content of a part with `Content-Transfer-Encoding:
@@ -156,11 +169,6 @@ impl Scanner {
         self.header.is_none()
             && self.open.last().and_then(|open| self.parts.get(open.part)).is_some_and(is_binary)
             && self.boundary_of(&self.line).is_none()
-    }
-
-    /// Whether no header or boundary can follow, so that only lines remain to be counted.
-    fn is_last(&self) -> bool {
-        self.header.is_none() && self.boundaries.is_empty()
     }
 
     /// Ends the input and returns the structure.

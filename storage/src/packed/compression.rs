@@ -18,6 +18,11 @@ pub(super) const LZ4: u8 = 2;
 /// The parameters can change without a new format.
 const PARAMETERS: [CParameter; 3] =
     [CParameter::CompressionLevel(1), CParameter::MinMatch(6), CParameter::HashLog(12)];
+/// Long content is compressed without the dictionary, which would save 1 % of its space for a third
+/// more time. Such a frame needs no method of its own, because a frame need not use the dictionary.
+const LONG_MIN_BYTES: usize = 32 * 1024;
+const LONG_PARAMETERS: [CParameter; 3] =
+    [CParameter::CompressionLevel(1), CParameter::MinMatch(7), CParameter::HashLog(13)];
 /// Shorter content, such as a MIME boundary, would not pay for a frame.
 const CONTENT_MIN_BYTES: usize = 96;
 /// The number and the size of the samples that show whether content is compressed already.
@@ -29,7 +34,8 @@ const RANDOM_PERCENT_MAX: usize = 120;
 static DICTIONARY: LazyLock<DDict<'static>> = LazyLock::new(|| DDict::create(&dictionary()));
 
 thread_local! {
-    static COMPRESSOR: RefCell<Option<CCtx<'static>>> = RefCell::new(compressor());
+    static COMPRESSOR: RefCell<Option<CCtx<'static>>> = RefCell::new(compressor(PARAMETERS, &dictionary()));
+    static LONG_COMPRESSOR: RefCell<Option<CCtx<'static>>> = RefCell::new(compressor(LONG_PARAMETERS, &[]));
     static DECOMPRESSOR: RefCell<DCtx<'static>> = RefCell::new(DCtx::create());
 }
 
@@ -59,18 +65,20 @@ pub(super) fn decompress(method: u8, stored: &[u8], place: &mut [u8]) -> Option<
     (len == place.len()).then_some(())
 }
 
-fn compressor() -> Option<CCtx<'static>> {
+/// Creates a compression context. With an empty `dictionary`, the context uses no dictionary.
+fn compressor(parameters: [CParameter; 3], dictionary: &[u8]) -> Option<CCtx<'static>> {
     let mut context = CCtx::try_create()?;
-    for parameter in PARAMETERS {
+    for parameter in parameters {
         context.set_parameter(parameter).ok()?;
     }
-    context.load_dictionary(&dictionary()).ok()?;
+    context.load_dictionary(dictionary).ok()?;
     Some(context)
 }
 
 fn to_frame(content: &[u8]) -> Option<Vec<u8>> {
     let mut frame = Vec::with_capacity(compress_bound(content.len()));
-    COMPRESSOR.with_borrow_mut(|context| context.as_mut()?.compress2(&mut frame, content).ok())?;
+    let compressor = if content.len() < LONG_MIN_BYTES { &COMPRESSOR } else { &LONG_COMPRESSOR };
+    compressor.with_borrow_mut(|context| context.as_mut()?.compress2(&mut frame, content).ok())?;
     Some(frame)
 }
 

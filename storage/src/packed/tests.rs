@@ -35,6 +35,16 @@ fn base64_of_any_width_takes_the_space_of_its_content() {
 }
 
 #[test]
+fn text_is_packed_with_and_without_the_dictionary() {
+    for lines in [1000, 10_000] {
+        let chunk = [HEADER, &b"<p>Some text.</p>\r\n".repeat(lines)].concat();
+        let value = pack(&chunk, 0);
+        assert!(value.len() < 300, "{lines}: {}", value.len());
+        assert_eq!(unpack(&value, chunk.len()).unwrap(), chunk);
+    }
+}
+
+#[test]
 fn a_chunk_that_does_not_shrink_is_not_packed() {
     for chunk in [&b""[..], b"short", &noise(0, 50_000)] {
         assert_eq!(pack(chunk, 0), chunk);

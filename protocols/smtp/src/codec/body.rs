@@ -11,12 +11,14 @@
 use super::line_shape::LineShape;
 use crate::Error;
 use bytes::{Buf, Bytes, BytesMut};
-use memchr::memchr2;
+use memchr::{memchr2, memrchr};
 
 /// Shorter runs are copied, because a slice would keep the driver's much larger buffer alive.
 const COPY_BELOW: usize = 16 * 1024;
 /// Copied runs are joined up to this many bytes.
 const JOIN_UP_TO: usize = 64 * 1024;
+/// The bytes of body lines that are checked at once.
+const BLOCK_BYTES: usize = 512;
 
 /// The framing of message data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,6 +89,9 @@ pub struct Receiver {
     line: usize,
     /// Bytes of the header section so far, or `None` after its end.
     header: Option<usize>,
+    /// The offset in the message up to which lines are read one by one, after a block has failed
+    /// its check. Without it, short lines would have each byte checked hundreds of times.
+    next_block: u64,
 }
 
 /// The input that was read last.
@@ -127,6 +132,7 @@ impl Receiver {
             shape: LineShape::first(),
             line: 0,
             header: Some(0),
+            next_block: 0,
         }
     }
 
@@ -219,6 +225,7 @@ impl Receiver {
         let mut at = 0;
         while let Some(rest @ [first, ..]) = input.get(at..) {
             let is_dot = self.framing == Framing::Dots && *first == b'.';
+            let offset = self.total.saturating_add(at as u64);
             match (self.after, rest) {
                 (After::Cr, [b'\n', ..]) => {
                     self.end_of_line(After::Crlf);
@@ -236,6 +243,13 @@ impl Receiver {
                     self.after = After::Text;
                     self.shape.stuffed_dot();
                     return (at, Stop::Replace(1, b""));
+                }
+                (After::Crlf, _) if self.header.is_none() && offset >= self.next_block => {
+                    if let Some(length) = plain_lines(rest, self.limits.line) {
+                        at += length;
+                        continue;
+                    }
+                    self.next_block = offset.saturating_add(BLOCK_BYTES as u64);
                 }
                 _ => {}
             }
@@ -352,6 +366,21 @@ impl Receiver {
         }
         is_kept
     }
+}
+
+/// Returns the length of the complete lines in the first block of `text`, if they are all plain. A
+/// plain line ends in CRLF, has no other CR or LF, begins with neither a dot nor NUL, and has at
+/// most `line_max` bytes.
+fn plain_lines(text: &[u8], line_max: usize) -> Option<usize> {
+    let block = text.get(..text.len().min(line_max).min(BLOCK_BYTES))?;
+    let lines @ [first, following @ ..] = block.get(..=memrchr(b'\n', block)?)? else { return None };
+    // There is no branch, so that the compiler can use vector instructions.
+    let is_special = |one: u8, next: u8| {
+        ((one == b'\r') != (next == b'\n')) | ((one == b'\n') & ((next == b'.') | (next == 0)))
+    };
+    let pairs = lines.iter().zip(following);
+    let found = pairs.fold(0, |found, (one, next)| found | u8::from(is_special(*one, *next)));
+    (found == 0 && !is_special(b'\n', *first)).then_some(lines.len())
 }
 
 /// Pieces of text, the small ones joined.

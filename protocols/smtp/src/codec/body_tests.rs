@@ -220,6 +220,21 @@ fn long_runs_are_not_copied_and_short_ones_are_joined() {
 }
 
 proptest! {
+    /// Single bytes never take the path for whole blocks of lines.
+    #[test]
+    fn blocks_of_lines_give_the_same_as_single_bytes(
+        lines in proptest::collection::vec(prop_oneof![
+            30 => "[a-c]{0,80}\r\n",
+            1 => "a{197,202}\r\n",
+            2 => "[.\0a\r\n]{1,3}\r\n",
+        ], 0..40),
+    ) {
+        let text = format!("a: b\r\n\r\n{}.\r\nrest", lines.concat());
+        for limits in [LIMITS, REPAIRING, BodyLimits { line: 1000, ..REPAIRING }] {
+            prop_assert_eq!(data(text.as_bytes(), text.len(), limits), data(text.as_bytes(), 1, limits));
+        }
+    }
+
     #[test]
     fn any_split_gives_the_same(
         bytes in prop::collection::vec(prop::sample::select(b"\r\r\n\n..ab\0".to_vec()), 0..200),
