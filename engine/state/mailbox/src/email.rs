@@ -10,6 +10,7 @@ use super::page::{Columns, Packed};
 use estafette_record::{Decode, DecodeError, Decoder, Encode};
 use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ThreadId, Uid};
+use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
 /// The maximum number of copies of an email. A further COPY makes a new email.
@@ -106,7 +107,7 @@ impl EmailRow {
 
     pub(crate) fn join(id: EmailId, copies: Copies, content: EmailContent) -> EmailRow {
         let EmailContent { blob, size, received_ms, links } = content;
-        EmailRow { thread: copies.thread(id), blob, size, received_ms, links, copies: copies.all }
+        EmailRow { thread: copies.thread(id), blob, size, received_ms, links, copies: copies.all.into_vec() }
     }
 }
 
@@ -176,8 +177,8 @@ pub(crate) struct Copies {
     /// `None` if the email has always been alone in its thread. The thread then has the ID of the
     /// email, and no [`ThreadRow`].
     pub(crate) shared_thread: Option<ThreadId>,
-    /// The copies, oldest first.
-    pub(crate) all: Vec<EmailCopy>,
+    /// The copies, oldest first. They are inline, because a page is decoded for each delivery.
+    pub(crate) all: SmallVec<[EmailCopy; 2]>,
 }
 
 impl Copies {
@@ -199,7 +200,7 @@ impl Packed for Copies {
 
     #[inline]
     fn read(offset: u64, previous: &mut Columns, reader: &mut Reader<'_>) -> Option<Copies> {
-        let mut all = Vec::with_capacity(1);
+        let mut all = SmallVec::new();
         loop {
             let [thread, count, mailbox, uid, flags, hidden] = previous.read(reader)?;
             all.push(EmailCopy {

@@ -78,6 +78,10 @@ impl<T: Packed> Page<T> {
         self.entries.get(Self::offset(key))?.as_ref()
     }
 
+    pub(crate) fn get_mut(&mut self, key: u64) -> Option<&mut T> {
+        self.entries.get_mut(Self::offset(key))?.as_mut()
+    }
+
     /// Sets or removes an entry, and returns the previous one.
     pub(crate) fn set(&mut self, key: u64, entry: Option<T>) -> Option<T> {
         let offset = Self::offset(key);

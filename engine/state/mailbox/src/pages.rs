@@ -113,6 +113,12 @@ impl<T: Paged> Pages<T> {
         self.get(rows, key)?.ok_or_else(|| read::missing(T::KIND, T::page_key(at, key / T::WIDTH)))
     }
 
+    /// Like [`Pages::existing`], for a change in place.
+    pub(crate) fn existing_mut(&mut self, tx: &Transaction, key: u64) -> Result<&mut T, Error> {
+        let (at, number) = (self.at, key / T::WIDTH);
+        self.page_mut(tx, number)?.get_mut(key).ok_or_else(|| read::missing(T::KIND, T::page_key(at, number)))
+    }
+
     pub(crate) fn page_mut(&mut self, tx: &Transaction, number: u64) -> Result<&mut Page<T>, Error> {
         if self.changed.last() != Some(&number) {
             self.changed.push(number);

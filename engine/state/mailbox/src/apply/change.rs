@@ -53,10 +53,11 @@ impl Applier<'_> {
             let modseq = ModSeq(modseq.0.saturating_sub(1));
             return Ok(Response::Stored { modseq, changed: UidSet::new(), modified });
         }
+        self.changes.reserve(messages.len());
         for message @ (_, old) in &messages {
             open.count_flags(old.flags, -1);
             open.count_flags(new(old).0, 1);
-            self.copy_flagged(&open, message, new(old).0)?;
+            self.copy_flagged(&open, message, new(old).0);
         }
         self.overwrite_messages(&mut open.pages, open.row.hidden, &messages, |old| {
             let (flags, keywords) = new(old);

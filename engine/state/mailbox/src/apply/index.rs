@@ -2,9 +2,10 @@
 //!
 //! A command reports each copy that it adds, flags or removes. The emails concerned are
 //! held in memory until [`Applier::settle`], which writes each page once and logs the net effect. An
-//! email therefore survives a moment without copies, as in a move.
+//! email therefore survives a moment without copies, as in a move. Changes of flags are only
+//! listed, and settled in the pages themselves, because one command makes thousands of them.
 
-use super::threads::Tally;
+use super::threads::{Effect, Tally};
 use super::{Abort, Applier, Open};
 use crate::command::Refusal;
 use crate::email::{
@@ -12,20 +13,43 @@ use crate::email::{
 };
 use crate::flags::SystemFlags;
 use crate::key::{AccountRef, Kind};
-use crate::log::{Change, Event};
+use crate::log::Change;
 use crate::messages::Placed;
 use crate::pages::Pages;
 use crate::read;
 use crate::rows::{MessageState, NameRow};
-use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId};
+use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An email as it will be. Its page still has it as it was.
+/// An email with the copies that the command has added or removed. Its page has its former state.
 struct Touched {
     row: Copies,
     /// Whether JMAP clients that know the email must read it again.
     is_updated: bool,
+}
+
+/// A change to the flags or keywords of a copy.
+#[derive(Clone, Copy)]
+struct FlagUpdate {
+    email: EmailId,
+    thread: ThreadId,
+    mailbox: MailboxId,
+    uid: Uid,
+    /// The new [`EmailCopy::flags`], if they have changed.
+    counted: Option<SystemFlags>,
+    /// Whether JMAP clients must learn of it, because they see the copy before or after the change.
+    is_reported: bool,
+}
+
+fn apply_flags(row: &mut Copies, changes: &[FlagUpdate]) {
+    for FlagUpdate { mailbox, uid, counted, .. } in changes {
+        // The command may have removed the copy afterwards.
+        let copy = row.all.iter_mut().find(|copy| (copy.mailbox, copy.uid) == (*mailbox, *uid));
+        if let Some((copy, flags)) = copy.zip(*counted) {
+            copy.flags = flags;
+        }
+    }
 }
 
 /// The work that [`Applier::settle`] finishes.
@@ -34,8 +58,8 @@ pub(super) struct Pending {
     emails: BTreeMap<EmailId, (Touched, Option<LastCopy>)>,
     /// The emails that threads gain. A thread without an entry also gains its first email and its shares.
     pub(super) joined: BTreeMap<ThreadId, ThreadRow>,
-    /// The events of the emails whose flags have changed without an effect on their pages.
-    updated: Vec<(EmailId, ThreadId, Event)>,
+    /// The changes of flags, oldest first. Neither `emails` nor the pages have them yet.
+    flagged: Vec<FlagUpdate>,
     email_pages: Pages<Copies>,
     /// The previous row and subscription of each name that was written.
     pub(super) names: BTreeMap<MailboxName, (Option<NameRow>, bool)>,
@@ -43,8 +67,8 @@ pub(super) struct Pending {
 
 impl Pending {
     pub(super) fn new(at: AccountRef) -> Pending {
-        let (emails, joined, updated, names) = Default::default();
-        Pending { emails, joined, updated, email_pages: Pages::new(at.index()), names }
+        let (emails, joined, flagged, names) = Default::default();
+        Pending { emails, joined, flagged, email_pages: Pages::new(at.index()), names }
     }
 }
 
@@ -64,7 +88,7 @@ impl Applier<'_> {
             }
             links.push((link, found));
         }
-        let row = Copies { shared_thread: joinable.first().copied(), all: Vec::new() };
+        let row = Copies { shared_thread: joinable.first().copied(), all: Default::default() };
         let thread = row.thread(email);
         for (link, found) in links {
             let thread = found.map(|row| row.thread).filter(|old| joinable.contains(old)).unwrap_or(thread);
@@ -136,30 +160,14 @@ impl Applier<'_> {
     }
 
     /// Reports that the flags or keywords of a message have changed.
-    pub(super) fn copy_flagged(
-        &mut self,
-        open: &Open,
-        &(uid, old): &Placed,
-        flags: SystemFlags,
-    ) -> Result<(), Abort> {
+    pub(super) fn copy_flagged(&mut self, open: &Open, &(uid, old): &Placed, flags: SystemFlags) {
         let mailbox = open.at.mailbox;
         let MessageState { email, thread, flags: old_flags, keywords: old_keywords, .. } = old;
         self.changes.push(Change::Flagged { mailbox, uid, email, thread, old_flags, old_keywords });
-        if EmailCopy::counted(flags) == EmailCopy::counted(old_flags)
-            && !self.pending.emails.contains_key(&email)
-        {
-            if !open.row.hidden && !flags.has(SystemFlags::DELETED) {
-                self.pending.updated.push((email, thread, Event::Updated));
-            }
-            return Ok(());
-        }
-        let (email, _) = self.email(email)?;
-        if let Some(copy) = email.row.all.iter_mut().find(|copy| (copy.mailbox, copy.uid) == (mailbox, uid)) {
-            let was_visible = copy.is_visible();
-            copy.flags = EmailCopy::counted(flags);
-            email.is_updated |= was_visible || copy.is_visible();
-        }
-        Ok(())
+        let counted = Some(EmailCopy::counted(flags)).filter(|new| *new != EmailCopy::counted(old_flags));
+        let stays_deleted = old_flags.has(SystemFlags::DELETED) && flags.has(SystemFlags::DELETED);
+        let is_reported = !open.row.hidden && !stays_deleted;
+        self.pending.flagged.push(FlagUpdate { email, thread, mailbox, uid, counted, is_reported });
     }
 
     /// Reports that a message was removed. Returns whether it was in a hidden mailbox.
@@ -193,49 +201,60 @@ impl Applier<'_> {
         self.settle_names()?;
         self.settle_joined()?;
         let mut tally = Tally::default();
-        self.settle_emails(&mut tally)?;
+        self.settle_flags(&mut tally)?;
+        let erased = self.settle_emails(&mut tally)?;
+        self.pending.email_pages.write(self.tx);
+        self.log_events(&mut tally);
+        erased.into_iter().try_for_each(|id| self.erase_email(id))?;
         self.settle_tally(tally)
     }
 
-    fn settle_emails(&mut self, tally: &mut Tally) -> Result<(), Abort> {
-        // Changes of one kind stay together, so that the log can store them as ranges.
-        let (mut email_events, mut thread_events) = (std::mem::take(&mut self.pending.updated), Vec::new());
-        let (mut erased, mut was, mut is) = (Vec::new(), Presence::default(), Presence::default());
+    /// Settles the emails of which only flags have changed. The others are left to `settle_emails`.
+    fn settle_flags(&mut self, tally: &mut Tally) -> Result<(), Abort> {
+        let mut flagged = std::mem::take(&mut self.pending.flagged);
+        flagged.sort_by_key(|change| change.email);
+        self.changes.reserve(flagged.len());
+        let mut effect = Effect::default();
+        for changes in flagged.chunk_by(|one, next| one.email == next.email) {
+            let Some(&FlagUpdate { email: id, thread, .. }) = changes.first() else { continue };
+            let is_updated = changes.iter().any(|change| change.is_reported);
+            if let Some((email, _)) = self.pending.emails.get_mut(&id) {
+                apply_flags(&mut email.row, changes);
+                email.is_updated |= is_updated;
+            } else if changes.iter().any(|change| change.counted.is_some()) {
+                let row = self.pending.email_pages.existing_mut(self.tx, id.0)?;
+                effect.was.set(Some(row));
+                apply_flags(row, changes);
+                effect.set(row, is_updated);
+                self.count_email(tally, id, &effect)?;
+            } else if is_updated {
+                tally.update(id, thread);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the emails that have lost their last copy and that the history does not keep.
+    fn settle_emails(&mut self, tally: &mut Tally) -> Result<Vec<EmailId>, Abort> {
+        let (mut erased, mut effect) = (Vec::new(), Effect::default());
         for (id, (Touched { row, is_updated }, last)) in std::mem::take(&mut self.pending.emails) {
             let before = self.pending.email_pages.get(&*self.tx, id.0)?;
-            was.set(before);
-            is.set(Some(&row));
-            let is_changed = before != Some(&row);
-            let (was_visible, is_visible) = (!was.mailboxes.is_empty(), !is.mailboxes.is_empty());
-            let (thread, is_dropped) = (row.thread(id), row.all.is_empty());
-            if row.shared_thread.is_none() {
-                tally.count(None, &was, &is);
-                thread_events
-                    .extend(Event::between(was_visible, is_visible, false).map(|event| (thread, event)));
-            } else if was != is || is_dropped {
-                self.count_in_thread(tally, thread, &was, &is, is_dropped.then_some(id))?;
-            }
+            let (thread, is_changed) = (row.thread(id), before != Some(&row));
+            effect.was.set(before);
+            effect.set(&row, is_updated);
+            self.count_email(tally, id, &effect)?;
             if is_changed {
-                self.pending.email_pages.set(self.tx, id.0, (!is_dropped).then_some(row))?;
+                self.pending.email_pages.set(self.tx, id.0, (!effect.is_dropped).then_some(row))?;
             }
-            if is_dropped {
+            if effect.is_dropped {
                 match last.filter(|_| self.limits().is_some()) {
                     Some(last) => self.dropped.push((id, last)),
                     None => erased.push(id),
                 }
                 self.changes.push(Change::Dropped { email: id, thread });
             }
-            email_events
-                .extend(Event::between(was_visible, is_visible, is_updated).map(|event| (id, thread, event)));
         }
-        self.changes.extend(email_events.into_iter().map(|(id, thread, event)| Change::Email {
-            id,
-            thread,
-            event,
-        }));
-        self.changes.extend(thread_events.into_iter().map(|(id, event)| Change::Thread { id, event }));
-        self.pending.email_pages.write(self.tx);
-        erased.into_iter().try_for_each(|id| self.erase_email(id))
+        Ok(erased)
     }
 
     fn link(&self, link: u64) -> Result<Option<LinkRow>, Abort> {

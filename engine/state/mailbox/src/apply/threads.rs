@@ -5,7 +5,7 @@
 //! number of its own mailboxes, and not on that of its thread.
 
 use super::{Abort, Applier};
-use crate::email::{Presence, Share, ThreadRow};
+use crate::email::{Copies, Presence, Share, ThreadRow};
 use crate::key::Kind;
 use crate::log::{Change, Event};
 use crate::page::Packed;
@@ -14,6 +14,27 @@ use crate::rows::{MailboxRow, Totals};
 use estafette_types::{EmailId, MailboxId, ThreadId};
 use std::collections::BTreeMap;
 
+/// The effect of a command on one email. A value is reused for many emails, to keep its memory.
+#[derive(Default)]
+pub(super) struct Effect {
+    pub(super) was: Presence,
+    is: Presence,
+    shared_thread: Option<ThreadId>,
+    /// Whether the email has lost its last copy.
+    pub(super) is_dropped: bool,
+    /// Whether JMAP clients that know the email must read it again.
+    is_updated: bool,
+}
+
+impl Effect {
+    /// Records the state in which the command leaves the email. The caller sets the former state.
+    pub(super) fn set(&mut self, row: &Copies, is_updated: bool) {
+        self.is.set(Some(row));
+        (self.shared_thread, self.is_dropped) = (row.shared_thread, row.all.is_empty());
+        self.is_updated = is_updated;
+    }
+}
+
 /// The effect of some emails on threads and mailboxes. Each email may be counted once.
 #[derive(Default)]
 pub(super) struct Tally {
@@ -21,11 +42,20 @@ pub(super) struct Tally {
     totals: BTreeMap<MailboxId, (Totals, Totals)>,
     /// The former and present visibility of the threads whose visible emails have changed.
     threads: BTreeMap<ThreadId, (bool, bool)>,
+    /// The events of emails, and of threads without an entry. Changes of one kind stay together, so
+    /// that the log can store them as ranges.
+    email_events: Vec<(EmailId, ThreadId, Event)>,
+    thread_events: Vec<(ThreadId, Event)>,
 }
 
 impl Tally {
+    /// Notes a change to a visible email that has no effect on any count.
+    pub(super) fn update(&mut self, id: EmailId, thread: ThreadId) {
+        self.email_events.push((id, thread, Event::Updated));
+    }
+
     /// Counts the change of an email. `thread` is `None` if its thread has no entry.
-    pub(super) fn count(&mut self, mut thread: Option<&mut ThreadRow>, was: &Presence, is: &Presence) {
+    fn count(&mut self, mut thread: Option<&mut ThreadRow>, was: &Presence, is: &Presence) {
         for (Presence { mailboxes, is_unread }, sign) in [(is, 1), (was, -1)] {
             for mailbox in mailboxes {
                 let others =
@@ -56,8 +86,37 @@ impl Applier<'_> {
         Ok(())
     }
 
+    /// Counts the change of an email in its thread and its mailboxes, and notes its events.
+    pub(super) fn count_email(
+        &mut self,
+        tally: &mut Tally,
+        id: EmailId,
+        effect: &Effect,
+    ) -> Result<(), Abort> {
+        let Effect { was, is, shared_thread, is_dropped, is_updated } = effect;
+        let (was_visible, is_visible) = (!was.mailboxes.is_empty(), !is.mailboxes.is_empty());
+        let thread = shared_thread.unwrap_or(ThreadId(id.0));
+        if shared_thread.is_none() {
+            tally.count(None, was, is);
+            let event = Event::between(was_visible, is_visible, false);
+            tally.thread_events.extend(event.map(|event| (thread, event)));
+        } else if was != is || *is_dropped {
+            self.count_in_thread(tally, thread, was, is, is_dropped.then_some(id))?;
+        }
+        let event = Event::between(was_visible, is_visible, *is_updated);
+        tally.email_events.extend(event.map(|event| (id, thread, event)));
+        Ok(())
+    }
+
+    /// Logs the events of emails, and of threads without an entry.
+    pub(super) fn log_events(&mut self, tally: &mut Tally) {
+        let emails = tally.email_events.drain(..);
+        self.changes.extend(emails.map(|(id, thread, event)| Change::Email { id, thread, event }));
+        self.changes.extend(tally.thread_events.drain(..).map(|(id, event)| Change::Thread { id, event }));
+    }
+
     /// Counts the change of an email whose thread has an entry, and removes it there if it is `dropped`.
-    pub(super) fn count_in_thread(
+    fn count_in_thread(
         &mut self,
         tally: &mut Tally,
         id: ThreadId,
