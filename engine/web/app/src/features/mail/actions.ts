@@ -9,9 +9,16 @@ import { nameOf, SNOOZED } from './folders';
 import { setSnoozes } from './snoozes';
 import type { Target, View } from './view';
 
+/**
+ * Returns a callback that offers to undo the part of a change to `total` emails that has succeeded.
+ * The offer withdraws no other one, because the user may have acted again in the meantime.
+ */
+export const offerPartialUndo = (total: number) => (count: number, undo: () => Promise<unknown>) =>
+  toast(translate('wm-partly-changed', { count, total }), { undo });
+
 /** Shows what was done while the server is still asked. A refusal withdraws the toast. */
 async function announce(ids: string[], edit: Edit, text: string) {
-  const done = change(ids, edit);
+  const done = change(ids, edit, { onPartial: offerPartialUndo(ids.length) });
   const undo = async () => (await done)();
   const withdraw = (which: unknown) => toasts.set(toasts.get().filter((one) => one.undo !== which));
   if (lastUndo) withdraw(lastUndo);

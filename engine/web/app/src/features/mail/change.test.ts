@@ -10,9 +10,11 @@ vi.mock('@/jmap', async () => ({
   reloadMailboxes: () => Promise.resolve(),
 }));
 
-test('no batch is sent after a refusal', async () => {
+test('no batch is sent after a refusal, and the changes before it can be undone', async () => {
   const ids = Array.from({ length: 3 * BATCH }, (_, index) => `e${index}`);
-  const done = change(ids, () => ({ 'keywords/$seen': true }), { keywords: {}, mailboxIds: {} });
+  const [assumed, onPartial] = [{ keywords: {}, mailboxIds: {} }, vi.fn()];
+  const done = change(ids, () => ({ 'keywords/$seen': true }), { assumed, onPartial });
   await expect(done).rejects.toMatchObject({ type: 'overQuota' });
+  expect(onPartial).toHaveBeenCalledExactlyOnceWith(BATCH - 1, expect.any(Function));
   expect(jmap).toHaveBeenCalledTimes(1);
 });

@@ -9,6 +9,15 @@ import type { Change, Meta, Patch } from './cache';
 /** Decides the change of one email. */
 export type Edit = (email: Meta) => Change;
 
+type Undo = () => Promise<unknown>;
+
+interface Options {
+  /** All that the edit and its undoing need. Without it, emails that are not cached are read first. */
+  assumed?: Omit<Meta, 'id'>;
+  /** Is called before an error is thrown, if the server has changed some emails nevertheless. */
+  onPartial?: (count: number, undo: Undo) => void;
+}
+
 /** The most calls in one request that reads. */
 const CALLS_MAX = 4;
 
@@ -41,19 +50,21 @@ function adjustCounts(pairs: [before: Meta, after: Meta | null][]) {
 }
 
 /** Records the changes that the server has made, and returns the response with its refusals. */
-function confirmAll(batch: [string, Change][], response: SetResponse): SetResponse {
+function confirmAll(batch: [string, Change][], response: SetResponse, made: string[]): SetResponse {
   const refused = { ...response.notUpdated, ...response.notDestroyed };
   for (const [id, one] of batch) {
     // An email that another client has deleted needs no change.
     if (refused[id]?.type === 'notFound') confirm(id, 'destroy');
-    else if (!refused[id]) confirm(id, one);
+    if (refused[id]) continue;
+    confirm(id, one);
+    made.push(id);
   }
   const others = Object.entries(refused).filter(([, error]) => error.type !== 'notFound');
   return { ...response, notUpdated: Object.fromEntries(others), notDestroyed: null };
 }
 
 /** Each batch has its own request, because the server runs the calls that follow a refusal. */
-async function send(changes: Map<string, Change>) {
+async function send(changes: Map<string, Change>, made: string[]) {
   for (const batch of batches([...changes])) {
     const response = await jmap<SetResponse>('Email/set', {
       update: Object.fromEntries(batch.filter(([, one]) => one !== 'destroy')),
@@ -61,7 +72,7 @@ async function send(changes: Map<string, Change>) {
     });
     // Responses to earlier requests must not overwrite what is confirmed here.
     invalidate();
-    checked(confirmAll(batch, response));
+    checked(confirmAll(batch, response, made));
   }
 }
 
@@ -74,16 +85,12 @@ async function readMeta(all: string[]) {
   return emails;
 }
 
-/**
- * Applies an edit. Returns the function that undoes it, or throws the first refusal. Emails that
- * are not cached are read first, unless `assumed` holds all that the edit and its undoing need.
- */
-export async function change(
-  ids: string[],
-  edit: Edit,
-  assumed?: Omit<Meta, 'id'>,
-): Promise<() => Promise<unknown>> {
+/** Applies an edit. Returns the function that undoes it, or throws the first refusal. */
+export async function change(ids: string[], edit: Edit, options: Options = {}): Promise<Undo> {
+  const { assumed, onPartial } = options;
   const [changes, inverses] = [new Map<string, Change>(), new Map<string, Patch>()];
+  const made: string[] = [];
+  const undoOf = (some: string[]) => () => change(some, ({ id }) => inverses.get(id) ?? {});
   const plan = (email: Meta, isCurrent: boolean): [Meta, Meta | null] => {
     const wanted = edit(email);
     const inverse = wanted === 'destroy' ? {} : inverseOf(email, wanted);
@@ -101,7 +108,7 @@ export async function change(
     await inOrder(async () => {
       const others = assumed ? unknown.map((id) => ({ id, ...assumed })) : await readMeta(unknown);
       for (const email of others) plan(email, true);
-      await send(changes);
+      await send(changes, made);
     });
   } catch (error) {
     adjustCounts(
@@ -112,13 +119,15 @@ export async function change(
     );
     // The outcome may be unknown.
     invalidate();
+    const undoable = made.filter((id) => inverses.has(id));
+    if (undoable.length > 0) onPartial?.(undoable.length, undoOf(undoable));
     throw error;
   } finally {
     unconfirmed.delete(changes);
     changed();
     if (changes.size > 0) void reloadMailboxes().catch(() => undefined);
   }
-  return () => change([...inverses.keys()], ({ id }) => inverses.get(id) ?? {});
+  return undoOf([...inverses.keys()]);
 }
 
 /** The patch that moves an email out of a folder, or out of all its folders, into another. */

@@ -118,6 +118,10 @@ wm-not-spam = Not spam
 wm-keep = This is not spam
 wm-forget = Forget my spam report
 wm-forgotten = The filter forgets your report.
+wm-partly-changed = { $count ->
+    [one] Only one of { $total } messages was changed.
+   *[other] Only { $count } of { $total } messages were changed.
+}
 wm-mark-read = Mark as read
 wm-mark-unread = Mark as unread
 wm-flag = Flag

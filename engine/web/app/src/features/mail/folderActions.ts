@@ -3,7 +3,7 @@
 import { translate } from '@/i18n';
 import { checked, jmap, reloadMailboxes, type Mailbox, type SetResponse } from '@/jmap';
 import { confirm, toast } from '@/ui';
-import { expunge } from './actions';
+import { expunge, offerPartialUndo } from './actions';
 import { change } from './change';
 import { nameOf } from './folders';
 import { queryIds } from './list';
@@ -18,7 +18,8 @@ export async function setFolders(changes: object) {
 export async function markAllRead(folder: Mailbox) {
   const ids = await queryIds({ filter: { inMailbox: folder.id, notKeyword: '$seen' } });
   const unread = { keywords: {}, mailboxIds: {} };
-  const undo = await change(ids, () => ({ 'keywords/$seen': true }), unread);
+  const options = { assumed: unread, onPartial: offerPartialUndo(ids.length) };
+  const undo = await change(ids, () => ({ 'keywords/$seen': true }), options);
   toast(translate('wm-marked-read', { count: ids.length }), { undo });
 }
 

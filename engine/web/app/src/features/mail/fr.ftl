@@ -118,6 +118,10 @@ wm-not-spam = Pas un spam
 wm-keep = Ce n’est pas un spam
 wm-forget = Oublier mon signalement
 wm-forgotten = Le filtre oublie votre signalement.
+wm-partly-changed = { $count ->
+    [one] Un seul message sur { $total } a été modifié.
+   *[other] Seuls { $count } messages sur { $total } ont été modifiés.
+}
 wm-mark-read = Marquer comme lu
 wm-mark-unread = Marquer comme non lu
 wm-flag = Suivre
