@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The maximum number of findings kept from one comparison.
 const FINDINGS_MAX: usize = 50;
@@ -22,6 +22,19 @@ const FINDINGS_MAX: usize = 50;
 const STAGE_FROM_BYTES: u64 = 256 * 1024;
 /// Inverse probability that a reading verifies every message byte for byte.
 const ALL_ONE_IN: u64 = 10;
+/// The longest wait for the first acknowledged delivery of a load.
+const FIRST_DELIVERY_WAIT: Duration = Duration::from_secs(10);
+/// The interval at which a condition is polled.
+pub(crate) const LOOK_PAUSE: Duration = Duration::from_millis(20);
+
+/// Polls a condition and returns whether it became true within `wait`.
+pub(crate) async fn until(wait: Duration, mut happened: impl FnMut() -> bool) -> bool {
+    let end = Instant::now() + wait;
+    while !happened() && Instant::now() < end {
+        tokio::time::sleep(LOOK_PAUSE).await;
+    }
+    happened()
+}
 
 /// Settings that are constant across rounds.
 #[derive(Clone, Debug)]
@@ -150,8 +163,10 @@ impl World {
         Ok(Load::start(&target, self.settings.sessions, &mut self.random))
     }
 
-    /// Sleeps for a random time while the load runs.
-    pub(crate) async fn some_time(&mut self) {
+    /// Lets the load run for a random time after its first acknowledged delivery. On a busy machine,
+    /// a fault would otherwise come before there is any mail to lose.
+    pub(crate) async fn some_time(&mut self, load: &Load) {
+        until(FIRST_DELIVERY_WAIT, || load.acknowledged() > 0).await;
         let ms = self.random.within(20..self.settings.load_ms_max.max(21));
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }

@@ -19,7 +19,7 @@ const CLEAR_FOR_LOGS: [&str; 2] = ["acknowledged", "damaged"];
 /// Applies load, kills the node, and copies its data directory without reading any mail first.
 async fn killed(world: &mut World, node: Node) -> Result<PathBuf, Stop> {
     let load = world.load(&node)?;
-    world.some_time().await;
+    world.some_time(&load).await;
     node.kill();
     world.end_load(load).await;
     copy(world)
@@ -96,7 +96,7 @@ pub(crate) fn clear(log: &str, what: &str, words: &[&str]) -> Result<(), Stop> {
 /// mail.
 pub(super) async fn flip_file(world: &mut World, node: Node, ending: &str) -> Result<Node, Stop> {
     let load = world.load(&node)?;
-    world.some_time().await;
+    world.some_time(&load).await;
     node.kill();
     world.end_load(load).await;
     // A start flushes the write-ahead log to SST and blob files.

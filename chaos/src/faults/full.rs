@@ -11,7 +11,7 @@ use crate::load::{History, Load, codes_after_mark};
 use crate::node::Node;
 use crate::reader::Depth;
 use crate::wire;
-use crate::world::{Settings, World};
+use crate::world::{LOOK_PAUSE, Settings, World, until};
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
 use std::collections::BTreeMap;
@@ -39,8 +39,6 @@ const ROOM_LINGERS: Duration = Duration::from_secs(1);
 const BACK_WAIT: Duration = Duration::from_secs(20);
 /// Deliveries to make before the disk fills, so that messages remain for deletion.
 const ENOUGH: u64 = 2_000;
-/// The polling interval.
-const LOOK_PAUSE: Duration = Duration::from_millis(20);
 
 /// A mounted tmpfs; unmounted when dropped.
 struct Disk(PathBuf);
@@ -150,7 +148,7 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     world.verify(&mut node).await?;
     disk.take()?;
     let load = world.load(&node)?;
-    world.some_time().await;
+    world.some_time(&load).await;
     until(BACK_WAIT, || load.acknowledged() >= ENOUGH).await;
     let wholly = world.random.one_in(2);
     let begin = Instant::now();
@@ -241,13 +239,4 @@ async fn service(world: &mut World, node: &Node, after: &'static str) -> Result<
 async fn until_taken(world: &mut World, load: Load, wait: Duration) -> (History, bool) {
     let taken = until(wait, || load.acknowledged() > 0).await;
     (world.end_load(load).await, taken)
-}
-
-/// Polls a condition and returns whether it became true within `wait`.
-async fn until(wait: Duration, mut happened: impl FnMut() -> bool) -> bool {
-    let end = Instant::now() + wait;
-    while !happened() && Instant::now() < end {
-        tokio::time::sleep(LOOK_PAUSE).await;
-    }
-    happened()
 }

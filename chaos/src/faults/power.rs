@@ -116,7 +116,7 @@ pub(super) async fn power_loss(world: &mut World, node: Node) -> Result<Node, St
     let mut synced = Synced::before(&world.data)?;
     let node = world.start_by(&plan, "with the library that notes syncs").await?;
     let load = world.load(&node)?;
-    world.some_time().await;
+    world.some_time(&load).await;
     node.kill();
     world.end_load(load).await;
     let text = fs::read_to_string(&journal).map_err(ChaosError::file(&journal))?;

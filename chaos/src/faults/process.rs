@@ -2,7 +2,7 @@
 
 use crate::error::Stop;
 use crate::node::Node;
-use crate::world::World;
+use crate::world::{World, until};
 use std::time::Duration;
 
 /// Inverse probability that the node is killed again during startup.
@@ -10,7 +10,7 @@ const AGAIN_ONE_IN: u64 = 3;
 
 pub(super) async fn kill(world: &mut World, node: Node) -> Result<Node, Stop> {
     let load = world.load(&node)?;
-    world.some_time().await;
+    world.some_time(&load).await;
     node.kill();
     world.end_load(load).await;
     while world.random.one_in(AGAIN_ONE_IN) {
@@ -27,7 +27,7 @@ pub(super) async fn kill(world: &mut World, node: Node) -> Result<Node, Stop> {
 
 pub(super) async fn term(world: &mut World, node: Node) -> Result<Node, Stop> {
     let load = world.load(&node)?;
-    world.some_time().await;
+    world.some_time(&load).await;
     let ended = node.stop().await;
     world.end_load(load).await;
     ended?;
@@ -39,18 +39,14 @@ pub(super) async fn term(world: &mut World, node: Node) -> Result<Node, Stop> {
 pub(super) async fn pause(world: &mut World, mut node: Node) -> Result<Node, Stop> {
     let load = world.load(&node)?;
     for _ in 0..world.random.within(1..4) {
-        world.some_time().await;
+        world.some_time(&load).await;
         node.pause();
         let ms = world.random.within(10..3000);
         tokio::time::sleep(Duration::from_millis(ms)).await;
         node.go_on();
     }
     let before = load.acknowledged();
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
-    while load.acknowledged() == before && tokio::time::Instant::now() < deadline {
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    let served = load.acknowledged() > before;
+    let served = until(Duration::from_secs(20), || load.acknowledged() > before).await;
     world.end_load(load).await;
     node.alive()?;
     if !served {

@@ -39,7 +39,7 @@ async fn failing(world: &mut World, node: &mut Node, trigger: &Path) -> Result<(
     // write, so it must precede the fault.
     world.verify(node).await?;
     let load = world.load(node)?;
-    world.some_time().await;
+    world.some_time(&load).await;
     std::fs::write(trigger, b"").map_err(ChaosError::file(trigger))?;
     load.mark();
     tokio::time::sleep(FAILING).await;
