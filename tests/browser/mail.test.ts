@@ -120,6 +120,27 @@ test('an action shows before the server answers, and is rolled back if it refuse
   expect(await page.getByRole('button', { name: 'Undo' }).count()).toBe(0);
 });
 
+test('an action that the server refuses in part can be undone', async () => {
+  const login = await userWith('One', 'Two');
+  const page = await openMail(site, login);
+  // The first of the two changes names a property that an email does not have.
+  await page.route('**/jmap/api', (route) => {
+    const sent = route.request().postData() ?? '';
+    if (!sent.includes('Email/set')) return route.fallback();
+    return route.fallback({ postData: sent.replace('"mailboxIds/', '"unknown/') });
+  });
+  await row(page, 'One').getByRole('checkbox').click();
+  await row(page, 'Two').getByRole('checkbox').click();
+  await press(page, 'Delete');
+  await page.getByText('Only one of 2 messages was changed.').waitFor();
+  await screenshot(page, 'mail-partly-changed');
+  expect(await subjects(login, 'Trash')).toHaveLength(1);
+  await page.unroute('**/jmap/api');
+  await press(page, 'Undo');
+  await expect.poll(() => subjects(login)).toEqual(['One', 'Two']);
+  expect(await subjects(login, 'Trash')).toEqual([]);
+});
+
 test('the keyboard alone reads, flags, moves, labels, deletes and undoes', async () => {
   const login = await userWith('One', 'Two', 'Three', 'Four');
   await append(site, login, [], 'Projects');
